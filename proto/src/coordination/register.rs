@@ -67,6 +67,7 @@ impl Register {
             self.shorten(now, ballot, content);
             return ballot == self.accepted && !self.is_copy; // a retransmission
         }
+        // The accept also promises the proposer's next ballot, which saves its next prepare.
         self.promised = ballot.next();
         self.store(now, ballot, content);
         true
@@ -87,6 +88,8 @@ impl Register {
         }
         if other.accepted > self.accepted {
             self.store(now, other.accepted, &other.content);
+            // The value may have arrived after a higher promise, so no read may count it as
+            // accepted.
             self.is_copy = true;
         }
     }
@@ -101,6 +104,8 @@ impl Register {
     fn store(&mut self, now: Time, ballot: Ballot, content: &Content) {
         (self.accepted, self.is_copy, self.value) = (ballot, false, Arc::clone(&content.value));
         self.held_until = now + content.held;
+        // Keepers expire a register at different moments. Storing a value never shortens that time,
+        // so an older value cannot outlive a newer one.
         self.kept_until = self.kept_until.max(now + content.kept);
     }
 }
@@ -120,18 +125,21 @@ impl Reading {
     /// Returns `None` if there are fewer states than `quorum`.
     #[must_use]
     pub fn of(states: &[&RegisterState], ballot: Ballot, quorum: usize) -> Option<Self> {
-        let newest =
-            states.iter().max_by_key(|it| it.accepted).filter(|_| states.len() >= quorum)?;
-        let equal = || states.iter().filter(|it| it.accepted == newest.accepted);
+        if states.len() < quorum {
+            return None;
+        }
+        let newest = states.iter().max_by_key(|state| state.accepted)?;
+        let equal = || states.iter().filter(|state| state.accepted == newest.accepted);
         let latest = Content {
             value: Arc::clone(&newest.content.value),
-            held: equal().map(|it| it.content.held).max()?,
-            kept: equal().map(|it| it.content.kept).max()?,
+            held: equal().map(|state| state.content.held).max()?,
+            kept: equal().map(|state| state.content.kept).max()?,
         };
-        let promises = states.iter().filter(|it| it.promised == ballot).count();
+        let promises = states.iter().filter(|state| state.promised == ballot).count();
         Some(Self {
             latest,
-            is_chosen: equal().filter(|it| !it.is_copy).count() >= quorum,
+            is_chosen: equal().filter(|state| !state.is_copy).count() >= quorum,
+            // A ballot that has had an accept must not propose another value.
             is_promised: promises >= quorum && newest.accepted < ballot,
         })
     }

@@ -89,7 +89,7 @@ mod tests {
 
     #[test]
     fn format_1_has_the_documented_text_and_a_part_of_it_is_rejected() {
-        let rows = PagedMap::from_iter([([1; 16], BucketRow { expires: 2, caller: Some(3) })]);
+        let rows = [([1; 16], BucketRow { expires: 2, caller: Some(3) })].into_iter().collect();
         let bucket = Bucket { writes: 9, rows, ..Bucket::default() };
         let text = "format=1 writes=9 count=1 rows=AQEBAQEBAQEBAQEBAQEBAQIAAAAAAAAAAwAAAAAAAAA";
         assert_eq!((&*bucket.encode(), Bucket::decode(text)), (text, Some(bucket)));

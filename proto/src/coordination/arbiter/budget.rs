@@ -74,7 +74,8 @@ impl Account {
         }
     }
 
-    /// Pays for new work, or returns why it does not fit and when it may.
+    /// Charges new work to the account. If the work does not fit, returns the exceeded limit and
+    /// the time until the next try.
     fn charge(&mut self, demand: &Demand) -> Result<(), (Excess, Duration)> {
         let Allowance { writes, bytes_per_second, burst, renewal_bytes } = demand.allowance;
         let write_bytes = OVERHEAD_BYTES + demand.row_bytes * 4 / 3; // base64
@@ -83,6 +84,7 @@ impl Account {
         if debt > burst {
             return Err((Excess::Rate { write_bytes, bytes_per_second }, debt - burst));
         }
+        // One node may always hold, however large the record is.
         if demand.holders > 1 && demand.holders * write_bytes > renewal_bytes {
             return Err((Excess::Renewals { write_bytes, holders: demand.holders }, RENEWALS_POLL));
         }
@@ -143,9 +145,14 @@ impl Delay {
     }
 }
 
-/// Returns when the first of some calls needs a read.
-pub(super) fn first_due(mut delays: impl Iterator<Item = Option<Delay>>) -> Time {
-    delays.try_fold(Time::NEVER, |first, delay| Some(first.min(delay?.until))).unwrap_or(Time::ZERO)
+/// Returns the earliest end of these delays, or `Time::ZERO` if a call has no delay.
+pub(super) fn first_due(delays: impl Iterator<Item = Option<Delay>>) -> Time {
+    let mut first = Time::NEVER;
+    for delay in delays {
+        let Some(delay) = delay else { return Time::ZERO };
+        first = first.min(delay.until);
+    }
+    first
 }
 
 /// Applies the budget to the claims of one node, or to its tasks and locks.

@@ -73,7 +73,7 @@ impl<'a> StoreCandidates<'a> {
         self.iter().filter(move |(_, member)| Some(member.short_id) != self.holder)
     }
 
-    /// Returns the first of them, in their order.
+    /// Returns the first [`STANDBYS`] successors, in the order of the candidates.
     pub(super) fn standbys(self) -> Vec<MemberId> {
         let mut first = Vec::with_capacity(STANDBYS + 1);
         for (id, member) in self.successors() {

@@ -57,8 +57,8 @@ struct StoreClaimCall {
 }
 
 impl StoreClaimCall {
-    /// Returns whether a row is its own, and recent enough to count. The other half of `remember` is a
-    /// margin.
+    /// Returns whether a row is the one that this call has written, within half of `remember`. A
+    /// later win could outlast the row, and a second caller could win too.
     fn has_won(&self, now: Time, caller: u64, row: Option<&BucketRow>) -> bool {
         self.written.is_some_and(|(expires, began)| {
             row == Some(&BucketRow { expires, caller: Some(caller) })
@@ -84,7 +84,8 @@ struct Lookup {
     ticket: Ticket,
     key: ClaimKey,
     releases: bool,
-    /// The row that it releases, and the time that this had left. A later winner keeps its own.
+    /// The row that it has first found, and the time that this row had left. A release removes only
+    /// that row, and not the row of a later winner.
     found: Option<(BucketRow, Duration)>,
 }
 
@@ -113,7 +114,8 @@ impl ClaimQueue {
         self.settlements.iter().map(|settlement| settlement.key)
     }
 
-    /// Returns the time of the next read. `for_calls` is the earliest one that only calls need.
+    /// Returns the time of the next read. `for_calls` is the earliest time of a read that only
+    /// calls need.
     fn due(&self, for_calls: Time) -> Time {
         if self.needs_store() {
             return self.not_before;
@@ -146,7 +148,8 @@ impl BucketDraft {
         Self { bucket: excerpt.bucket(), source: BucketSource::Rows(excerpt) }
     }
 
-    /// Returns the keys for which the write has failed, or `None` if it has written nothing for certain.
+    /// Handles the response to the write. Returns the keys for which it has failed, or `None` if no
+    /// part of it is known to have succeeded.
     fn on_written(&mut self, response: StoreResponse) -> Option<PagedSet<ClaimKey>> {
         match (&mut self.source, response) {
             (BucketSource::Record(version), StoreResponse::Written(new)) => {
@@ -206,7 +209,8 @@ impl StoreClaims {
         if self.moved.contains(index) { ALL_ROWS } else { index }
     }
 
-    /// A new queue takes its turn after those that have been due before `now`.
+    /// Returns the queue for a key. A new queue takes its turn after those that were due before
+    /// `now`.
     fn queue_for(&mut self, now: Time, key: ClaimKey) -> &mut ClaimQueue {
         let index = self.queue_of(bucket::index_of(&key));
         self.queues
@@ -226,7 +230,8 @@ impl StoreClaims {
         remember: Duration,
         timeout: Duration,
     ) -> Result<()> {
-        let open = self.queues.values().map(|it| it.calls.len() + it.settlements.len()).sum();
+        let open =
+            self.queues.values().map(|queue| queue.calls.len() + queue.settlements.len()).sum();
         let timeout = check_call(name, remember, timeout, open)?;
         let key = hash::claim(name);
         let index = bucket::index_of(&key);
@@ -249,8 +254,9 @@ impl StoreClaims {
         if is_row {
             queue.pause = queue.pause.min(FIRST_PAUSE); // it has grown for other names
         }
-        queue.not_before =
-            queue.not_before.min(now + FIRST_PAUSE * u32::from(!queue.pause.is_zero()));
+        // A new call cuts the pause of the queue short.
+        let longest_wait = if queue.pause.is_zero() { Duration::ZERO } else { FIRST_PAUSE };
+        queue.not_before = queue.not_before.min(now + longest_wait);
         ctx.timers.arm(now + timeout, CoordinationTimer::StoreClaim(index, caller));
         Ok(())
     }
@@ -268,23 +274,23 @@ impl StoreClaims {
     fn look_up(&mut self, index: u8, draft: &mut BucketDraft, clock: Duration) {
         let BucketDraft { bucket, source } = draft;
         let Some(queue) = self.queues.get_mut(&index) else { return };
-        queue.lookups.retain_mut(|it| {
-            if matches!(source, BucketSource::Rows(excerpt) if !excerpt.covers(&it.key)) {
-                return true;
+        queue.lookups.retain_mut(|lookup| {
+            if matches!(source, BucketSource::Rows(excerpt) if !excerpt.covers(&lookup.key)) {
+                return true; // it has arrived after the read
             }
-            let row = bucket.rows.get(&it.key).copied();
-            let left =
+            let row = bucket.rows.get(&lookup.key).copied();
+            let with_time_left =
                 |row: BucketRow| (row, Duration::from_millis(row.expires).saturating_sub(clock));
-            it.found = it.found.or(row.map(left));
+            lookup.found = lookup.found.or(row.map(with_time_left));
             let is_same =
-                row.zip(it.found).is_some_and(|(row, (found, _))| row.expires == found.expires);
-            if it.releases && is_same {
-                bucket.rows.remove(&it.key);
-            } else {
-                self.findings
-                    .push_back((it.ticket, Ok(Finding::Claim(it.found.map(|(_, left)| left)))));
+                row.zip(lookup.found).is_some_and(|(row, (found, _))| row.expires == found.expires);
+            if lookup.releases && is_same {
+                bucket.rows.remove(&lookup.key);
+                return true; // a later read shows whether the write has succeeded
             }
-            it.releases && is_same
+            let left = lookup.found.map(|(_, left)| left);
+            self.findings.push_back((lookup.ticket, Ok(Finding::Claim(left))));
+            false
         });
     }
 
@@ -300,7 +306,7 @@ impl StoreClaims {
         let Some(call) = self
             .queues
             .get(&index)
-            .and_then(|it| it.calls.get(&caller))
+            .and_then(|queue| queue.calls.get(&caller))
             .invariant("a timer ends with its call")
         else {
             return;
@@ -339,7 +345,7 @@ impl StoreClaims {
         let calls = self.queues.iter().flat_map(|(index, queue)| {
             queue.calls.iter().map(|(caller, call)| (*index, *caller, Arc::clone(&call.name)))
         });
-        for (index, caller, name) in Vec::from_iter(calls) {
+        for (index, caller, name) in calls.collect::<Vec<_>>() {
             self.finish(ctx, index, caller, Err(not_decided_before_leave(&name)));
         }
     }
@@ -363,7 +369,8 @@ impl StoreClaims {
             return;
         };
         ctx.timers.disarm(CoordinationTimer::StoreClaim(bucket::index_of(&call.key), caller));
-        // A call that has lost has read a later version than any that it tried to replace.
+        // Any write of the call must be confirmed or removed. That of a loser cannot take effect
+        // any more, because the call has read a later version.
         if call.written.is_some() && result != Ok(false) {
             let has_won = result.is_ok();
             queue.settlements.push(Settlement { key: call.key, caller, has_won });
@@ -371,17 +378,20 @@ impl StoreClaims {
         self.results.push_back((call.ticket, result));
     }
 
-    /// Reads the records that have waited longest. Returns the time of the next thing to do.
+    /// Reads the records that have waited longest. Returns when to call this again.
     pub(super) fn update(&mut self, ctx: &mut Context, now: Time, may_decide: bool) -> Time {
         self.queues.retain(|_, queue| !queue.calls.is_empty() || queue.needs_store());
         if !self.lane.is_idle() {
             return Time::NEVER;
         }
         let for_calls = if may_decide { self.budget.next_read() } else { Time::NEVER };
+        // Turns are ordered by their due time, and then by how long they have waited.
         let turn = |(index, queue): (&u8, &ClaimQueue)| {
             (queue.due(for_calls).max(now), queue.not_before, *index)
         };
-        let mut turns = Vec::from_iter(self.queues.iter().map(turn));
+        let mut turns: Vec<_> = self.queues.iter().map(turn).collect();
+        // After a failure, the last record is read even without calls, to notice the end of the
+        // outage.
         let probe = (self.lane.probe_at().max(now), Time::NEVER, self.queue_of(self.last_index));
         let (due, _, first) = turns.iter().copied().fold(probe, Ord::min);
         let due = due.max(self.lane.ready_at(FIRST_PAUSE * 10, LONGEST_PAUSE));
@@ -394,6 +404,7 @@ impl StoreClaims {
         turns.retain(|(due, _, index)| *due <= now && ![first, ALL_ROWS].contains(index));
         turns.compact_sort();
         let mut indices = vec![first];
+        // After a failure, each record goes alone. Rows never share a request with records.
         if self.policy.batches && self.lane.failures == 0 && first != ALL_ROWS {
             indices.extend(turns.iter().take(WIDTH - 1).map(|(.., index)| *index));
         }
@@ -520,6 +531,7 @@ impl StoreClaims {
             return self.back_off(ctx, now, index);
         };
         let Some(queue) = self.queues.get_mut(&index) else { return };
+        // Settlements that were added after the write was sent need another one.
         let sent = ..settled.min(queue.settlements.len());
         queue.settlements.extract_if(sent, |done| !failed.contains(&done.key)).for_each(drop);
         (queue.not_before, queue.pause) = (now, Duration::ZERO);
@@ -527,7 +539,7 @@ impl StoreClaims {
         let row = |call: &StoreClaimCall| draft.bucket.rows.get(&call.key);
         let won =
             queue.calls.iter().filter(|(caller, call)| call.has_won(now, **caller, row(call)));
-        let won = Vec::from_iter(won.map(|(caller, _)| *caller));
+        let won: Vec<_> = won.map(|(caller, _)| *caller).collect();
         // The write of the next turn can confirm rows too.
         let has_next_turn =
             !failed.is_empty() || (index == ALL_ROWS && won.len() < queue.calls.len());
@@ -544,12 +556,14 @@ impl StoreClaims {
         let Some(queue) = self.queues.get_mut(&index) else { return };
         if let Some(failure) = self.lane.explain() {
             let error = Error::timeout(failure);
-            self.findings.extend(queue.lookups.drain(..).map(|it| (it.ticket, Err(error.clone()))));
+            let failed = queue.lookups.drain(..).map(|lookup| (lookup.ticket, Err(error.clone())));
+            self.findings.extend(failed);
         }
         queue.pause = (queue.pause * 2).clamp(FIRST_PAUSE, LONGEST_PAUSE);
         queue.not_before = now + queue.pause / 2 + ctx.random_delay(queue.pause / 2);
     }
 
+    /// Applies the lookups, settlements and calls of a queue to what was read, and plans the write.
     fn on_read(&mut self, ctx: &mut Context, now: Time, read: Read, may_decide: bool) {
         let Read { index, draft, began, time } = read;
         let Some(mut draft) = draft else {
@@ -567,12 +581,15 @@ impl StoreClaims {
         let found = draft.bucket.rows.clone();
         self.last_rows = if index == ALL_ROWS { 0 } else { found.len() };
         self.look_up(index, &mut draft, time.earliest);
+        // Ended calls are settled first, which frees the names of the failed ones. The second pass
+        // covers the calls that `decide` has ended.
         self.settle(index, &mut draft.bucket);
         if may_decide {
             self.decide(ctx, began, now, index, &mut draft.bucket, time);
         }
         let settled = self.settle(index, &mut draft.bucket);
-        // Even without a change, a write keeps a late one of a failed call from succeeding.
+        // A late write of a failed call could still succeed. A write rules that out, even if it
+        // changes no row.
         let must_fence = settled > 0
             && match &draft.source {
                 BucketSource::Record(version) => {
@@ -580,6 +597,7 @@ impl StoreClaims {
                 }
                 BucketSource::Rows(_) => true,
             };
+        // A probe writes anyway, because only a write can show that writes work again.
         if draft.bucket.rows == found && !must_fence && now < self.lane.probe_at() {
             if let Some(queue) = self.queues.get_mut(&index) {
                 queue.settlements.clear();
@@ -612,9 +630,12 @@ impl StoreClaims {
         for (caller, call) in queue.calls.iter_mut() {
             call.delay = call.delay.map(Delay::ended);
             let row = bucket.rows.get(&call.key).copied();
-            let result = match row.map(|row| row.caller) {
+            let unconfirmed_by = row.map(|row| row.caller);
+            let result = match unconfirmed_by {
                 _ if call.has_won(now, *caller, row.as_ref()) => Some(Ok(true)),
+                // The row is confirmed.
                 Some(None) => Some(Ok(false)),
+                // The rival can still fail and remove its row.
                 Some(Some(rival)) if rival != *caller => {
                     call.delay = None;
                     let may_settle = self.policy.lacks_peers
@@ -625,6 +646,7 @@ impl StoreClaims {
                     self.budget.full_at = Some(now);
                     Some(Err(full()))
                 }
+                // The name is free, or the call's own row is too old to count.
                 Some(Some(_)) | None => {
                     let admit =
                         || self.budget.admit(ctx, now, self.policy, &mut bucket.account, &demand);
@@ -653,7 +675,9 @@ impl StoreClaims {
         for Settlement { key, caller, has_won } in settlements {
             match bucket.rows.get_mut(key).filter(|row| row.caller == Some(*caller)) {
                 Some(row) if *has_won => row.caller = None,
-                Some(_) => drop(bucket.rows.remove(key)),
+                Some(_) => {
+                    bucket.rows.remove(key);
+                }
                 None => {}
             }
         }
@@ -674,7 +698,8 @@ fn is_abandoned(ctx: &Context, now: Time, call: &mut StoreClaimCall, rival: u64)
     let missing_since = earlier.filter(|_| !is_healthy).map_or(now, |(_, since)| since);
     call.rival = Some((rival, missing_since));
     // A node that has left can still run, and complete its last write.
-    let patience = ctx.lease() / if member.is_some_and(|it| it.has_exited()) { 5 } else { 1 };
+    let has_exited = member.is_some_and(|member| member.has_exited());
+    let patience = if has_exited { ctx.lease() / 5 } else { ctx.lease() };
     now.since(missing_since) >= patience
 }
 

@@ -2,6 +2,9 @@
 //!
 //! The distant node loses each conditional write, and cannot report that. But the others see that its renewal is
 //! overdue, and then leave gaps between their new calls.
+//!
+//! A hold or a turn is overdue when it has been unchanged for 0.35 of its time. The other nodes
+//! then start new calls in that record only a tenth of a lease after their own last write.
 
 use std::ops::Range;
 
@@ -26,7 +29,8 @@ pub(super) struct Contention {
 }
 
 impl Contention {
-    /// Returns until when the new calls of this node must leave the record alone.
+    /// Notes the holds of other nodes in a record that was read. Returns until when the new calls
+    /// of this node must not write the record.
     pub(super) fn observe(
         &mut self,
         ctx: &Context,
@@ -42,7 +46,8 @@ impl Contention {
             if lease.is_zero() || is_own {
                 continue;
             }
-            // A holder renews after a quarter of its lease.
+            // A holder renews after a quarter of its lease. A hold that stays unchanged for 0.35 of
+            // it is overdue.
             let from_now = now + lease * 7 / 20..now + working_part_of(lease);
             let overdue = earlier.get(&(*key, row.held_until)).cloned().unwrap_or(from_now);
             is_overdue |= overdue.contains(&now)

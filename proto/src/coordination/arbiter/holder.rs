@@ -61,7 +61,8 @@ impl RecordHolder {
         self.tenure.is_some_and(|tenure| tenure.stage == Stage::Leading)
     }
 
-    /// Only such a leader yields to a visitor. Members would lose their exclusive keys by that.
+    /// Returns whether this node leads and has no members. Only such a leader yields to a visitor,
+    /// because members would lose their exclusive keys.
     fn leads_alone(&self, ctx: &Context) -> bool {
         self.leads() && ctx.members.healthy_others().next().is_none()
     }
@@ -131,10 +132,13 @@ impl Arbiter {
         self.holder.resignation.expire(ctx, now);
         let tenure = self.contender.tenure(&self.timing);
         let before = std::mem::replace(&mut self.holder.tenure, tenure);
-        if let Some(before) = before.filter(|it| tenure.is_none_or(|now| now.term != it.term)) {
+        let has_ended = |before: &Tenure| tenure.is_none_or(|current| current.term != before.term);
+        if let Some(before) = before.filter(has_ended) {
             self.on_tenure_ended(ctx, now, before);
         }
-        let lease = |it: Tenure| (it.stage == Stage::Leading).then_some((it.term, it.until));
+        let lease = |tenure: Tenure| {
+            (tenure.stage == Stage::Leading).then_some((tenure.term, tenure.until))
+        };
         let before = before.and_then(lease);
         if let Some((term, until)) = tenure.and_then(lease).filter(|lease| Some(*lease) != before) {
             self.holder.leases.report(
@@ -167,9 +171,10 @@ impl Arbiter {
         Tenure { term, stage, until, .. }: Tenure,
     ) {
         let (level, why) = self.holder.end.take().unwrap_or_else(|| {
-            let why = match now < until {
-                true => "the arbiter has another record".to_owned(),
-                false => why_unrenewed(&self.lane),
+            let why = if now < until {
+                "the arbiter has another record".to_owned()
+            } else {
+                why_unrenewed(&self.lane)
             };
             (LogLevel::Warn, why)
         });
@@ -177,6 +182,7 @@ impl Arbiter {
             self.holder.leases.report(ctx, None);
             log_end(ctx, level, term, &why);
         }
+        // An announcement without a leader tells the members that the tenure has ended.
         let sequence = self.contender.next_sequence();
         self.announce(ctx, now, LeaderAnnouncement { scope: LEADS, term, sequence, leader: 0 });
     }
@@ -187,6 +193,7 @@ impl Arbiter {
             self.end(LogLevel::Warn, "another node has a higher term");
         }
         if self.contender.is_holding() {
+            // The record may have changed, so the next request reads it.
             self.contender.on_conflict();
         }
         self.lane.clear_write_failure(); // a read cannot show that writes work again
@@ -200,9 +207,10 @@ impl Arbiter {
             && (seeker.needs_keys || !ctx.me().candidacy.seeks)
         {
             self.holder.chosen = Some(seeker.short_id);
-            let why = match seeker.needs_keys {
-                true => "the workers of exclusive keys cannot reach it",
-                false => "another application waits",
+            let why = if seeker.needs_keys {
+                "the workers of exclusive keys cannot reach it"
+            } else {
+                "another application waits"
             };
             return self.end(LogLevel::Info, why);
         }
@@ -245,6 +253,7 @@ impl Arbiter {
             || self.contender.is_releasing()
             || self.identity.has_new_outsider()
             || self.job_view.is_outdated();
+        // The holder writes five times per lease, and also as soon as a write advances its stage.
         let renewal = self.holder.written.filter(|_| !is_urgent).map_or(now, |at| {
             let advance = Some(self.contender.advances_at()).filter(|advance| *advance > at);
             (at + self.timing.lease / 5).min(advance.unwrap_or(Time::NEVER))
@@ -256,6 +265,7 @@ impl Arbiter {
         if now < due {
             return due;
         }
+        // The rules return no write if they need a read first.
         let write = self.contender.write(&self.timing, now, clock_term(ctx, now));
         self.writing = write.map(|mut write| {
             let jobs = self.job_policy.complete(ctx, &mut self.contender, &mut write);
@@ -280,7 +290,7 @@ impl Arbiter {
         let own = ctx.members.get(SELF).filter(|_| !self.policy.lacks_peers && !local.is_leaving);
         let others = ctx.members.healthy_others().map(|(_, member)| member);
         let addresses: Vec<SocketAddr> =
-            own.into_iter().chain(others).map(|it| it.address()).take(ADDRESSES).collect();
+            own.into_iter().chain(others).map(|member| member.address()).take(ADDRESSES).collect();
         let (name, short_id) = (ctx.name(), ctx.short_id());
         let recovery_millis = if now < self.recovers_at { self.recovery_millis } else { 0 };
         let mut record =
@@ -302,7 +312,8 @@ impl Arbiter {
         record
     }
 
-    /// Handles the success of a write, after the rules have.
+    /// Handles the success of a write, after
+    /// [`Contender::on_written`](super::rules::Contender::on_written).
     pub(super) fn on_written(
         &mut self,
         ctx: &mut Context,

@@ -3,6 +3,11 @@
 //! A copy of a database has all its records, so they cannot identify it. The id of a store is that of the
 //! running server instead, and changes with a restart or a failover. Two different ids therefore prove
 //! nothing until both nodes have asked their store again.
+//!
+//! - Each side of a table exchange states its id. A node rejects a stranger with another one. Both
+//!   then read their stores and try again, and report the difference only if it remains.
+//! - Announcements carry the id too. A node accepts a new term with the id of its own store, or of
+//!   the tenure that it follows. Otherwise it reads the record, in turn with the other members.
 
 use std::net::SocketAddr;
 use std::time::Duration;
@@ -24,7 +29,7 @@ pub(crate) struct StoreStamp {
 }
 
 impl StoreStamp {
-    /// Released versions ignore a piece in a table exchange.
+    /// Returns the stamp as a PIECE, which released versions ignore in a table exchange.
     pub(crate) fn record(self) -> Record {
         let millis = short_millis(self.age);
         Record::Piece([&self.id.to_le_bytes()[..], &millis.to_le_bytes()].concat().into())
@@ -87,6 +92,7 @@ impl StoreIdentity {
     /// Handles a successful read that began at this time.
     pub(super) fn on_read(&mut self, began: Time, now: Time, id: u64) {
         if self.id() != Some(id) {
+            // This node's own id has changed, so earlier differences prove nothing.
             for outsider in self.outsiders.values_mut() {
                 (outsider.first_seen, outsider.is_proven) = (now, false);
             }
@@ -122,7 +128,8 @@ impl StoreIdentity {
             query_at: Time::NEVER,
         });
         outsider.last_seen = now;
-        // The margin is for the time that a stamp spends in the network.
+        // The difference is proven once both stores have confirmed their ids after it was first
+        // seen. The margin is for the time that a stamp spends in the network.
         let doubted_at = outsider.first_seen + self.lease / 10;
         outsider.is_proven |= self.confirmed_at() >= doubted_at && doubted_at + stamp.age <= now;
         if has_asked {
@@ -144,6 +151,8 @@ impl StoreIdentity {
             Some(known) if known.announcement.term == announcement.term => {
                 if announcement.sequence > known.announcement.sequence {
                     (known.announcement, known.last_renewed) = (announcement, now);
+                    // The tenure is still renewed although a read has not confirmed it, so another
+                    // read follows.
                     if confirmed_at >= known.read_at {
                         known.read_at = confirmed_at + self.lease;
                     }
@@ -173,8 +182,8 @@ impl StoreIdentity {
         outsiders.chain(tenure).any(|first_seen| now < first_seen + self.lease)
     }
 
-    /// Returns whether such a node has appeared since the last request. It leads after one lease, so the next
-    /// request, after which the driver looks for a move, must not wait.
+    /// Returns whether a node of another store has appeared since the last request. That node leads
+    /// after one lease, so the next request must not wait: the driver looks for a move after it.
     pub(super) fn has_new_outsider(&self) -> bool {
         self.outsiders.values().any(|outsider| outsider.first_seen > self.confirmed_at())
     }

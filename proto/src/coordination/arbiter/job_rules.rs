@@ -84,15 +84,21 @@ impl JobMode {
         own: JobTerms,
     ) -> Option<JobTerms> {
         let Write { entry, sent, .. } = write;
+        // Terms may be stated only when all plain permits have expired, this node's and the
+        // inherited ones.
         if entry.leads && *sent >= contender.inherited_permits().max(self.plain_until) {
             self.terms.get_or_insert(own);
         }
         let terms = self.terms.as_mut()?;
+        // A longer notice applies immediately. A shorter one waits until the inherited notice has
+        // elapsed, because workers still rely on that.
         if self.inherited_until.is_some_and(|until| *sent >= until) || terms.notice < own.notice {
             terms.notice = own.notice;
         }
+        // After the loss of the record, an unknown predecessor may have given plain permits.
         self.is_in_doubt = contender.is_blind() || (self.is_in_doubt && !entry.leads);
         if self.is_in_doubt || (self.is_ending && entry.owner.is_none()) {
+            // Without terms, the wait for permits must cover the notice on which lock holders rely.
             entry.waits.permits = entry.waits.permits.max(terms.notice);
             return None;
         }
@@ -136,11 +142,15 @@ impl Clearance {
         let write = entry.map(|entry| (entry.term, entry.sequence));
         let previous_request = self.last_request.replace(sent);
         if std::mem::replace(&mut self.last_write, write) != write {
+            // The previous request did not show this entry, so the entry was written after that was
+            // sent.
             self.written_after = previous_request;
         }
         let (Some(terms), Some(written_after)) = (terms, self.written_after) else { return };
         // A node that finds the record missing waits only for its own lease.
         let notice = terms.notice.min(lease);
+        // Version 0.2.0 counts its wait from the write, and can give plain permits when that is
+        // over.
         let basis = sent.min(written_after + terms.legacy_wait() - notice);
         self.until = self.until.max(basis + working_part_of(notice));
     }

@@ -54,7 +54,8 @@ pub(crate) struct JobView {
 }
 
 impl JobView {
-    /// `record` is `None` unless it is reliable and of this node's cluster.
+    /// Records the source of tokens that a request has shown. `record` is `None` unless it is
+    /// reliable and of this node's cluster.
     pub(super) fn show(&mut self, sent: Time, record: Option<&LeaderRecord>) {
         self.as_of = sent;
         self.tokens = match record {
@@ -74,7 +75,7 @@ impl JobView {
             && (self.policy.prefers_job_locks || is_lasting)
     }
 
-    /// Returns whether a tenure begins only after another request.
+    /// Returns whether a job waits for a request that is more recent than the last one.
     pub(super) fn is_outdated(&self) -> bool {
         self.interest > Interest::Starting(self.as_of)
     }
@@ -171,6 +172,8 @@ impl JobPolicy {
         let elapsed = write.sent.since(self.clock_read);
         // The rates of the clocks can differ.
         let clock_micros = (self.clock + elapsed * 499 / 500).as_micros() as u64;
+        // The offset puts the token of a lock, which follows the store's clock, above all tokens of
+        // permits.
         let floor = (write.entry.term + TERM_STEP).saturating_mul(TOKENS_PER_TERM);
         let offset = self.offset.max(floor.saturating_sub(clock_micros));
         let own = JobTerms { notice: ctx.lease(), floor, offset };

@@ -1,5 +1,5 @@
-//! The lists of tasks and locks. They take the records, then the rows of tasks, and then those of locks, so that any
-//! number of locks leaves the list of tasks complete.
+//! An operator's list of tasks or locks. It reads the records, then the rows of tasks, and then
+//! those of locks, so that any number of locks leaves the list of tasks complete.
 
 use super::rows::table::{Page, RowOutcome, RowPosition, RowResponse};
 use super::shelf::name_of;
@@ -50,6 +50,7 @@ impl Listing {
                 self.inventory.0.push((key, row.content));
             }
         }
+        // The last page of a kind has no position. Locks follow the tasks.
         if self.position.is_none() && self.rows <= LISTED_ROWS {
             if self.has_all_tasks {
                 return self.finish(ctx);
@@ -60,9 +61,9 @@ impl Listing {
         let complete = self
             .tickets
             .extract_if(.., |(_, listed)| has_all_tasks && matches!(listed, Listed::Tasks));
-        let mut findings = Vec::from_iter(
-            complete.map(|(ticket, listed)| (ticket, Ok(self.inventory.finding(ctx, listed)))),
-        );
+        let mut findings: Vec<_> = complete
+            .map(|(ticket, listed)| (ticket, Ok(self.inventory.finding(ctx, listed))))
+            .collect();
         if self.rows > LISTED_ROWS {
             let kind = if has_all_tasks { "locks" } else { "tasks" };
             let text = format!(

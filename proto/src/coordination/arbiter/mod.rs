@@ -64,11 +64,12 @@ use visitors::Visitors;
 /// Name of the record whose holder leads.
 const LEADER: &str = "leader";
 
-/// The `scope` of an announcement says what the named member does. Nodes with voters read only the first.
+/// The `scope` of an announcement states the role of the named member. With this one, it leads.
+/// Nodes with voters read no other.
 const LEADS: u8 = NO_DATACENTER;
-/// It holds the record, and waits until its predecessor's lease has expired.
+/// The member holds the record, and waits until its predecessor's lease has expired.
 const HOLDS: u8 = NO_DATACENTER - 1;
-/// It should take the record, which has been released.
+/// The member should take the record, which has been released.
 const SUCCEEDS: u8 = NO_DATACENTER - 2;
 
 /// The state of the rest of the engine on which the use of the arbiter depends.
@@ -112,7 +113,7 @@ pub(crate) struct Arbiter {
     knew_leader: bool,
     /// When the [`recovery`] from the last loss of that record ends.
     recovers_at: Time,
-    /// The same by the store's clock.
+    /// The end of that recovery by the store's clock.
     recovery_millis: u64,
     pub(crate) announcements: LeaderAnnouncements,
     /// When this node last learned of a write by a healthy member.
@@ -134,7 +135,7 @@ pub(crate) struct Arbiter {
     pub(crate) legacy_member: Option<Arc<str>>,
     /// Whether the application shares exclusive keys.
     pub(crate) shares_keys: bool,
-    /// Until when other nodes may still wait for a request that the last outage has swallowed.
+    /// Until when other nodes may still wait for a request that the last outage has lost.
     outage_lingers_until: Time,
     /// Since when the server was up at each failed request. The driver reports it.
     pub(crate) up_since: Option<Time>,
@@ -329,10 +330,12 @@ impl Arbiter {
         }
     }
 
+    /// Handles a read of the record `leader`: informs the rules, finds members, and follows the
+    /// holder.
     fn on_read(&mut self, ctx: &mut Context, began: Time, now: Time, snapshot: Snapshot) {
         let time = ReadTime::of(ctx, self.policy, now, now, &snapshot);
         let record = snapshot.record;
-        if record.as_ref().is_some_and(|it| has_later_format(&it.value)) {
+        if record.as_ref().is_some_and(|record| has_later_format(&record.value)) {
             return self.lane.fail("a later version of seafoam has written its record", false);
         }
         let doubt = HoldDoubt::of(record.as_ref(), self.knew_leader, self.timing.lease, time);
@@ -340,9 +343,10 @@ impl Arbiter {
             self.recovers_at = now + doubt.left;
             self.recovery_millis = doubt.ends_millis;
         }
-        let content = record.as_ref().and_then(|it| LeaderRecord::decode(&it.value));
-        let may_be_stale = record.as_ref().is_some_and(|it| it.may_be_stale);
-        let (version, entry) = (record.map(|it| it.version), content.as_ref().map(|it| it.entry));
+        let content = record.as_ref().and_then(|record| LeaderRecord::decode(&record.value));
+        let may_be_stale = record.as_ref().is_some_and(|record| record.may_be_stale);
+        let (version, entry) =
+            (record.map(|record| record.version), content.as_ref().map(|record| record.entry));
         let found = Found { version: version.clone(), entry, may_be_stale };
         self.contender.on_read(&self.timing, now, found);
         self.rivals.on_read(now, self.timing.lease, content.as_ref(), may_be_stale);
@@ -356,6 +360,8 @@ impl Arbiter {
             let is_known = is_held && ctx.is_healthy(record.short_id);
             let is_alone =
                 !self.contender.is_holding() && ctx.members.healthy_others().next().is_none();
+            // The record lists members. Contacting them joins a new node, and reunites a divided
+            // cluster.
             if !self.policy.lacks_peers && !is_known && (is_held || is_alone) {
                 // A stale record may be a copy, with the addresses of another cluster.
                 let addresses = if may_be_stale { &mut self.queries } else { &mut self.contacts };
@@ -387,6 +393,7 @@ impl Arbiter {
         {
             self.contender.note_written(latest.term, latest.sequence, at);
         }
+        // A newly read entry has its full waits, even if its holder is known to have exited.
         for will in self.wills.iter() {
             self.contender.note_exit(will.owner.instance);
         }
@@ -403,6 +410,7 @@ impl Arbiter {
         let lease = self.timing.lease;
         let mut marked = record.clone();
         if !self.rivals.shares_key(&record.keys) {
+            // The holder belongs to a cluster with other keys.
             let mark = self.rivals.new_mark(now, lease, record, ctx.name());
             marked.rival = mark.filter(|_| ctx.settings.leader_eligible).or(marked.rival);
         } else if ctx.is_healthy(record.short_id) {
@@ -465,10 +473,10 @@ impl Arbiter {
     /// Returns whether a tenure is one of this node's store. The id of the last confirmed tenure counts too,
     /// because an idle node does not notice that a restart has changed the id.
     fn is_confirmed(&self, term: u64, store_id: Option<u64>) -> bool {
-        term == self.announcements.term()
-            || store_id.is_some()
-                && [self.identity.id(), self.announcements.store_id].contains(&store_id)
-            || self.watch.has_voters()
+        let is_known_store = store_id.is_some()
+            && [self.identity.id(), self.announcements.store_id].contains(&store_id);
+        // A leader that voters have elected has no store.
+        term == self.announcements.term() || is_known_store || self.watch.has_voters()
     }
 
     fn store_announcement(
@@ -505,7 +513,8 @@ impl Arbiter {
     /// Arms the timer if a change of this member can matter.
     pub(crate) fn on_member_changed(&self, ctx: &mut Context, now: Time, id: MemberId) {
         let Some(member) = ctx.members.get(id) else { return };
-        let is_named = self.announcements.latest().is_some_and(|it| it.0.leader == member.short_id);
+        let is_named =
+            self.announcements.latest().is_some_and(|(latest, _)| latest.leader == member.short_id);
         let is_wanted = member.candidacy.seeks && self.contender.is_holding();
         if is_named || is_wanted || member.is_lighthouse {
             ctx.timers.arm(now, CoordinationTimer::Arbiter);
@@ -520,9 +529,10 @@ impl Arbiter {
         local: ArbiterConditions,
     ) -> ArbiterEffects {
         let assigner_changed = self.report_leader(ctx, now);
-        let next = match self.contender.is_holding() {
-            true => self.hold(ctx, now, local),
-            false => self.stand_by(ctx, now, local),
+        let next = if self.contender.is_holding() {
+            self.hold(ctx, now, local)
+        } else {
+            self.stand_by(ctx, now, local)
         };
         let claims = self.claims.update(ctx, now, self.may_decide());
         self.claims.budget.expire(now);
@@ -542,11 +552,12 @@ impl Arbiter {
     fn report_leader(&mut self, ctx: &mut Context, now: Time) -> bool {
         let has_tenure = self.contender.tenure(&self.timing).is_some();
         let holder = self.announcements.announced(ctx, now, has_tenure);
-        let holder =
-            holder.filter(|(_, it)| it.scope != SUCCEEDS && self.wills.get(it.leader).is_none());
-        let assigner = holder.map(|(_, it)| (it.leader, it.term));
-        let leader =
-            holder.filter(|(id, it)| it.scope == LEADS && (*id != SELF || self.holder.leads()));
+        let holder = holder.filter(|(_, latest)| {
+            latest.scope != SUCCEEDS && self.wills.get(latest.leader).is_none()
+        });
+        let assigner = holder.map(|(_, latest)| (latest.leader, latest.term));
+        let leader = holder
+            .filter(|(id, latest)| latest.scope == LEADS && (*id != SELF || self.holder.leads()));
         if leader.is_some() || (holder.is_some() && self.heard_at.is_some()) {
             self.heard_at = self.announcements.latest().map(|(_, at)| at);
         }

@@ -124,6 +124,8 @@ impl LeaderRecord {
     pub(super) fn encode(&self) -> String {
         let Entry { term, sequence, owner, leads, waits } = self.entry;
         let millis = |wait: Duration| wait.as_micros().div_ceil(1000);
+        // Version 0.2.0 ignores `jobs`, so `waits` makes it wait longer. The real wait is in
+        // `jobs`.
         let permits = waits.permits.max(self.jobs.map_or(Duration::ZERO, JobTerms::legacy_wait));
         let mut text = format!(
             "format=1 term={term} sequence={sequence} owner={} writer={} member={} leads={leads} \
@@ -222,7 +224,7 @@ pub(super) fn field<'a>(text: &'a str, name: &str) -> Option<&'a str> {
 }
 
 fn join(items: &[impl Display]) -> String {
-    Vec::from_iter(items.iter().map(ToString::to_string)).join(",")
+    items.iter().map(ToString::to_string).collect::<Vec<_>>().join(",")
 }
 
 fn list<T: FromStr>(text: &str, most: usize) -> Option<Vec<T>> {

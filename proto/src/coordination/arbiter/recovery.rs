@@ -29,6 +29,7 @@ impl HoldDoubt {
         let Some(record) = leader else {
             return from_now(if has_existed { lease } else { Duration::ZERO });
         };
+        // A damaged record proves nothing about the time of the loss.
         let Some(content) = LeaderRecord::decode(&record.value) else { return from_now(lease) };
         let longest = from_now(lease.max(content.entry.waits.lead));
         if record.may_be_stale {
@@ -41,8 +42,8 @@ impl HoldDoubt {
     }
 }
 
-/// Returns a token above those that were lost, if a recovery is `needed`. They have followed the stored one, or the
-/// clock of a server that may have been replaced.
+/// Returns a token above all lost ones, if a recovery is `needed`. Those have followed the stored
+/// token, or the clock of a server that may have been replaced.
 pub(super) fn token_above_lost(stored: u64, needed: Duration, wall_micros: u64) -> u64 {
     if needed.is_zero() {
         return stored;

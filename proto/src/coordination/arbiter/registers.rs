@@ -2,6 +2,10 @@
 //! and several records share a round trip. The requests for a moved record go to [`RowRegisters`].
 //!
 //! Holds expire by the store's clock. A holder counts from the moment at which it sent the read of that clock.
+//!
+//! Up to [`WIDTH`] records share a read and then a write. Renewals go first, and new calls get
+//! every fourth turn unless that endangers a lease. A node renews all its leases in one record at
+//! the same instant, with one write.
 
 use std::collections::VecDeque;
 use std::time::Duration;
@@ -147,7 +151,8 @@ impl StoreRegisters {
         queue.requests.push(Pending { key, request, delay: None });
     }
 
-    /// Takes the results of the rows, and the requests that belong here after all.
+    /// Takes the results of the rows, and the requests whose records have turned out not to have
+    /// moved.
     pub(super) fn take_from_rows(&mut self, now: Time) {
         self.responses.append(&mut self.rows.responses);
         for (key, request) in std::mem::take(&mut self.rows.returned) {
@@ -160,6 +165,7 @@ impl StoreRegisters {
         }
     }
 
+    /// Removes the request of a caller. Returns whether one of its writes may still take effect.
     pub(super) fn cancel(&mut self, key: ClaimKey, caller: u64) -> bool {
         if self.rows.cancel(key, caller) {
             return true;
@@ -230,7 +236,7 @@ impl StoreRegisters {
         self.listing.tickets.len()
     }
 
-    /// Sends the requests that are due. Returns the time of the next thing to do.
+    /// Sends the requests that are due. Returns when to call this again.
     pub(super) fn update(&mut self, ctx: &mut Context, now: Time) -> Time {
         self.rows.update(ctx, now, &self.store).min(self.take_turn(ctx, now))
     }
@@ -244,17 +250,17 @@ impl StoreRegisters {
         let ready_at = self.lane.ready_at(FIRST_PAUSE * 25, LONGEST_PAUSE);
         // With a distant store, some renewal is always due. They give way unless that endangers a lease.
         let longest_wait = ctx.lease() * 2 / 5;
-        let renewals_yield = self.urgent_turns >= URGENT_TURNS
-            && !self
-                .queues
-                .values()
-                .any(|queue| queue.is_urgent() && now.since(queue.not_before) > longest_wait);
+        let is_endangered =
+            |queue: &RecordQueue| queue.is_urgent() && now.since(queue.not_before) > longest_wait;
+        let renewals_yield =
+            self.urgent_turns >= URGENT_TURNS && !self.queues.values().any(is_endangered);
+        // Turns are ordered by their due time, their priority, and how long they have waited.
         let turn = |(index, queue): (&u8, &RecordQueue)| {
             let goes_last = queue.is_urgent() == renewals_yield;
             (queue.due(&self.budget).max(now), goes_last, queue.not_before, *index)
         };
-        let mut turns =
-            Vec::from_iter(self.queues.iter().filter(|_| self.store.may_decide).map(turn));
+        let mut turns: Vec<_> =
+            self.queues.iter().filter(|_| self.store.may_decide).map(turn).collect();
         if self.listings() > 0 {
             let (due, Listing { next, read_at, .. }) =
                 (self.budget.next_read().max(now), &self.listing);
@@ -263,6 +269,8 @@ impl StoreRegisters {
             let indices = *next..SHELVES.max(next + 1);
             turns.extend(indices.map(|index| (due, !renewals_yield, *read_at, index)));
         }
+        // After a failure, the last record is read even without calls, to notice the end of the
+        // outage.
         turns.push((self.lane.probe_at().max(now), true, Time::NEVER, self.last_index));
         turns.compact_sort();
         let due = turns.first().map_or(Time::NEVER, |(due, ..)| ready_at.max(*due));
@@ -379,12 +387,13 @@ impl StoreRegisters {
         (queue.not_before, queue.pause) = (now, Duration::ZERO);
         queue.conflicts = 0;
         queue.requests.retain(|Pending { request, .. }| {
-            let result = results.remove(&request.operation.caller);
-            result.map(|result| self.responses.push_back(request.response(basis, result))).is_none()
+            let Some(result) = results.remove(&request.operation.caller) else { return true };
+            self.responses.push_back(request.response(basis, result));
+            false
         });
     }
 
-    /// Returns the record if it has requests to decide.
+    /// Handles the read of a record. Returns its content if requests or a probe need it.
     fn on_read(
         &mut self,
         ctx: &mut Context,
@@ -403,7 +412,8 @@ impl StoreRegisters {
             }
             return None;
         }
-        let Some(mut shelf) = record.map_or(Some(Shelf::default()), |it| Shelf::decode(&it.value))
+        let Some(mut shelf) =
+            record.map_or(Some(Shelf::default()), |record| Shelf::decode(&record.value))
         else {
             let name = name_of(index);
             let reason = format!(
@@ -426,6 +436,8 @@ impl StoreRegisters {
         let may_be_stale = record.is_some_and(|record| record.may_be_stale);
         let is_reliable = record.is_some() && !may_be_stale;
         let seen = self.seen.get_or_default(index);
+        // Tokens must keep rising even if the record was lost, or version 0.2.0 has dropped the
+        // field.
         shelf.token = shelf.token.max(seen.token);
         if is_reliable {
             *seen = SeenRecord { writes: shelf.writes, token: shelf.token };
@@ -435,13 +447,12 @@ impl StoreRegisters {
             return None; // a listing writes nothing
         }
         let version = snapshot.record.map(|record| record.version);
-        let recovery = match has_lost_writes {
-            true => Some(ctx.lease()),
-            false => is_reliable.then_some(Duration::ZERO),
-        };
+        let recovery =
+            if has_lost_writes { Some(ctx.lease()) } else { is_reliable.then_some(Duration::ZERO) };
         Some(ShelfRead { index, shelf, version, may_be_stale, recovery, began, time })
     }
 
+    /// Handles a record that has moved to rows, and passes its requests to those.
     fn on_marker(&mut self, now: Time, index: u8, clock: Duration) {
         self.moved.insert(index);
         self.contention.remove(&index);
@@ -481,6 +492,7 @@ impl StoreRegisters {
         let may_still_write = self.lane.may_still_write(&name_of(index), expected.as_deref());
         // Only a write can show that writes work again.
         let mut writes = now >= self.lane.probe_at();
+        // A write makes a stale record reliable again.
         writes |= shelf.recover(time, recovery, ctx.wall_micros(now)) || may_be_stale;
         let mut results = PagedMap::new();
         let queue = self.queues.get_mut(&index).filter(|_| self.store.may_decide);
@@ -488,12 +500,14 @@ impl StoreRegisters {
         for Pending { key, request, delay } in
             queue.into_iter().flat_map(|queue| &mut queue.requests)
         {
+            // New calls leave the record to another node's overdue renewal.
             if now < yields_until && request.operation.is_seeking() && !request.has_written {
                 continue;
             }
             if let Some(row) = shelf.rows.get(key).filter(|_| has_conflicts) {
                 self.responses.extend(request.conflict_notice(now, &row.value));
             }
+            // An earlier write with an unknown result could still succeed. This one rules that out.
             writes |= request.has_written && may_still_write;
             *delay = delay.map(Delay::ended);
             let admit = |ctx: &mut _, account: &mut _, demand: &_| {
@@ -507,18 +521,18 @@ impl StoreRegisters {
                     results.insert(request.operation.caller, Ok(verdict));
                 }
                 ShelfOutcome::Unchanged(result) => {
-                    _ = results.insert(request.operation.caller, result);
+                    results.insert(request.operation.caller, result);
                 }
                 ShelfOutcome::Delayed(new) => *delay = Some(new),
             }
         }
-        if results
-            .values()
-            .any(|it| it.as_ref().is_err_and(|error| error.code() == ErrorCode::Busy))
-        {
+        let is_full = |result: &Result<Verdict>| {
+            result.as_ref().is_err_and(|error| error.code() == ErrorCode::Busy)
+        };
+        if results.values().any(is_full) {
             self.budget.full_at = Some(now);
         }
-        // A full record may get no other write.
+        // A full record may get no other write, which would leave its rows unshortened.
         writes |= shelf.shorten_rows(time) && results.values().any(Result::is_err);
         if !writes {
             self.complete(now, index, results, began);

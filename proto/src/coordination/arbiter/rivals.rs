@@ -4,6 +4,10 @@
 //! A change of the key looks just like a stray process, so the later cluster may lead when the earlier one
 //! is gone. It names that cluster in its writes, and releases the record if a node of it asks. Exclusion does
 //! not depend on anything here.
+//!
+//! A node that waits for a holder with other keys rewrites the record with the same entry and a
+//! *mark*. The holder reports the mark, and releases the record if the mark is from the earlier
+//! cluster.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -45,8 +49,10 @@ pub(super) struct Rivals {
 }
 
 impl Rivals {
+    /// Returns whether a node with these keys belongs to this node's cluster.
     pub(super) fn shares_key(&self, others: &[u16]) -> bool {
-        self.keys.iter().any(|id| others.contains(id)) || self.keys.is_empty() && others.is_empty()
+        let both_lack_keys = self.keys.is_empty() && others.is_empty();
+        both_lack_keys || self.keys.iter().any(|id| others.contains(id))
     }
 
     /// Returns whether the writer of a record concedes precedence to this node's cluster.
@@ -65,6 +71,7 @@ impl Rivals {
             Some(record) if self.shares_key(&record.keys) => {
                 self.on_own_record(now, record);
                 let mark = record.rival.clone().filter(|_| !may_be_stale);
+                // The holder's own repetition of a mark must not renew it.
                 if let Some(mark) = mark.filter(|mark| self.repeated_mark(now, lease) != Some(mark))
                 {
                     self.mark = Some((mark, now));
@@ -87,6 +94,8 @@ impl Rivals {
         self.foreign = None;
     }
 
+    /// Handles a record that another cluster has written. Unless this node's cluster has
+    /// precedence, that one becomes the earlier cluster.
     fn on_foreign_record(&mut self, now: Time, record: &LeaderRecord, may_be_stale: bool) {
         (self.took_over, self.mark) = (None, None);
         if self.is_established || self.precedes(record) {
@@ -101,7 +110,7 @@ impl Rivals {
             earlier.keys.truncate(limits::KEYS);
             earlier.hosts = earlier.hosts.max(earliest.hosts);
         }
-        // A cluster shrinks before it stops.
+        // The highest number of hosts counts, because a cluster shrinks before it stops.
         earlier.hosts = earlier.hosts.max(self.earlier.as_ref().map_or(0, |before| before.hosts));
         self.earlier = Some(earlier);
         let id = (record.entry.term, record.entry.sequence, may_be_stale);
@@ -141,7 +150,8 @@ impl Rivals {
         self.mark.take_if(|(_, at)| now > *at + lease * 5);
     }
 
-    /// A holder repeats a mark for one lease. Its standbys thereby see it, and further rivals add none.
+    /// Returns the mark that the holder repeats, for one lease. Its standbys thereby see the mark,
+    /// and further rivals add none.
     fn repeated_mark(&self, now: Time, lease: Duration) -> Option<&RecordRival> {
         self.mark.as_ref().filter(|(_, at)| now < *at + lease).map(|(mark, _)| mark)
     }
@@ -167,6 +177,7 @@ impl Rivals {
     /// Fills in the fields about keys and other clusters, for a write of this node.
     pub(super) fn complete(&self, now: Time, lease: Duration, record: &mut LeaderRecord) {
         let is_settled = self.took_over.is_some_and(|at| now > at + PRECEDENCE);
+        // The writer stops conceding once it runs on several hosts. See `PRECEDENCE`.
         let may_be_stray = record.hosts() <= 1;
         record.keys.clone_from(&self.keys);
         record.earlier = self

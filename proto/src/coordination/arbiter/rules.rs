@@ -28,10 +28,8 @@ impl Timing {
     /// Returns the durations for a lease of this length.
     #[must_use]
     pub fn of(lease: Duration) -> Self {
-        let outlast = |span: Duration| match span.is_zero() {
-            true => span,
-            false => DriftBounds::of(span).record,
-        };
+        let outlast =
+            |span: Duration| if span.is_zero() { span } else { DriftBounds::of(span).record };
         Self {
             lease,
             authority: arbiter_authority_of(lease),
@@ -128,8 +126,11 @@ pub enum Stage {
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 struct Hold {
     term: u64,
+    /// The sequence of its first write. Entries of this node with a lower one belong to earlier
+    /// attempts.
     first_sequence: u32,
     stage: Stage,
+    /// When the rights of the earlier holders end.
     inherited: Expiry<Time>,
     /// Whether a write is unconfirmed that replaces a missing or stale record.
     is_blind: bool,
@@ -235,7 +236,8 @@ impl<V: Clone + Eq> Contender<V> {
     /// Returns the rights of this node, until [`expire`](Self::expire) or [`end`](Self::end) ends them.
     #[must_use]
     pub fn tenure(&self, timing: &Timing) -> Option<Tenure> {
-        let hold = self.hold.as_ref().filter(|it| it.stage > Stage::Waiting && !it.is_ended)?;
+        let hold =
+            self.hold.as_ref().filter(|hold| hold.stage > Stage::Waiting && !hold.is_ended)?;
         let (term, stage, inherited, renewed) =
             (hold.term, hold.stage, hold.inherited, hold.renewed?);
         Some(Tenure {
@@ -262,10 +264,13 @@ impl<V: Clone + Eq> Contender<V> {
 
     /// Ends the tenure, or the attempt to get one. The next write releases the record.
     pub fn end(&mut self) {
-        // A write that replaces another node's entry can still succeed. Successors then wait a lease.
         let is_own = self.seen.as_ref().is_some_and(|(found, _)| self.is_own(found));
-        self.hold.take_if(|_| !is_own);
-        self.hold.iter_mut().for_each(|hold| hold.is_ended = true);
+        match &mut self.hold {
+            Some(hold) if is_own => hold.is_ended = true,
+            // There is nothing to release. A write that replaces another node's entry can still
+            // succeed, and successors then wait a lease.
+            Some(_) | None => self.hold = None,
+        }
     }
 
     /// Records a term that another node has announced.
@@ -283,7 +288,9 @@ impl<V: Clone + Eq> Contender<V> {
     /// Records that the entry with this term and sequence had been written at this time.
     pub fn note_written(&mut self, term: u64, sequence: u32, at: Time) {
         if let Some((found, since)) = &mut self.seen
-            && found.reliable().is_some_and(|it| (it.term, it.sequence) == (term, sequence))
+            && found
+                .reliable()
+                .is_some_and(|entry| (entry.term, entry.sequence) == (term, sequence))
         {
             *since = at.min(*since);
         }
@@ -292,6 +299,7 @@ impl<V: Clone + Eq> Contender<V> {
     /// Records that a process has exited. Its permits can still be valid.
     pub fn note_exit(&mut self, instance: u64) {
         let entry = self.seen.as_mut().and_then(|(found, _)| found.entry.as_mut());
+        // A holder that does not lead yet states the waits of its predecessor, which may still run.
         if let Some(entry) = entry.filter(|entry| entry.owner == Some(instance) && entry.leads) {
             (entry.waits.authority, entry.waits.lead) = (Duration::ZERO, Duration::ZERO);
         }
@@ -344,16 +352,22 @@ impl<V: Clone + Eq> Contender<V> {
         let (found, _) = self.seen.as_ref().filter(|_| !self.is_outdated)?;
         let hold = self.hold.as_mut()?;
         hold.is_blind |= found.reliable().is_none();
+        // The term is fixed once the holder has used it.
         if hold.stage == Stage::Waiting {
             hold.term = hold.term.max(lowest_term);
         }
         let inherited = hold.inherited.map(|until| until.since(now));
         let waits = if hold.is_blind {
+            // The predecessor is unknown, and may have had the longest lease that this node knows
+            // of.
             Expiry::all(timing.lease.max(self.foreign_wait))
         } else if hold.is_ended {
+            // After a release, only the permits of this node outlast the inherited waits.
             let own = hold.renewed.map_or(Time::ZERO, |at| at + timing.lease).since(now);
             Expiry { permits: inherited.permits.max(own), ..inherited }
         } else {
+            // Each write includes the inherited waits, so they hold through any number of
+            // takeovers.
             Expiry {
                 authority: inherited.authority.max(timing.authority),
                 lead: inherited.lead.max(timing.lease),
@@ -374,13 +388,17 @@ impl<V: Clone + Eq> Contender<V> {
     pub fn on_written(&mut self, timing: &Timing, now: Time, write: &Write<V>, version: V) {
         let (version, entry) = (Some(version), write.entry);
         self.seen = Some((Found { version, entry: Some(entry), may_be_stale: false }, now));
+        // A response that arrives after the end of the lease must not revive the tenure.
         self.expire(timing, now);
         self.confirm(timing, now);
-        self.hold.take_if(|_| entry.owner.is_none());
+        if entry.owner.is_none() {
+            self.hold = None; // the release is complete
+        }
         let is_in_time = now < write.sent + timing.lease - timing.guard;
         let Some(hold) = self.hold.as_mut().filter(|hold| !hold.is_ended && is_in_time) else {
             return;
         };
+        // The lease counts from the sending, which precedes the start of any successor's wait.
         hold.renewed = Some(write.sent);
         if write.sent >= hold.inherited.authority {
             hold.stage =
@@ -411,6 +429,8 @@ impl<V: Clone + Eq> Contender<V> {
                 }
             }
             let continues = |hold: &Hold| match hold.stage {
+                // No write of this node has succeeded yet, and the record is still the one to
+                // replace.
                 Stage::Waiting => is_same && !hold.is_ended,
                 // No other node can have taken the record before it was deleted or lost.
                 Stage::Assigning | Stage::Leading => {
@@ -420,6 +440,8 @@ impl<V: Clone + Eq> Contender<V> {
             self.hold.take_if(|hold| !continues(hold));
         }
         self.is_outdated = false;
+        // The waits count from the first read of a version, so reading it again must not restart
+        // them.
         if !is_same {
             self.seen = Some((found, now));
         }
@@ -427,16 +449,17 @@ impl<V: Clone + Eq> Contender<V> {
 
     /// Returns whether the present hold has written this entry.
     fn is_own(&self, found: &Found<V>) -> bool {
-        let both = found.reliable().zip(self.hold.as_ref());
-        both.is_some_and(|(it, hold)| {
-            it.owner == Some(self.me) && it.sequence >= hold.first_sequence
-        })
+        let (Some(entry), Some(hold)) = (found.reliable(), &self.hold) else { return false };
+        entry.owner == Some(self.me) && entry.sequence >= hold.first_sequence
     }
 
     /// Records that a write of the present hold has succeeded.
     fn confirm(&mut self, timing: &Timing, now: Time) {
         let Some(hold) = self.hold.as_mut().filter(|hold| hold.is_blind) else { return };
         hold.is_blind = false;
+        // An unknown node may have held the record until now, unless this one has kept its
+        // authority throughout. The wait for that node starts now, and ends an earlier tenure of
+        // this one.
         if !hold.has_authority(timing, now) {
             let wait = (timing.outlast)(timing.lease).max(self.foreign_wait);
             hold.inherited = Expiry::all(now + wait);

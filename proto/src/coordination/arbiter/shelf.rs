@@ -89,6 +89,8 @@ impl Shelf {
         self.rows.iter().map(move |(key, row)| (*key, row.content(time.earliest)))
     }
 
+    /// Removes the expired rows. A lock whose holder is due a reprieve stays for up to
+    /// [`LONGEST_OUTAGE`].
     pub(super) fn remove_expired(&mut self, ctx: &Context, store: &StoreState, time: ReadTime) {
         self.rows.retain(|_, row| {
             let expired_for = time.earliest.checked_sub(Duration::from_millis(row.kept_until));
@@ -153,11 +155,9 @@ impl Shelf {
             is_vacant(&content.value) || (is_queued && new.value.len() > content.value.len());
         // Locks must not keep a job from starting, by their size or by their rate.
         let starts_job = operation.is_for_job() && !is_queued;
-        if row_bytes > MOST_BYTES
-            || (is_new
-                && !starts_job
-                && !others.fits(&new.value, size, FULL_BYTES, TASK_RESERVE_BYTES))
-        {
+        let lacks_capacity =
+            is_new && !starts_job && !others.fits(&new.value, size, FULL_BYTES, TASK_RESERVE_BYTES);
+        if row_bytes > MOST_BYTES || lacks_capacity {
             return ShelfOutcome::Unchanged(Err(full()));
         }
         let is_holder = matches!(verdict, Verdict::Held { .. });
@@ -172,7 +172,8 @@ impl Shelf {
                 return ShelfOutcome::Delayed(delay);
             }
         }
-        // A time that only counts on must not gain the uncertainty of the clock again.
+        // A new span counts from the latest time that the clock can have. An unchanged one keeps
+        // its end, or each write would prolong it by the uncertainty of the clock.
         let until = |span: Duration, before: Duration| match span {
             Duration::ZERO => 0,
             _ if span == before => (time.earliest + span).as_millis() as u64,
@@ -201,7 +202,8 @@ impl Shelf {
     fn holders_with(&self, caller: u64, time: ReadTime) -> usize {
         let now_millis = time.earliest.as_millis() as u64;
         let held = self.rows.values().filter(|row| row.held_until > now_millis);
-        let mut nodes = PagedSet::from_iter([caller as u32]);
+        let mut nodes = PagedSet::new();
+        nodes.insert(caller as u32);
         nodes.extend(held.filter_map(|row| holder_of(&row.value)).map(|holder| holder as u32));
         nodes.len()
     }
@@ -251,7 +253,7 @@ mod tests {
     fn format_1_has_the_documented_text_and_a_part_of_it_is_rejected() {
         let row = ShelfRow { held_until: 2, kept_until: 3, value: [4, 5].into() };
         let shelf =
-            Shelf { writes: 9, rows: PagedMap::from_iter([([1; 16], row)]), ..Shelf::default() };
+            Shelf { writes: 9, rows: [([1; 16], row)].into_iter().collect(), ..Shelf::default() };
         let text =
             "format=1 writes=9 count=1 rows=AQEBAQEBAQEBAQEBAQEBAQIAAAAAAAAAAwAAAAAAAAACAAQF";
         assert_eq!((&*shelf.encode(), Shelf::decode(text)), (text, Some(shelf)));

@@ -56,7 +56,7 @@ impl Arbiter {
         }
     }
 
-    /// Reads or takes the record if that is due. Returns the time of the next request.
+    /// Reads or takes the record if that is due. Returns when to call this again.
     pub(super) fn stand_by(
         &mut self,
         ctx: &mut Context,
@@ -67,15 +67,18 @@ impl Arbiter {
             self.is_standby = false;
             return Time::NEVER;
         }
-        let (lease, may_lead) = (self.timing.lease, self.watch.obstacle(ctx, local).is_none());
+        let lease = self.timing.lease;
+        let may_lead = self.watch.obstacle(ctx, local).is_none();
         let rank = if may_lead { self.candidates(ctx).rank() } else { STANDBYS as u32 };
         self.is_standby = rank < STANDBYS as u32;
         let (turn, pause) = self.turn(ctx, rank);
         let turn = turn.max(self.precedence.until.unwrap_or(Time::ZERO));
         let read_at =
             self.read_at.filter(|_| !self.contender.must_read() && !self.lane.needs_read());
-        let (read, take) = match read_at {
+        // A node takes the record only after a read that follows its turn.
+        let (next_read, next_take) = match read_at {
             None => (now, Time::NEVER),
+            // A standby also reads once per lease before its turn.
             Some(at) if at < turn && self.is_standby => (turn.min(at + lease), Time::NEVER),
             Some(at) if at < turn => (turn, Time::NEVER),
             Some(at) if may_lead => {
@@ -83,8 +86,8 @@ impl Arbiter {
             }
             Some(at) => (at + lease, Time::NEVER),
         };
-        let read = read.min(self.identity.next_read());
-        let take = take.max(self.rivals.defers_until(lease));
+        let next_read = next_read.min(self.identity.next_read());
+        let next_take = next_take.max(self.rivals.defers_until(lease));
         let poll = match self.read_at {
             _ if self.has_lost_contact => now,
             // No announcement reports a release.
@@ -95,17 +98,18 @@ impl Arbiter {
         };
         let poll = poll.min(self.job_view.next_read(lease));
         // Each read postpones the takeover.
-        let read = if poll < take - self.timing.step() * 2 { read.min(poll) } else { read };
+        let next_read =
+            if poll < next_take - self.timing.step() * 2 { next_read.min(poll) } else { next_read };
         let longest = if self.is_standby || self.job_view.interest >= Interest::Locking {
             lease / 5
         } else {
             lease
         };
-        let due = read.min(take).max(self.lane.ready_at(self.timing.step(), longest));
+        let due = next_read.min(next_take).max(self.lane.ready_at(self.timing.step(), longest));
         if now < due {
             return due;
         }
-        if read <= take {
+        if next_read <= next_take {
             self.send(ctx, now, None);
             return Time::NEVER;
         }
@@ -122,7 +126,7 @@ impl Arbiter {
         };
         let holder = ctx.members.other_by_short_id(latest.leader);
         let is_alive = holder.and_then(|id| ctx.members.status_of(id)) == Some(Status::Alive);
-        let is_own_release = self.record.as_ref().is_some_and(|it| it.name == ctx.name())
+        let is_own_release = self.record.as_ref().is_some_and(|record| record.name == ctx.name())
             && self.holder.has_written();
         let is_transfer = self.record.as_ref().is_some_and(|record| record.is_transfer);
         let awaits_visitor = (is_transfer && !ctx.is_healthy(latest.leader))
@@ -155,6 +159,7 @@ impl Arbiter {
                  {millis} ms, until any earlier lease has expired"
             ));
         }
+        // The handover note is in a released record, or in the will of its holder.
         let note = self.record.as_ref().and_then(|record| match record.entry.owner {
             None => Some(&record.note),
             Some(owner) => {
@@ -165,9 +170,12 @@ impl Arbiter {
         });
         let terms = self.record.as_ref().and_then(|record| record.jobs);
         self.job_policy.inherit(ctx, now, self.record.as_ref());
+        // A note for locks is valid only together with the terms.
         let note = note.filter(|note| terms.is_some() || !is_note_for_locks(note));
-        let is_transfer =
-            self.record.as_ref().is_some_and(|it| it.is_transfer && it.short_id == ctx.short_id());
+        let is_transfer = self
+            .record
+            .as_ref()
+            .is_some_and(|record| record.is_transfer && record.short_id == ctx.short_id());
         self.holder.begin(now, note.filter(|note| !note.is_empty()).cloned(), is_transfer);
         self.contender.take(now);
     }

@@ -18,7 +18,8 @@ const LONGEST_READ_PROBE: Duration = Duration::from_secs(5);
 const LONGEST_WRITE_PROBE: Duration = Duration::from_secs(15);
 /// Number of failures in a row that a new connection would have ended.
 const LASTING_FAILURES: u32 = 4;
-/// Maximum time by which a node's wall clock corrects that of an API server. A wrong clock prolongs holds by it.
+/// Maximum time by which a node's wall clock corrects that of an API server. A wrong clock prolongs
+/// holds by at most this time.
 const CLOCK_CORRECTION: Duration = Duration::from_secs(30);
 
 /// A request to the store. The driver reports exactly one result for each.
@@ -181,7 +182,8 @@ pub enum StoreResponse {
     Conflict,
     /// The request has failed for this reason. A write may have taken effect, or may still do so.
     Failed(String),
-    /// The same after the timeout.
+    /// No response has arrived within the timeout. A write may have taken effect, or may still do
+    /// so.
     TimedOut,
     /// The result for each record of the request, in its order.
     Each(Vec<Self>),
@@ -249,6 +251,7 @@ impl Lane {
         (self.failure, self.failures) = (None, 0);
     }
 
+    /// Forgets a failure unless it was that of a read.
     pub(super) fn clear_write_failure(&mut self) {
         if !self.needs_read() {
             self.clear_failure();
@@ -289,11 +292,12 @@ impl Lane {
 
     /// Returns whether an earlier write can still take effect on a record that was just read with this version.
     pub(super) fn may_still_write(&self, name: &str, version: Option<&str>) -> bool {
+        // A missing record can be created by any write that has expected none.
         self.expected.get(name).is_some_and(|last| version.is_none() || last.as_deref() == version)
     }
 
-    /// The first timeout leaves time to renew a lease on a new connection. It doubles with each timeout, so that
-    /// a slow store is still usable.
+    /// Returns the timeout of the next request. The first one leaves time to renew a lease on a new
+    /// connection. It doubles with each timeout, so that a slow store is still usable.
     pub(super) fn timeout(&self, lease: Duration) -> Duration {
         (lease * 3 / 10).saturating_mul(1 << self.timeouts.min(16)).min(lease.max(LONGEST_TIMEOUT))
     }
@@ -320,7 +324,7 @@ impl Lane {
         response: &StoreResponse,
     ) -> Option<Time> {
         let Sent { began, timeout, is_write, .. } =
-            self.in_flight.take_if(|it| it.token == token)?;
+            self.in_flight.take_if(|sent| sent.token == token)?;
         self.ended = now;
         match response.failure() {
             Some(StoreResponse::Failed(reason)) => self.fail(reason, is_write),

@@ -39,8 +39,11 @@ pub struct ArbiterTrouble {
 /// A holder of the record that is not a healthy member.
 struct Stranger {
     short_id: u32,
-    /// The sequence of its latest write, and the times of the first and the latest one that were seen.
-    writes: (u32, Time, Time),
+    /// The sequence of its latest write.
+    sequence: u32,
+    /// When this node read its first write, and its latest one.
+    first_write_at: Time,
+    last_write_at: Time,
     name: Arc<str>,
     has_other_keys: bool,
 }
@@ -72,7 +75,7 @@ impl TroubleWatch {
     pub(super) fn update(&mut self, ctx: &Context, now: Time, unreached_seeds: Option<&str>) {
         let mut members = ctx.members.iter().map(|(_, member)| member);
         // A dead voter may still run on the other side of a partition.
-        let voter = members.find(|it| it.is_lighthouse && it.status != Status::Left);
+        let voter = members.find(|member| member.is_lighthouse && member.status != Status::Left);
         let lease = ctx.lease();
         self.voter = match voter {
             Some(voter) => Some((Arc::clone(&voter.identity.name), now)),
@@ -85,7 +88,9 @@ impl TroubleWatch {
             Some((name, _)) => Some(format!("leases of the voter {name} can still be valid")),
             None => unreached_seeds.filter(|_| !self.has_reached_seeds).map(str::to_owned),
         };
-        self.stranger.take_if(|it| ctx.is_healthy(it.short_id) || now > it.writes.2 + lease * 3);
+        self.stranger.take_if(|stranger| {
+            ctx.is_healthy(stranger.short_id) || now > stranger.last_write_at + lease * 3
+        });
     }
 
     /// Handles a reliable record that was read.
@@ -97,23 +102,31 @@ impl TroubleWatch {
         has_other_keys: bool,
     ) {
         let LeaderRecord { entry, short_id, .. } = record;
-        let earlier = self.stranger.take().filter(|it| it.short_id == *short_id);
+        let earlier = self.stranger.take().filter(|stranger| stranger.short_id == *short_id);
         if entry.owner.is_none() || ctx.is_healthy(*short_id) {
             return;
         }
-        let writes = match earlier.map(|it| it.writes) {
-            Some(writes) if writes.0 == entry.sequence => writes,
-            Some((_, first, _)) => (entry.sequence, first, now),
-            None => (entry.sequence, now, now),
+        let (first_write_at, last_write_at) = match earlier {
+            Some(earlier) if earlier.sequence == entry.sequence => {
+                (earlier.first_write_at, earlier.last_write_at)
+            }
+            Some(earlier) => (earlier.first_write_at, now),
+            None => (now, now),
         };
-        self.stranger =
-            Some(Stranger { short_id: *short_id, writes, name: record.label(), has_other_keys });
+        self.stranger = Some(Stranger {
+            short_id: *short_id,
+            sequence: entry.sequence,
+            first_write_at,
+            last_write_at,
+            name: record.label(),
+            has_other_keys,
+        });
     }
 
     /// Returns whether a node has held the record for a while without becoming a member.
     pub(super) fn has_lasting_stranger(&self, lease: Duration) -> bool {
-        self.stranger.as_ref().is_some_and(|Stranger { writes: (_, first, latest), .. }| {
-            latest.since(*first) >= lease / 2
+        self.stranger.as_ref().is_some_and(|stranger| {
+            stranger.last_write_at.since(stranger.first_write_at) >= lease / 2
         })
     }
 
@@ -143,7 +156,8 @@ impl TroubleWatch {
         let is_brief = failures == 1;
         match (trouble, self.warned) {
             (Some(_), _) if is_brief => {}
-            (Some(it), Some((title, at))) if it.title == title && now < at + WARNING_INTERVAL => {}
+            (Some(new), Some((title, at))) if new.title == title && now < at + WARNING_INTERVAL => {
+            }
             (Some(ArbiterTrouble { title, detail, fix }), _) => {
                 ctx.warn(format!("{}: {title}: {detail}; {fix}", ctx.name()));
                 self.warned = Some((title, now));
@@ -211,6 +225,7 @@ impl Arbiter {
         )
     }
 
+    /// Returns the most serious trouble of this node, if there is any.
     pub(crate) fn trouble(&self, ctx: &Context) -> Option<ArbiterTrouble> {
         let found = |title, detail, fix| Some(ArbiterTrouble { title, detail, fix });
         if let Some(barrier) = self.watch.barrier().filter(|_| self.watch.voter.is_some()) {

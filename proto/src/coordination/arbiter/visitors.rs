@@ -1,6 +1,18 @@
 //! Nodes of the cluster that reach the store, but not the holder of its record. They leave a mark in the
 //! record, by which the holder reports them, passes the lead on, or lets locks decide jobs.
 //! Exclusion does not depend on anything here.
+//!
+//! A visitor rewrites the record with the same entry and the field `visitor`. The holder repeats
+//! that mark for a lease, in which no other is added unless it asks for more.
+//!
+//! - A holder without members whose application does not wait for the lead states `yields`. It
+//!   releases the record to a visitor that does wait.
+//! - A visitor that wants a job asks for locks. With the old defaults, it asks only if the holder
+//!   is not in its member table, so that a short partition changes nothing.
+//! - A leader without members also states `alone`. A visitor with exclusive keys then asks for the
+//!   lead if it has members, or if the holder has no keys. It does not take the lead from an
+//!   application that waits for it, unless its own waits too.
+//! - A node without peers marks the record only to ask for the lead or for locks.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -45,7 +57,8 @@ impl Visitors {
         });
     }
 
-    /// The holder repeats a mark for one lease, so that further visitors do not disturb its renewals.
+    /// Returns the mark that the holder repeats, for one lease, so that further visitors do not
+    /// disturb its renewals.
     pub(super) fn repeated(&self, now: Time, lease: Duration) -> Option<&Visitor> {
         self.mark.as_ref().filter(|(_, read_at)| now < *read_at + lease).map(|(mark, _)| mark)
     }
@@ -75,6 +88,7 @@ impl Visitors {
         let is_awaited = record.yields? && ctx.me().candidacy.seeks;
         let needs_keys = shares_keys && does_more_work(ctx, record);
         let seeks = (is_awaited || needs_keys) && ctx.settings.leader_eligible;
+        // Each mark costs the holder a conflict, so it replaces another one only to ask for more.
         let is_news = match &record.visitor {
             Some(mark) => {
                 (seeks && !mark.seeks) || (demands_locks && !mark.demands_locks && !mark.seeks)

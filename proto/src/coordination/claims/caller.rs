@@ -45,8 +45,8 @@ const FIRST_PATIENCE: Duration = Duration::from_millis(50);
 /// Time after which the vote for a caller that has exited counts as abandoned. Its last report has
 /// arrived by then.
 const ABANDONED_AFTER: Duration = Duration::from_secs(2);
-/// A loser passes on that a claim is taken only if it is remembered for at least this time.
-/// Otherwise keepers could renew each other's records without end.
+/// A loser reports a claim as taken only if at least this time remains of it. Otherwise keepers
+/// could renew each other's records without end.
 const WORTH_REPEATING: Duration = Duration::from_secs(5);
 /// Maximum number of keepers whose responses a call stores.
 const ANSWERS: usize = 2 * limits::LIGHTHOUSES;
@@ -63,7 +63,7 @@ struct TimedAnswer {
 #[derive(Clone, Copy)]
 struct OrphanedVote {
     bid: Bid,
-    /// When this call first found it so.
+    /// When this call first found that the vote's caller had exited.
     since: Time,
 }
 
@@ -74,6 +74,7 @@ struct ClaimCall {
     remember: Duration,
     timeout: Duration,
     deadline: Time,
+    /// False while the call is queued behind the [`ACTIVE`] ones.
     is_active: bool,
     attempt: u32,
     /// Start of the attempt, or `None` between two attempts.
@@ -83,6 +84,7 @@ struct ClaimCall {
     /// The keepers that were asked, by short id, with their last response in this attempt.
     answers: SortedMap<u32, Option<TimedAnswer>>,
     resend: Retransmit,
+    /// Time after which the present attempt yields to a caller with a lower number.
     patience: Duration,
     /// By the short id of the keeper. They outlast the attempts of this call.
     orphans: SortedMap<u32, OrphanedVote>,
@@ -102,7 +104,7 @@ pub(super) struct ClaimCalls {
 struct VoteTally {
     keepers: Vec<(MemberId, Option<TimedAnswer>)>,
     quorum: usize,
-    /// Number of refusals that leave no quorum.
+    /// Number of keepers that leave no quorum if they withhold their votes.
     veto: usize,
 }
 
@@ -175,7 +177,7 @@ impl ClaimCalls {
         }
     }
 
-    /// Does the same for the call with this ticket. Returns whether it was open.
+    /// Fails the call with this ticket, and returns its votes. Returns whether it was open.
     pub(super) fn abandon(&mut self, io: &mut ClaimIo<'_>, ticket: Ticket) -> bool {
         let caller =
             self.calls.iter().find_map(|(caller, call)| (call.ticket == ticket).then_some(*caller));
@@ -190,10 +192,11 @@ impl ClaimCalls {
     /// Starts the next queued call if there is capacity. Returns whether there was one.
     pub(super) fn start_queued(&mut self, io: &mut ClaimIo<'_>, table: &ClaimTable) -> bool {
         debug_assert_eq!(self.active + self.queued.len(), self.calls.len());
-        let next = (self.active < ACTIVE).then(|| self.queued.pop_front()).flatten();
-        let next =
-            next.and_then(|caller| self.calls.remove_entry(&caller).invariant("it is queued"));
-        let Some((caller, mut call)) = next else {
+        if self.active >= ACTIVE {
+            return false;
+        }
+        let Some(caller) = self.queued.pop_front() else { return false };
+        let Some(mut call) = self.calls.remove(&caller).invariant("it is queued") else {
             return false;
         };
         call.is_active = true;
@@ -229,6 +232,8 @@ impl ClaimCalls {
         let next = if io.obstacle().is_some() {
             io.now + FIRST_PATIENCE
         } else if call.must_yield(io, caller) {
+            // Split votes leave no winner. Returning them lets the lowest caller complete its
+            // quorum.
             self.end_attempt(io, caller, &call, AttemptEnd::Lost(Duration::ZERO));
             call.began = None;
             let pause = call.patience / 4;
@@ -267,6 +272,7 @@ impl ClaimCalls {
         // The votes of earlier attempts were returned, and another caller may have them now.
         if bid.attempt == call.attempt && sent <= io.now && call.is_open(io) {
             let last = call.answers.get_mut(&short_id);
+            // Responses can arrive out of order, so only that to the latest request counts.
             if let Some(last) = last.filter(|last| last.is_none_or(|last| last.sent <= sent)) {
                 *last = Some(TimedAnswer { sent, answer });
             }
@@ -325,8 +331,8 @@ impl ClaimCalls {
 }
 
 impl ClaimCall {
-    /// Returns whether a caller with a lower number has a vote, and this attempt has failed or takes
-    /// long.
+    /// Returns whether this call must return its votes: a caller with a lower number has one, and
+    /// this attempt cannot reach a quorum or has used up its patience.
     fn must_yield(&self, io: &ClaimIo<'_>, caller: u64) -> bool {
         let Some(began) = self.began else { return false };
         let tally = self.tally(io);
@@ -347,6 +353,8 @@ impl ClaimCall {
             && self.began.is_some_and(|began| io.now.since(began) < self.remember / 2)
     }
 
+    /// Asks each keeper whose vote is missing or half expired. Begins a new attempt if the votes of
+    /// the last one no longer count.
     fn ask(&mut self, io: &mut ClaimIo<'_>, caller: u64) {
         if !self.is_open(io) {
             self.attempt += 1;
@@ -365,6 +373,7 @@ impl ClaimCall {
                 continue;
             }
             let Some(member) = io.ctx.members.existing(id) else { continue };
+            // Keepers change with the members, so a long call must forget the earlier ones.
             if self.answers.len() >= ANSWERS && !self.answers.contains_key(&member.short_id) {
                 self.answers.retain(|_, answer| answer.is_some_and(|last| is_recent(last.sent)));
             }
@@ -380,6 +389,7 @@ impl ClaimCall {
         };
         let keepers = io.voters.keepers(io.ctx, &self.key);
         let quorum = io.voters.quorum(keepers.len());
+        // A voter that is missing from the member table still counts, because it may vote.
         let veto = keepers.len().max(io.voters.names.len()) + 1 - quorum;
         VoteTally {
             keepers: keepers.into_iter().map(|id| (id, answer(id))).collect(),
@@ -417,9 +427,11 @@ impl ClaimCall {
             let Some(keeper) = io.ctx.members.short_id_of(*id) else { continue };
             let last = earlier.get(&keeper).copied();
             let orphan = match answer.map(|timed| timed.answer) {
+                // A lost response does not restart the wait.
                 None => last,
                 Some(ClaimAnswer::Held(bid)) if running_caller(io.ctx, bid).is_none() => {
-                    let since = last.filter(|it| it.bid == bid).map_or(io.now, |it| it.since);
+                    let since =
+                        last.filter(|last| last.bid == bid).map_or(io.now, |last| last.since);
                     abandoned += usize::from(io.now.since(since) >= ABANDONED_AFTER);
                     Some(OrphanedVote { bid, since })
                 }
@@ -441,7 +453,7 @@ impl ClaimCall {
             let state = describe(io, answer.map(|last| last.answer), member.is_healthy());
             Some(format!("{} {state}", member.identity.name))
         });
-        let states = Vec::from_iter(asked.chain(io.voters.describe_absent(io.ctx))).join("; ");
+        let states = asked.chain(io.voters.describe_absent(io.ctx)).collect::<Vec<_>>().join("; ");
         let why = match io.obstacle() {
             Some(obstacle) => obstacle.to_owned(),
             None if !self.is_active => "earlier claims of this node are undecided".to_owned(),
@@ -507,17 +519,21 @@ pub(crate) fn check_call(
 ) -> Result<Duration> {
     let range = limits::CLAIM_REMEMBER_RANGE;
     let most = limits::CLAIM_NAME_BYTES;
-    let text = if name.is_empty() || name.len() > most {
-        format!("the name of a claim has {} bytes; it must have 1 to {most}", name.len())
-    } else if !range.contains(&remember) {
+    if name.is_empty() || name.len() > most {
+        let text =
+            format!("the name of a claim has {} bytes; it must have 1 to {most}", name.len());
+        return Err(Error::invalid(text));
+    }
+    if !range.contains(&remember) {
         let least = range.start();
         let days = range.end().as_secs() / 86_400;
-        format!("remember = {remember:?}: a claim is remembered for {least:?} to {days} days")
-    } else if open >= limits::CLAIM_CALLS {
+        let text =
+            format!("remember = {remember:?}: a claim is remembered for {least:?} to {days} days");
+        return Err(Error::invalid(text));
+    }
+    if open >= limits::CLAIM_CALLS {
         let text = format!("{} claims are undecided, which is the limit", limits::CLAIM_CALLS);
         return Err(Error::busy(text));
-    } else {
-        return Ok(timeout.min(limits::WAIT));
-    };
-    Err(Error::invalid(text))
+    }
+    Ok(timeout.min(limits::WAIT))
 }

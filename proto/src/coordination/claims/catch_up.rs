@@ -11,6 +11,8 @@
 //!
 //! Voters with another list are copied too, but do not count toward these numbers. While a changed
 //! configuration is rolled out to voters without disks, they are the only ones with the claims.
+//!
+//! A voter is *blank* while it has no complete memory of its votes, under any list.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -71,7 +73,7 @@ impl CatchUp {
         self.is_needed
     }
 
-    /// Makes this voter copy the rows of the others if it must, because claims exist.
+    /// Records that claims exist, and starts the copies if this voter may not vote yet.
     pub(super) fn require(&mut self, io: &mut ClaimIo<'_>, kept: &mut KeptRows, pulls: &mut Pulls) {
         if !std::mem::replace(&mut self.is_needed, true) {
             self.advance(io, kept, pulls);
@@ -80,21 +82,25 @@ impl CatchUp {
 
     /// Checks whether this voter may vote, and otherwise starts the copies that it needs.
     pub(super) fn advance(&mut self, io: &mut ClaimIo<'_>, kept: &mut KeptRows, pulls: &mut Pulls) {
-        let is_wary = io.ctx.policy.await_absent_voters || io.voters.conflict.is_some();
-        if is_wary && kept.table.memory() == Memory::New && !self.expects_earlier_claims {
+        let awaits_absent_voters =
+            io.ctx.policy.await_absent_voters || io.voters.conflict.is_some();
+        if awaits_absent_voters
+            && kept.table.memory() == Memory::New
+            && !self.expects_earlier_claims
+        {
             self.expects_earlier_claims = true;
             self.is_needed = true; // by the time of the first claim, a voter may be down
         }
-        // A voter offers nothing to those that its list lacks, and forgets its claims when it restarts with this list.
+        // A voter whose list lacks this node offers it nothing, and forgets its claims when it
+        // restarts with the new list. This node must therefore start the copy itself.
         self.is_needed |= io.voters.is_unlisted_by_voter && kept.is_blank();
         if !self.is_needed || !kept.must_copy(io.voters) {
             return;
         }
-        if io.now < kept.may_copy_at(io.voters) {
-            return io
-                .ctx
-                .timers
-                .arm_by(kept.may_copy_at(io.voters), CoordinationTimer::ClaimCopies);
+        let may_copy_at = kept.may_copy_at(io.voters);
+        if io.now < may_copy_at {
+            io.ctx.timers.arm_by(may_copy_at, CoordinationTimer::ClaimCopies);
+            return;
         }
         if self.check_copied(io, kept, pulls) {
             return;
@@ -106,6 +112,8 @@ impl CatchUp {
             return;
         }
         let digest = io.voters.digest;
+        // A copy under this list is outdated only if its source was blank. It is then enough to ask
+        // whether the source still is.
         let was_blank = |voter| self.copy_of(voter).is_some_and(|copy| copy.voters == digest);
         let sources: Vec<_> =
             uncopied.iter().map(|voter| (voter.short_id, was_blank(voter))).collect();
@@ -126,8 +134,11 @@ impl CatchUp {
         others.filter(|voter| !is_copied(voter)).collect()
     }
 
+    /// Returns whether a copy still counts.
     fn is_current(&self, io: &ClaimIo<'_>, copy: &CompleteCopy) -> bool {
         if copy.voters == io.voters.digest {
+            // Blank voters found a cluster only if they are blank at the same moment, so that
+            // report expires.
             return !copy.blank || io.now.since(copy.asked) < VOTE_VALID;
         }
         // The other list can decide until its voters restart, and their votes count for a while longer.
@@ -154,42 +165,77 @@ impl CatchUp {
         self.check_copied(io, kept, pulls);
     }
 
-    /// Lets this voter vote if it has copied from enough others. Returns whether it has.
+    /// Lets this voter vote if it has copied from enough others. Returns whether it may vote now.
     fn check_copied(&mut self, io: &mut ClaimIo<'_>, kept: &mut KeptRows, pulls: &Pulls) -> bool {
+        // A healthy voter that keeps sending pages is awaited even if the others would be enough.
         let is_expected = |voter: &&Member| {
             voter.is_healthy() && !pulls.is_stalled(io.now, voter.short_id, PATIENCE)
         };
         if self.uncopied_voters(io).iter().any(is_expected) {
             return false;
         }
-        let voters = io.voters.names.len();
-        let majority = io.voters.majority();
         let counts =
             |copy: &&CompleteCopy| copy.voters == io.voters.digest && self.is_current(io, copy);
-        let copied: Vec<&CompleteCopy> = self.copied.values().filter(counts).collect();
+        let copies: Vec<&CompleteCopy> = self.copied.values().filter(counts).collect();
         let blank: Vec<u32> =
-            copied.iter().filter(|copy| copy.blank).map(|copy| copy.short_id).collect();
-        // A blank majority is a first start, a new list, or has lost more than any rule can bring back.
-        let founds = kept.is_blank() && blank.len() + 1 >= majority;
-        // Every majority that this voter was part of has one of these.
-        let has_all_claims = copied.len() - blank.len() > voters - majority
-            || copied.len() + 1 == voters
-            || copied.iter().any(|copy| copy.founder);
-        let is_enough = match kept.table.memory() {
-            Memory::Lost => has_all_claims || founds,
-            Memory::New if self.expects_earlier_claims => has_all_claims,
-            // Every majority of the previous list has one of these, or this voter.
-            Memory::New | Memory::Complete(_) => copied.len() + 1 >= majority,
+            copies.iter().filter(|copy| copy.blank).map(|copy| copy.short_id).collect();
+        let coverage = Coverage {
+            voters: io.voters.names.len(),
+            majority: io.voters.majority(),
+            copies: copies.len(),
+            blank_copies: blank.len(),
+            has_founder: copies.iter().any(|copy| copy.founder),
         };
+        let is_enough = coverage.may_vote(kept.table.memory(), self.expects_earlier_claims);
         if is_enough {
-            if kept.table.memory() == Memory::New && !has_all_claims {
+            if kept.table.memory() == Memory::New && !coverage.has_all_claims() {
                 io.ctx.warn(INCOMPLETE_COPY);
             }
+            let founds = kept.is_blank() && coverage.is_blank_majority();
             self.founders = if founds { blank } else { Vec::new() };
             kept.table.set_memory(Memory::Complete(io.voters.digest));
             let text = format!("votes on claims, with {} rows in its table", kept.table.len());
             io.ctx.log(LogLevel::Debug, text);
         }
         is_enough
+    }
+}
+
+/// The current copies of a voter, in relation to its list.
+struct Coverage {
+    voters: usize,
+    majority: usize,
+    /// Number of other voters that were copied.
+    copies: usize,
+    /// Number of those that were blank.
+    blank_copies: usize,
+    /// Whether one of them has founded the cluster together with this voter.
+    has_founder: bool,
+}
+
+impl Coverage {
+    /// Returns whether the copies contain each claim that can still be known.
+    const fn has_all_claims(&self) -> bool {
+        // These copies intersect every majority, so one of them has each claim.
+        let intersects_majorities = self.copies - self.blank_copies > self.voters - self.majority;
+        let has_all_voters = self.copies + 1 == self.voters;
+        // A founder has seen this process blank, and this process has not voted since.
+        intersects_majorities || has_all_voters || self.has_founder
+    }
+
+    /// Returns whether a blank voter forms a majority with its blank sources. That is a first
+    /// start, a new list, or a loss of more than any rule can bring back.
+    const fn is_blank_majority(&self) -> bool {
+        self.blank_copies + 1 >= self.majority
+    }
+
+    /// Applies the table in the documentation of this module.
+    const fn may_vote(&self, memory: Memory, expects_earlier_claims: bool) -> bool {
+        match memory {
+            Memory::Lost => self.has_all_claims() || self.is_blank_majority(),
+            Memory::New if expects_earlier_claims => self.has_all_claims(),
+            // Every majority of the previous list includes one of the sources, or this voter.
+            Memory::New | Memory::Complete(_) => self.copies + 1 >= self.majority,
+        }
     }
 }

@@ -28,8 +28,11 @@ const IGNORED: Duration = Duration::from_secs(5);
 struct Pull {
     /// Digest of the source's voters.
     voters: u64,
+    /// The round of the offer that has started the copy, or 0.
     round: u32,
+    /// Identifies the request for the next page, so that a late page is ignored.
     nonce: u64,
+    /// The first row of the next page.
     start: RowId,
     /// Whether the source has reported that it is blank.
     was_blank: bool,
@@ -49,6 +52,7 @@ pub(super) struct CompleteCopy {
     /// Digest of the source's voters.
     pub(super) voters: u64,
     pub(super) blank: bool,
+    /// Whether the source has formed a blank majority with this node.
     pub(super) founder: bool,
     /// Time of the request for the first page.
     pub(super) began: Time,
@@ -115,6 +119,8 @@ impl Pulls {
         if self.0.contains_key(&source) || self.0.len() >= limits::CLAIM_COPIES {
             return; // the caller or the source retries
         }
+        // The page after the highest id has no claims, but still reports whether the source is
+        // blank.
         let last = RowId { key: [u8::MAX; 16], caller: RowId::TAKEN };
         let pull = Pull {
             voters,
@@ -141,7 +147,7 @@ impl Pulls {
             io.now.since(pull.progress) < ABANDON && (!is_crowded || io.ctx.is_healthy(*source))
         });
         let late = self.0.keys().filter(|source| self.is_stalled(io.now, **source, RESEND));
-        for source in Vec::from_iter(late.copied()) {
+        for source in late.copied().collect::<Vec<_>>() {
             self.request_datagram(io, source);
         }
     }
@@ -195,6 +201,7 @@ impl Pulls {
         None
     }
 
+    /// Stores a page, and requests what follows: the next page, or the registers.
     fn on_page(
         &mut self,
         io: &mut ClaimIo<'_>,
@@ -203,6 +210,7 @@ impl Pulls {
         page: &KeeperPage,
     ) -> Option<CopyEnd> {
         let pull = self.0.get_mut(&source).invariant("a page has a copy")?;
+        // A page that does not advance would make the copy endless.
         if page.next.is_some_and(|next| next <= pull.start) {
             io.ctx.stats.dropped_malformed += 1;
             return None;
@@ -210,7 +218,8 @@ impl Pulls {
         if !kept.merge_copied(io, &page.rows) {
             return None; // the page is requested again
         }
-        if std::mem::replace(&mut pull.was_blank, page.blank) && !page.blank {
+        let was_blank = std::mem::replace(&mut pull.was_blank, page.blank);
+        if was_blank && !page.blank {
             self.0.remove(&source);
             return Some(CopyEnd::Outdated { source });
         }

@@ -72,6 +72,7 @@ impl FirstCopy {
         let others = candidates(io.ctx).into_iter().filter(|other| *other != io.ctx.short_id());
         let sources: Vec<&Member> =
             others.filter_map(member).filter(|other| other.healthy_since <= *cutoff).collect();
+        // A member that never sends a page has a version without claims, and so has no rows.
         let ignoring = sources.iter().filter(|other| pulls.is_ignored_by(io.now, other));
         copied.extend(ignoring.map(|other| other.short_id));
         *awaited = sources
@@ -80,6 +81,8 @@ impl FirstCopy {
             .filter(|other| !copied.contains(other))
             .collect();
         if awaited.is_empty() {
+            // Until the cutoff, further members can be found, and each new vote waits for their
+            // rows.
             if io.now >= *cutoff {
                 *self = Self::Complete;
             }

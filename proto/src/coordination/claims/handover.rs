@@ -87,11 +87,12 @@ impl ClaimHandover {
         let ranked = if !io.voters.exist() {
             candidates_without(io.ctx, &self.excluded)
         } else if table.has_disk() {
-            return;
+            return; // a voter's rows outlast it on its disk
         } else {
             let successors = io.voters.successors(io.ctx).into_iter();
             successors.filter(|voter| !self.excluded.contains(voter)).collect()
         };
+        // Each row goes only to those keepers that the previous ranking has not served.
         if ranked != self.ranked {
             let before = std::mem::replace(&mut self.ranked, ranked);
             self.pushes.retain(|to, _| self.ranked.contains(to));

@@ -58,7 +58,7 @@ impl KeeperNetwork {
     }
 }
 
-/// The surroundings and the outputs of one input.
+/// The context, the time and the voters for handling one input, and its outputs.
 pub(super) struct ClaimIo<'a> {
     pub(super) ctx: &'a mut Context,
     pub(super) now: Time,
@@ -67,7 +67,7 @@ pub(super) struct ClaimIo<'a> {
 }
 
 impl ClaimIo<'_> {
-    /// Returns the reason why this node cannot know which members decide.
+    /// Returns why this node cannot know which members decide, if there is a reason.
     pub(super) fn obstacle(&self) -> Option<&str> {
         self.voters.obstacle(self.ctx, self.now)
     }

@@ -46,6 +46,7 @@ impl Keeper {
     pub(super) fn change_list(&mut self, version: u32) {
         self.offers = Offers::default();
         self.pulls = Pulls::default();
+        // Claims can exist if the list has changed, or if this node has voted before.
         self.catch_up = CatchUp::new(version > 0 || !self.kept.is_blank());
     }
 
@@ -76,8 +77,9 @@ impl Keeper {
             return AfterWrite::immediate(ClaimAnswer::OtherVoters);
         }
         let is_ready = self.is_ready(io, sender, &key);
-        if !is_ready || self.kept.returned.contains(RowId { key, caller: bid.caller }, bid.attempt)
-        {
+        // A delayed request must not restore a vote that its caller has already returned.
+        let id = RowId { key, caller: bid.caller };
+        if !is_ready || self.kept.returned.contains(id, bid.attempt) {
             return AfterWrite::immediate(ClaimAnswer::Copying);
         }
         self.kept.table.vote(io.now, key, bid, remember)
@@ -167,7 +169,7 @@ impl Keeper {
         if won || self.kept.table.taken(io.now, key).is_none() {
             let id = RowId { key, caller: RowId::TAKEN };
             if !self.kept.table.merge(io.now, &ClaimRow { id, attempt: 0, remaining: taken }) {
-                return;
+                return; // the table is full: the vote must stay until the claim is recorded as taken
             }
         }
         if taken.is_zero() {
@@ -281,6 +283,7 @@ impl Keeper {
         sender: MemberId,
         PageRequest { voters, round, nonce, start }: PageRequest,
     ) {
+        // The receiver must know under which list it copies, so it first learns that of this node.
         if voters != io.voters.digest {
             return io.send(sender, ClaimMessage::Offer { voters: io.voters.digest, round: 0 });
         }
@@ -305,44 +308,44 @@ impl Keeper {
         Some(KeeperPage { founder: self.catch_up.founded_with(receiver), ..page })
     }
 
-    /// Returns the response to a request on a stream from the member with the short id `from`.
+    /// Returns the response to a request on a stream from the member with the short id `from`, or
+    /// `None` to reject the request.
     pub(super) fn respond(
         &mut self,
         io: &ClaimIo<'_>,
         from: u32,
         request: RowsRequest,
     ) -> Option<Vec<u8>> {
-        Some(match request {
-            RowsRequest::Pull { voters, round, start } => {
-                io.ctx.members.by_short_id(from).filter(|_| voters == io.voters.digest)?;
-                self.page(io, from, round, start, PageSize::STREAM)?.encode()
+        let is_member = io.ctx.members.by_short_id(from).is_some();
+        match request {
+            RowsRequest::Pull { voters, round, start }
+                if is_member && voters == io.voters.digest =>
+            {
+                Some(self.page(io, from, round, start, PageSize::STREAM)?.encode())
             }
             RowsRequest::Push(rows, registers) => {
-                vec![self.kept.accept_handover(io, from, &rows, &registers).into()]
+                Some(vec![self.kept.accept_handover(io, from, &rows, &registers).into()])
             }
-            RowsRequest::Registers { voters, start } => {
-                io.ctx
-                    .members
-                    .by_short_id(from)
-                    .filter(|_| voters.is_none_or(|digest| digest == io.voters.digest))?;
+            // A keeper names its voters, and gets its own registers. An operator's list gets all.
+            RowsRequest::Registers { voters, start }
+                if is_member && voters.is_none_or(|digest| digest == io.voters.digest) =>
+            {
+                let page = self.kept.register_page(io, start, voters.map(|_| from));
                 let mut payload = Vec::new();
-                RegisterRow::put_all(
-                    &mut payload,
-                    &self.kept.register_page(io, start, voters.map(|_| from)),
-                );
-                payload
+                RegisterRow::put_all(&mut payload, &page);
+                Some(payload)
             }
-            RowsRequest::Claim { key, releases } => {
-                io.ctx.members.by_short_id(from)?;
+            RowsRequest::Claim { key, releases } if is_member => {
                 let remaining = self.kept.table.rows_of(io.now, key).map(|row| row.remaining).max();
                 if releases {
                     self.kept.table.remove_claim(key);
                 }
-                remaining
-                    .map_or(0, |time| time.as_micros().div_ceil(1000) as u64)
-                    .to_le_bytes()
-                    .into()
+                let millis = remaining.map_or(0, |time| time.as_micros().div_ceil(1000) as u64);
+                Some(millis.to_le_bytes().into())
             }
-        })
+            RowsRequest::Pull { .. }
+            | RowsRequest::Registers { .. }
+            | RowsRequest::Claim { .. } => None,
+        }
     }
 }

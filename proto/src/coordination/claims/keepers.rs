@@ -15,10 +15,11 @@ use crate::wire::{ClaimKey, Status};
 const KEEPERS: usize = 3;
 /// Tags that mark a member as short-lived. `seafoam once` sets the second one.
 const SHORT_LIVED: [&str; 2] = ["seafoam.short_lived", "seafoam.once"];
-/// Without voters: probe intervals after its start in which a node only looks for other members.
-/// They answer a multicast announcement within one interval.
+/// Without voters: number of probe intervals after its start in which a node only looks for other
+/// members. They respond to a multicast announcement within one interval.
 pub(super) const SEARCH_INTERVALS: u32 = 2;
-/// The same for a node whose seeds refuse connections. They may be starting too.
+/// Replaces [`SEARCH_INTERVALS`] while a node with seeds has found no member. The seeds may be
+/// starting too.
 const SEED_SEARCH_INTERVALS: u32 = 8;
 
 /// The voters of the list, of all datacenters.
@@ -79,7 +80,7 @@ impl Voters {
         self.names.iter().filter_map(|name| ctx.members.by_name(name))
     }
 
-    /// Returns the same voters as entries of that table.
+    /// Returns the member table's entries of the voters, with any status.
     pub(super) fn records<'a>(&self, ctx: &'a Context) -> impl Iterator<Item = &'a Member> {
         self.names.iter().filter_map(|name| ctx.members.with_name(name))
     }
@@ -146,11 +147,12 @@ impl Voters {
             .fold(self.digest, |digest, member| digest.rotate_left(7) ^ u64::from(member.short_id))
     }
 
-    /// Returns the reason why this node cannot know which members decide.
+    /// Returns why this node cannot know which members decide, if there is a reason.
     pub(super) fn obstacle(&self, ctx: &Context, now: Time) -> Option<&str> {
         if self.conflict.is_some() || self.exist() {
             return self.conflict.as_deref();
         }
+        // Without voters, a node that does not know the members yet would be its own quorum.
         let lacks_seeds = !ctx.settings.initial_hosts.is_empty() && ctx.members.len() == 1;
         let intervals = if lacks_seeds { SEED_SEARCH_INTERVALS } else { SEARCH_INTERVALS };
         let interval = from_millis(ctx.settings.heartbeat_millis);
@@ -164,7 +166,7 @@ impl Voters {
     /// Returns whether this node is a keeper, and all keepers have started after a time of the wall
     /// clock. Without a disk, they then know what happened at that time only if others have passed it on.
     pub(super) fn have_started_after(&self, ctx: &Context, wall_millis: u64) -> bool {
-        let is_later = |it: &Member| it.identity.generation > wall_millis;
+        let is_later = |member: &Member| member.identity.generation > wall_millis;
         if self.exist() {
             return self.includes_self && self.records(ctx).all(is_later);
         }

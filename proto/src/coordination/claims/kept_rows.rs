@@ -63,6 +63,7 @@ impl KeptRows {
         voters.includes_self && self.table.memory() != Memory::Complete(voters.digest)
     }
 
+    /// Returns whether this node is a voter that may vote.
     pub(super) fn votes(&self, voters: &Voters) -> bool {
         voters.includes_self && !self.must_copy(voters)
     }
@@ -72,10 +73,12 @@ impl KeptRows {
         !self.table.has_disk() && !io.voters.successors(io.ctx).is_empty()
     }
 
+    /// Returns the earliest time at which this node may request or send pages. See [`QUIET`].
     pub(super) fn may_copy_at(&self, voters: &Voters) -> Time {
         if voters.exist() && self.is_blank() { voters.started + QUIET } else { Time::ZERO }
     }
 
+    /// Returns whether this node lacks a complete memory of its votes, under any list.
     pub(super) const fn is_blank(&self) -> bool {
         !matches!(self.table.memory(), Memory::Complete(_))
     }
@@ -112,6 +115,8 @@ impl KeptRows {
         registers: &[RegisterRow],
     ) -> bool {
         let sender = io.ctx.members.by_short_id(sender);
+        // With voters, only a sole voter without a disk hands rows over, to the new voters of its
+        // list.
         let is_successor = io.voters.includes_self
             && self.is_blank()
             && io.voters.members(io.ctx).any(|voter| Some(voter) == sender);
@@ -152,9 +157,12 @@ impl KeptRows {
         voters: &Voters,
     ) -> impl Iterator<Item = RegisterRow> {
         let members = candidates(ctx);
-        let keeps = move |row: &RegisterRow| match voters.exist() {
-            true => voters.includes_self,
-            false => best(&row.key, &members).contains(&ctx.short_id()),
+        let keeps = move |row: &RegisterRow| {
+            if voters.exist() {
+                voters.includes_self
+            } else {
+                best(&row.key, &members).contains(&ctx.short_id())
+            }
         };
         self.table.registers.rows_from(now, ClaimKey::default()).filter(keeps)
     }

@@ -70,7 +70,8 @@ pub(crate) struct Claims {
     surveys: Surveys,
     /// Whether this node has ever had a call or a row.
     is_used: bool,
-    /// Whether the driver must review the marks by which other processes see that.
+    /// Whether the driver must update the marks that show this use to other processes of the
+    /// machine.
     pub(crate) are_marks_stale: bool,
     has_warned_of_repetition: bool,
 }
@@ -129,8 +130,8 @@ impl Claims {
         self.network.voters.unseen_keeper = reason;
     }
 
-    /// Without voters, decides nothing for as long as after a start. Members may have been replaced while this
-    /// node waited for its name, and their successors need that time to respond.
+    /// Without voters, restarts the wait that follows a start. Members may have been replaced while
+    /// this node waited for its name, and their successors need that time to respond.
     pub(crate) const fn restart_search(&mut self, now: Time) {
         if !self.network.voters.exist() {
             self.network.voters.started = now;
@@ -241,8 +242,9 @@ impl Claims {
                 self.keeper.on_pull(io, sender, PageRequest { voters, round, nonce, start });
             }
             ClaimMessage::Page { nonce: VERSION_PROBE, rows, .. } => {
-                let has_marker = piece.len() > usize::from(rows) * ClaimRow::BYTES;
-                if let Some(member) = io.ctx.members.get(sender).filter(|_| !has_marker) {
+                // Versions with registers append a byte of flags to the rows of a page.
+                let has_flags = piece.len() > usize::from(rows) * ClaimRow::BYTES;
+                if !has_flags && let Some(member) = io.ctx.members.get(sender) {
                     self.proposer.note_outdated(member.short_id);
                 }
             }
@@ -293,7 +295,7 @@ impl Claims {
             return None;
         };
         if to != ctx.short_id() {
-            return None;
+            return None; // the request is for another process with this address
         }
         let payload = self.keeper.respond(&self.network.io(ctx, now), from, request)?;
         Some(to_stream(ctx.cluster_tag, &Message::ClaimRows { from: to, to: from }, &payload))

@@ -70,6 +70,8 @@ impl Offers {
         };
         let before = std::mem::replace(&mut self.known, current);
         let current = &self.known;
+        // Each voter keeps every row. Without voters, the ranking of each row determines its
+        // keepers.
         if io.voters.exist() || *current == before {
             return current
                 .iter()
@@ -88,6 +90,7 @@ impl Offers {
     /// Notes a page that is sent to a member. The last page of a round ends the offer of that round.
     pub(super) fn note_page(&mut self, receiver: u32, round: u32, page: &KeeperPage) {
         if let Some(offer) = self.open.get_mut(&receiver) {
+            // The receiver is copying, so it has a version with claims.
             offer.tries_left = OFFERS;
             if page.next.is_none() && offer.round == round {
                 self.open.remove(&receiver);
@@ -118,7 +121,7 @@ impl PageSize {
     pub(super) fn of_datagram(ctx: &Context) -> Self {
         let most = ctx.settings.max_datagram_bytes as usize;
         let capacity = MAX_PIECE_BYTES.min(most.saturating_sub(PAGE_OVERHEAD_BYTES));
-        let most_rows = capacity.saturating_sub(1) / ClaimRow::BYTES;
+        let most_rows = capacity.saturating_sub(1) / ClaimRow::BYTES; // one byte has the flags
         Self { most_examined: ROWS_EXAMINED, most_rows }
     }
 }
@@ -143,7 +146,9 @@ pub(super) fn read_page(
             page.next = Some(row.id);
             break;
         }
-        page.rows.extend(keeps(&row.id.key).then_some(row));
+        if keeps(&row.id.key) {
+            page.rows.push(row);
+        }
     }
     Some(page)
 }

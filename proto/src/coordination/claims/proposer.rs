@@ -3,6 +3,12 @@
 //! The requests for one register take turns. Each takes a round of prepares, and a round of accepts if it changes
 //! anything. A node that has made the last change skips the prepares. As with claims, a response counts for 1 s
 //! from its request, so a keeper that has lost its memory knows how long to wait before it copies.
+//!
+//! - A read takes one round trip if a quorum has accepted the same ballot.
+//! - A change takes two, or one after this node's own change: an accept includes the promise of its
+//!   proposer's next ballot. That shortcut ends when a voter restarts, because the voter may have
+//!   lost the promise.
+//! - Without voters, a renewal needs only half of the keepers, so one paused member ends no lease.
 
 use std::collections::VecDeque;
 use std::time::Duration;
@@ -135,6 +141,7 @@ impl Proposer {
         }
     }
 
+    /// Removes the request of a caller. Returns whether one of its writes may still take effect.
     pub(super) fn cancel(&mut self, ctx: &mut Context, key: ClaimKey, caller: u64) -> bool {
         let Some(queue) = self.queues.get_mut(&key) else { return false };
         let index = queue.requests.iter().position(|request| request.operation.caller == caller);
@@ -180,10 +187,10 @@ impl Proposer {
     /// Gives the next waiting register its turn if there is capacity. Returns whether there was one.
     pub(super) fn start_waiting(&mut self, io: &mut ClaimIo<'_>) -> bool {
         debug_assert!(self.active <= self.queues.len());
-        let has_capacity = self.active < ACTIVE;
-        let Some(key) = has_capacity.then(|| self.waiting.pop_front()).flatten() else {
+        if self.active >= ACTIVE {
             return false;
-        };
+        }
+        let Some(key) = self.waiting.pop_front() else { return false };
         if self.queues.get(&key).is_some_and(|queue| !queue.is_active) {
             self.begin_turn(io, key);
         }
@@ -196,9 +203,13 @@ impl Proposer {
             return;
         };
         let Some(request) = queue.requests.front().invariant("no queue is empty") else { return };
-        self.active += usize::from(!std::mem::replace(&mut queue.is_active, true));
+        if !queue.is_active {
+            queue.is_active = true;
+            self.active += 1;
+        }
         queue.round = None;
         queue.conflicts = 0;
+        // Keepers promise nothing while a value is held, but these requests must write nonetheless.
         queue.is_forced = request.has_written || request.operation.is_urgent();
         if !self.accept_without_prepare(io, key) {
             self.prepare(io, key);
@@ -215,6 +226,8 @@ impl Proposer {
         };
         let ballot = register.promised();
         let content = &register.state(io.now).content;
+        // The promise of the next ballot is gone if a voter has restarted, or the register has
+        // expired.
         if *processes != io.voters.processes(io.ctx) || content.kept < VOTE_VALID {
             return false;
         }
@@ -266,7 +279,9 @@ impl Proposer {
             return;
         };
         debug_assert!(queue.is_active, "only an active queue has rounds");
-        if let (Some(request), true) = (queue.requests.front_mut(), verdict.is_some()) {
+        if verdict.is_some()
+            && let Some(request) = queue.requests.front_mut()
+        {
             request.has_written = true;
             self.written.remove(&key); // a ballot proposes only one content
         }
@@ -304,6 +319,8 @@ impl Proposer {
             }
             Some(_) | None => true,
         };
+        // A keeper without registers ignores their messages. If one stays silent through several
+        // retransmissions, a pull shows its version.
         let may_be_outdated = |keeper: &Member| {
             round.resend.interval() > 2 * VOTE_RESEND.interval()
                 && !round.votes.contains_key(&keeper.short_id)
@@ -337,6 +354,7 @@ impl Proposer {
             return;
         };
         let processes = io.voters.processes(io.ctx);
+        // A restarted voter may have lost its promise, and all promises expire.
         let is_open = |round: &RegisterRound| {
             round.processes == processes && io.now.since(round.began) < ROUND_TIME
         };
@@ -378,10 +396,12 @@ impl Proposer {
             round.filter(|round| round.number == number && round.voters == io.voters.digest);
         let (Some(round), Some(member)) = (round, io.ctx.members.get(sender)) else { return };
         let is_newer = round.votes.get(&member.short_id).is_none_or(|last| last.sent <= sent);
+        // Responses can arrive out of order, so only that to the latest request counts.
         if !is_newer || sent > io.now || round.votes.len() >= 2 * limits::LIGHTHOUSES {
             return;
         }
         if let Vote::State(RegisterState { promised, .. }) | Vote::Rejected(promised) = &vote {
+            // The next ballot of this node must exceed each promise that it has seen.
             self.counter = self.counter.max(promised.counter);
         }
         round.votes.insert(member.short_id, TimedVote { sent, vote });
@@ -398,6 +418,8 @@ impl Proposer {
             keepers.iter().filter_map(|keeper| round.vote_of(io.now, keeper)).collect();
         let count =
             |is_wanted: fn(&Vote) -> bool| votes.iter().filter(|vote| is_wanted(vote)).count();
+        // This many keepers leave no quorum. Voters that are missing from the member table count
+        // too.
         let veto = (keepers.len().max(io.voters.names.len()) + 1).saturating_sub(quorum).max(1);
         let is_late =
             is_late || votes.len() >= keepers.iter().filter(|keeper| keeper.is_healthy()).count();
@@ -409,6 +431,7 @@ impl Proposer {
         } else if count(|vote| *vote == Vote::Full) >= veto {
             let is_task = self.first(key).is_some_and(|request| request.operation.is_for_task());
             if is_task && matches!(round.proposal, Proposal::Prepare { is_forced: false }) {
+                // Only a forced prepare may use the capacity that is reserved for tasks.
                 self.retry_later(io, key, true);
             } else {
                 self.complete(io.ctx, key, io.now, Err(full()));
@@ -428,7 +451,7 @@ impl Proposer {
             let states = votes
                 .iter()
                 .filter_map(|vote| if let Vote::State(state) = vote { Some(state) } else { None });
-            let reading = Reading::of(&Vec::from_iter(states), round.ballot, quorum);
+            let reading = Reading::of(&states.collect::<Vec<_>>(), round.ballot, quorum);
             let ballot = round.ballot;
             return reading
                 .is_some_and(|reading| self.on_reading(io, key, ballot, reading, is_late));
@@ -454,10 +477,14 @@ impl Proposer {
         }
         match request.operation.apply(io.ctx, found) {
             Err(error) => self.complete(io.ctx, key, io.now, Err(error)),
+            // A read is complete if the value is chosen, and no earlier write of the caller can
+            // follow.
             Ok((None, verdict)) if reading.is_chosen && !request.has_written => {
                 self.complete(io.ctx, key, io.now, Ok(verdict));
             }
             Ok((content, verdict)) if reading.is_promised => {
+                // Without a change, writing the latest value makes it chosen, and supersedes such a
+                // write.
                 let proposal = Proposal::Accept(content.unwrap_or(reading.latest));
                 self.begin_round(
                     io,
@@ -466,6 +493,7 @@ impl Proposer {
                 );
             }
             Ok((content, _)) if is_late => {
+                // Keepers promise a ballot for a held register only if the prepare is forced.
                 let must_force = content.is_some() && !reading.latest.held.is_zero();
                 self.retry_later(io, key, must_force);
             }
@@ -551,7 +579,9 @@ impl Proposer {
         match queue.requests.front() {
             Some(next) if next.operation.is_urgent() => self.waiting.push_front(key),
             Some(_) => self.waiting.push_back(key),
-            None => drop(self.queues.remove(&key)),
+            None => {
+                self.queues.remove(&key);
+            }
         }
     }
 }

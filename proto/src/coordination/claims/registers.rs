@@ -20,7 +20,8 @@ const SWEEP_INTERVAL: Duration = Duration::from_secs(1);
 pub(super) struct RegisterTable {
     /// Each register, with the revision of the table in which it last changed.
     registers: PagedMap<ClaimKey, (Register, u64)>,
-    /// The highest promise of a register that has expired. It stands for the promises of all missing ones.
+    /// The highest promise of any expired register. Each missing register counts as having made
+    /// this promise, so a late proposal cannot succeed after its register has expired.
     floor: Ballot,
     /// The numbers of the registers that are not vacant.
     usage: Usage,
@@ -50,8 +51,8 @@ impl RegisterTable {
         self.len() < most || self.registers.contains_key(&key)
     }
 
-    /// Returns whether there is capacity for a proposal. A prepare does not show its kind, so a task forces it
-    /// to reach the capacity that is reserved for tasks.
+    /// Returns whether there is capacity for a proposal. A prepare does not show whether it is for
+    /// a task, so only a forced one may use the capacity that is reserved for tasks.
     pub(super) fn admits(&self, key: ClaimKey, proposal: &Proposal) -> bool {
         let is_new = || self.registers.get(&key).is_none_or(|(old, _)| is_vacant(old.value()));
         let value_fits = match proposal {

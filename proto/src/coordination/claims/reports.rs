@@ -63,7 +63,8 @@ impl Reports {
         outcome: AttemptEnd,
         remember: Duration,
     ) {
-        // Lasting reports leave half of the table to the others.
+        // Reports that are retried for long may fill only half of the table. In a full table, a
+        // report is sent once.
         let count = self.0.len();
         let until = if count < limits::CLAIM_CALLS / 2 { io.now + remember } else { io.now };
         let tries = if count < limits::CLAIM_CALLS { 0 } else { QUICK_TRIES };
@@ -97,7 +98,7 @@ impl Reports {
         let message = ClaimMessage::End { key: report.key, bid, taken, won };
         let receivers = report.unacknowledged(io);
         let receivers = receivers.iter().filter(|member| is_quick || member.is_healthy());
-        for short_id in Vec::from_iter(receivers.map(|member| member.short_id)) {
+        for short_id in receivers.map(|member| member.short_id).collect::<Vec<_>>() {
             if let Some(id) = io.ctx.members.by_short_id(short_id) {
                 io.send(id, message);
             }
@@ -116,7 +117,7 @@ impl Reports {
     }
 
     pub(super) fn transmit_all(&mut self, io: &mut ClaimIo<'_>) {
-        for caller in Vec::from_iter(self.0.keys().copied()) {
+        for caller in self.0.keys().copied().collect::<Vec<_>>() {
             self.transmit(io, caller);
         }
     }
@@ -174,7 +175,9 @@ impl OutcomeReport {
     fn is_complete(&self, io: &ClaimIo<'_>) -> bool {
         // A voter that is not in the table can return with the vote on its disk.
         let lacks_voter = io.voters.members(io.ctx).count() < io.voters.names.len();
-        !(lacks_voter && self.outcome == AttemptEnd::Failed) && self.unacknowledged(io).is_empty()
+        // Only a failed call must reach that voter, because its vote would otherwise take the name.
+        let awaits_voter = lacks_voter && self.outcome == AttemptEnd::Failed;
+        !awaits_voter && self.unacknowledged(io).is_empty()
     }
 
     /// Returns whether the result of other calls still depends on a report.

@@ -77,6 +77,7 @@ impl Surveys {
             // A keeper that still has the row would copy it back.
             Inspection::Claim { releases: true, .. } => asked.len().max(voters.names.len()),
             Inspection::Claim { .. } | Inspection::List(_) if voters.exist() => voters.majority(),
+            // Each row has three keepers, so two members may be silent.
             Inspection::Claim { .. } | Inspection::List(_) => asked.len().saturating_sub(2).max(1),
         };
         let mut survey = KeeperSurvey {
@@ -145,29 +146,31 @@ impl Surveys {
 }
 
 impl KeeperSurvey {
+    /// Adds the response of a member, or notes that it has sent no valid one.
     fn add(&mut self, ctx: &Context, now: Time, member: u32, payload: Option<&[u8]>) {
-        if payload.and_then(|payload| self.read(now, member, payload)).is_none() {
+        if !payload.is_some_and(|payload| self.read(now, member, payload)) {
             self.silent.push(ctx.members.name_of(member).to_string());
         }
     }
 
-    /// Returns `None` if the response is malformed.
-    fn read(&mut self, now: Time, member: u32, payload: &[u8]) -> Option<()> {
+    /// Returns false if the response is malformed, or the list has reached its limit.
+    fn read(&mut self, now: Time, member: u32, payload: &[u8]) -> bool {
         if matches!(self.inspection, Inspection::List(_)) {
-            let rows = RegisterRow::take_all(payload).ok()?;
+            let Ok(rows) = RegisterRow::take_all(payload) else { return false };
             for row in &rows {
                 self.registers.get_or_default(row.key).merge(now, &row.state);
             }
             if let Some(start) = next_page(&rows) {
                 self.unasked.push((member, start));
-                return (self.registers.len() < limits::CLAIMS).then_some(());
+                return self.registers.len() < limits::CLAIMS;
             }
         } else {
-            let millis = u64::from_le_bytes(*payload.first_chunk()?);
+            let Some(bytes) = payload.first_chunk() else { return false };
+            let millis = u64::from_le_bytes(*bytes);
             self.remaining = self.remaining.max(Duration::from_millis(millis));
         }
         self.responses += 1;
-        Some(())
+        true
     }
 
     fn finding(self, ctx: &Context, now: Time) -> Result<Finding> {

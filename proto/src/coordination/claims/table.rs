@@ -108,6 +108,7 @@ impl ClaimTable {
     /// Takes the content of the disk. From now on, changes are written to it.
     pub(crate) fn restore(&mut self, now: Time, stored: &StoredClaims) {
         for row in &stored.rows {
+            // A later line replaces an earlier one, even if it shortens or removes the row.
             self.rows.remove(&row.id);
             self.merge(now, row);
         }
@@ -142,7 +143,7 @@ impl ClaimTable {
         }
     }
 
-    /// Changes a register.
+    /// Applies `change` to a register. Its result must wait until the register is on disk.
     pub(super) fn change_register<R>(
         &mut self,
         key: ClaimKey,
@@ -152,13 +153,18 @@ impl ClaimTable {
         let mut register = before.clone();
         let result = change(&mut register);
         if register == before {
+            // The result can still report an earlier change that is not on disk yet.
             return AfterWrite { response: result, revision: revision.max(self.memory_revision) };
         }
         self.revision += 1;
         self.registers.put(key, register, self.revision);
         if let Some(disk) = &mut self.disk {
-            disk.lines.take_if(|_| disk.changed_registers.len() >= limits::REGISTER_ROWS);
-            disk.changed_registers.extend(disk.lines.map(|_| key));
+            if disk.changed_registers.len() >= limits::REGISTER_ROWS {
+                disk.lines = None; // the next write replaces the file, and needs no list of changes
+            }
+            if disk.lines.is_some() {
+                disk.changed_registers.insert(key);
+            }
         }
         AfterWrite { response: result, revision: self.revision }
     }
@@ -166,7 +172,7 @@ impl ClaimTable {
     /// Removes all rows of a claim.
     pub(super) fn remove_claim(&mut self, key: ClaimKey) {
         let all = self.rows.range(RowId { key, caller: 0 }..=RowId { key, caller: RowId::TAKEN });
-        for id in Vec::from_iter(all.map(|(id, _)| *id)) {
+        for id in all.map(|(id, _)| *id).collect::<Vec<_>>() {
             self.rows.remove(&id);
             self.note_change(id);
         }
@@ -180,6 +186,7 @@ impl ClaimTable {
         self.revision += 1;
         (self.memory, self.memory_revision) = (memory, self.revision);
         if let Some(disk) = &mut self.disk {
+            // Only a new file can state another memory.
             disk.lines = None;
         }
     }
@@ -225,6 +232,7 @@ impl ClaimTable {
         let id = RowId { key, caller: bid.caller };
         let own = self.rows.get(&id).filter(|row| row.until > now);
         match own {
+            // A retransmission changes nothing, but the first response may still wait for the disk.
             Some(row) if row.attempt >= bid.attempt => AfterWrite {
                 response: ClaimAnswer::Granted,
                 revision: row.revision.max(self.memory_revision),
@@ -246,8 +254,8 @@ impl ClaimTable {
         }
     }
 
-    /// Adds a row, or raises the attempt and the expiry of the present one. Returns false if there
-    /// is no room.
+    /// Adds a row, or raises the attempt and the expiry of the present one. Returns false if the
+    /// table is full.
     pub(super) fn merge(&mut self, now: Time, new: &ClaimRow) -> bool {
         if new.remaining.is_zero() {
             return true;
@@ -269,7 +277,7 @@ impl ClaimTable {
         self.revision += 1;
         let Some(disk) = &mut self.disk else { return };
         if disk.changed.len() >= limits::CLAIMS {
-            disk.lines = None;
+            disk.lines = None; // the next write replaces the file, and needs no list of changes
         }
         if disk.lines.is_some() {
             disk.changed.insert(id);
@@ -314,6 +322,7 @@ impl ClaimTable {
         let registers = mem::take(&mut disk.changed_registers);
         let count = self.rows.len() + self.registers.len();
         let lines = disk.lines.map(|lines| lines + changed.len() + registers.len());
+        // `None` replaces the file, which drops its outdated lines.
         let lines = lines.filter(|lines| *lines <= 2 * count + SPARE_LINES);
         disk.lines = lines.or(Some(count));
         disk.register_write = match lines {
@@ -324,6 +333,7 @@ impl ClaimTable {
         };
         let row = |id| match self.rows.get(&id) {
             Some(row) => row.stored(id, now),
+            // A row without remaining time records the removal.
             None => ClaimRow { id, attempt: 0, remaining: Duration::ZERO },
         };
         let mut rows: Vec<_> = match lines {
@@ -345,6 +355,7 @@ impl ClaimTable {
         disk.writes.end(written);
         match disk.writing.take() {
             Some(revision) if written => disk.written = revision,
+            // A failed write leaves the content of the file unknown, so the next one replaces it.
             Some(_) => disk.lines = None,
             None => {}
         }

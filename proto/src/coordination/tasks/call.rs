@@ -43,7 +43,7 @@ pub enum RunStatus {
     Offered,
     /// The application has started, and is the holder.
     Running,
-    /// The same, while new hold times of its lock are being recorded.
+    /// The application is the holder, and new hold times of its lock are being recorded.
     Extending,
     /// The application has started, but another holder may begin. This run is never held again.
     Lost,
@@ -74,8 +74,8 @@ pub(super) enum CallTarget {
     Task(TaskRequest),
 }
 
-/// What a waiter for a lock leaves to another one of its node when it gives up. Otherwise a node whose calls keep
-/// timing out would always be last in the queue.
+/// The place that a waiter for a lock passes to another waiter of its node when it gives up.
+/// Otherwise a node whose calls keep timing out would always be last in the queue.
 pub(super) struct QueuePlace {
     rank: Option<u64>,
     stalled_since: Option<Time>,
@@ -91,7 +91,7 @@ pub(super) struct RunCall {
     search: Search,
     /// The step that waits for its result, and since when.
     pub(super) request: Option<(Step, Time)>,
-    /// Whether a request that was replaced by that one may have changed the register.
+    /// Whether a request that `request` has replaced may have changed the register.
     has_written: bool,
     /// Time of the next request, or the end of an offer or of the wait for an extension.
     due: Time,
@@ -107,7 +107,7 @@ pub(super) struct RunCall {
     asked_at: Time,
     /// Whether it has taken over a [`QueuePlace`], and goes before the other waiters of its node.
     is_heir: bool,
-    /// Whether it was told of its turn since it sent its last request.
+    /// Whether a message has announced its turn since it sent its last request.
     pub(super) has_turn: bool,
     /// Whether a shutdown has told its work to stop while it was still the holder.
     is_interrupted: bool,
@@ -249,7 +249,8 @@ impl RunCall {
         }
     }
 
-    /// Replaces the present request.
+    /// Submits a step in place of the open request. A write of that request may still take effect,
+    /// so the new one inherits `has_written`.
     fn send(&mut self, io: &mut TaskIo<'_>, step: Step, has_written: bool) {
         let has_written = self.cancel(io) || has_written;
         self.request = Some((step.clone(), io.now));
@@ -266,11 +267,13 @@ impl RunCall {
         Operation { caller: self.caller, action, submitted }
     }
 
+    /// Cancels the open request. Returns whether one of its writes may still take effect.
     fn cancel(&mut self, io: &mut TaskIo<'_>) -> bool {
         self.request.take().is_some() && io.registers.cancel(io.ctx, self.key, self.caller)
     }
 
-    /// Does what is due. With `is_behind`, it is not this call's turn. Returns the time of the next thing to do.
+    /// Handles the deadlines that have passed, and sends the request that is due. `is_behind` means
+    /// that another call of this node has its turn first. Returns when to call this again.
     pub(super) fn advance(&mut self, io: &mut TaskIo<'_>, is_behind: bool) -> Time {
         if is_behind && self.is_waiting_lock() {
             self.search.wait_behind_own_call();
@@ -300,6 +303,7 @@ impl RunCall {
         match (&self.status, self.start.clone()) {
             (RunStatus::Waiting, _) if is_behind => self.due = io.now + LONGEST_POLL,
             (RunStatus::Waiting, _) if self.search.goal == SearchGoal::Miss => {
+                // A late withdrawal records the miss, unless the occurrence has started elsewhere.
                 self.send(io, Step::Withdraw { is_late: true }, false);
             }
             (RunStatus::Waiting, _) => {
@@ -313,7 +317,7 @@ impl RunCall {
             (RunStatus::Running, Some(start)) if !self.has_lease() => {
                 self.send(io, Step::Verify(start, self.expires_at), false);
             }
-            // Work that is still stopping keeps others out if it can.
+            // A lost run keeps renewing, to exclude others while its work is still stopping.
             (RunStatus::Running | RunStatus::Lost, Some(start)) => {
                 self.send(io, Step::Renew(start), false);
             }
@@ -321,6 +325,7 @@ impl RunCall {
         }
     }
 
+    /// Changes the status if one of its deadlines has passed.
     fn check_times(&mut self, io: &mut TaskIo<'_>) {
         let age = self.request.as_ref().map_or(Duration::ZERO, |(_, since)| io.now.since(*since));
         match self.status {
@@ -334,6 +339,7 @@ impl RunCall {
                 self.give_up(io);
             }
             RunStatus::Offered if io.now >= self.due => {
+                // The application has not started in time, so another process gets the chance.
                 self.status = RunStatus::Waiting;
                 self.send(io, Step::Withdraw { is_late: false }, false);
             }
@@ -349,7 +355,9 @@ impl RunCall {
             RunStatus::Extending if io.now >= self.due.min(self.valid_until) => {
                 self.lose(io, "its extension was not decided in time");
             }
-            RunStatus::Over(_) if age >= BACKGROUND => _ = self.cancel(io),
+            RunStatus::Over(_) if age >= BACKGROUND => {
+                self.cancel(io);
+            }
             RunStatus::Waiting
             | RunStatus::Offered
             | RunStatus::Running
@@ -361,6 +369,7 @@ impl RunCall {
     }
 
     pub(super) fn on_response(&mut self, io: &mut TaskIo<'_>, response: Response) {
+        // This is only a notice: the request stays open.
         if let Ok(Verdict::Contended { holder, token }) = response.result {
             return self.ask_for_entry(io, holder, token);
         }
@@ -387,6 +396,8 @@ impl RunCall {
                 self.on_verdict(io, &step, verdict);
             }
             (Step::Acquire | Step::Withdraw { .. }, Err(error)) => {
+                // An earlier write of the failed request may have acquired a hold that nobody would
+                // release.
                 if response.has_written && matches!(step, Step::Acquire) {
                     self.send(io, Step::Withdraw { is_late: false }, true);
                 }
@@ -398,6 +409,7 @@ impl RunCall {
 
 /// Until the work starts.
 impl RunCall {
+    /// Handles the result of an acquisition or a withdrawal.
     fn on_verdict(&mut self, io: &mut TaskIo<'_>, step: &Step, verdict: Verdict) {
         if verdict == Verdict::Missed {
             self.has_recorded_miss = true;
@@ -407,6 +419,7 @@ impl RunCall {
             return;
         }
         if matches!(step, Step::Withdraw { is_late: false }) {
+            // The call has withdrawn, and leaves the next attempt to other processes for a while.
             self.due = io.now + LONGEST_POLL;
             return;
         }
@@ -416,6 +429,7 @@ impl RunCall {
                 self.status = RunStatus::Offered;
                 self.due = (io.now + self.short_lease(io) / 4).min(self.valid_until);
             }
+            // The response took so long that the hold may have expired already.
             Verdict::Held { .. } => self.send(io, Step::Acquire, true),
             Verdict::Queued { holder, token, ahead, polls_slowly } => {
                 if let CallTarget::Lock(lock) = &mut self.subject {
@@ -478,6 +492,7 @@ impl RunCall {
         }
         let age = self.request.as_ref().map(|(_, since)| io.now.since(*since));
         let why = match (&self.search.obstacle, age) {
+            // The last verdict explains the delay, unless the open request has waited for long.
             (Some(obstacle), _) if age < Some(LONGEST_POLL) => return obstacle.clone(),
             (_, Some(_)) => io.registers.explain(io.ctx, io.now, self.key),
             _ if self.grant.is_some() => "the application did not take the result".to_owned(),
@@ -491,6 +506,7 @@ impl RunCall {
         let millis = self.search.duration().as_millis();
         let what = match self.search.goal {
             SearchGoal::First if self.is_task() => {
+                // The grace period is over. The call still has to record the occurrence as missed.
                 self.status = RunStatus::Waiting;
                 self.search.aim_at(SearchGoal::Miss, io.now);
                 return self.send(io, Step::Withdraw { is_late: true }, false);
@@ -528,8 +544,9 @@ impl RunCall {
         }
     }
 
-    /// Ends the search with this error. A call whose own attempt has failed reports that failure instead.
-    /// One that stands by for a retry gets the error only with `reports_retries`.
+    /// Ends the search because the node leaves. The call fails with `error`, unless it has already
+    /// run an attempt, whose result the application gets instead. A call that only waits for a
+    /// retry fails only with `reports_retries`.
     pub(super) fn stop_for_leave(
         &mut self,
         io: &mut TaskIo<'_>,
@@ -569,9 +586,10 @@ impl RunCall {
     fn log_miss(&self, io: &mut TaskIo<'_>, step: &Step) {
         let scheduled = self.task().map_or(0, |task| task.first.scheduled);
         let late = Duration::from_millis(io.ctx.wall_millis(io.now).saturating_sub(scheduled));
-        let why = match matches!(step, Step::Acquire) {
-            true => "an earlier run is still in progress",
-            false => "it could not start within its grace period",
+        let why = if matches!(step, Step::Acquire) {
+            "an earlier run is still in progress"
+        } else {
+            "it could not start within its grace period"
         };
         let title = self.title();
         io.ctx.warn(format!("{title} misses its run of {late:?} ago: {why}"));
@@ -609,6 +627,8 @@ impl RunCall {
                 }
             }
             Some(Verdict::Revoked) => self.yield_hold(io, "an operator has released it"),
+            // A later run has taken the register. Runs may overlap, so this one continues without a
+            // lease.
             Some(_) if self.task().is_some_and(|task| task.options.overlap == Overlap::Allow) => {
                 (self.due, self.valid_until) = (Time::NEVER, Time::NEVER);
             }
@@ -634,7 +654,8 @@ impl RunCall {
         self.short_lease(io).max(stopping_part_of(self.lease))
     }
 
-    /// Does what [`lose`](Self::lose) does, and shortens a long hold to the time that the work needs to stop.
+    /// Tells the work to stop, ends the renewals, and shortens a long hold to the time that the
+    /// work needs to stop.
     fn yield_hold(&mut self, io: &mut TaskIo<'_>, why: &str) {
         self.lose(io, why);
         let time_to_stop = self.time_to_stop(io);

@@ -152,6 +152,7 @@ impl TaskEntry {
         out.put(&[self.undecided.gaps.len() as u8]);
         put_gaps(&mut out, &self.undecided.gaps);
         out.put(&[self.is_overdue.into()]);
+        // The fields have no tags, so the waiting occurrences need this one before them.
         if self.unconfirmed.is_some() || !self.waiting.is_empty() {
             out.put(&self.unconfirmed.unwrap_or(0).to_le_bytes());
         }
@@ -221,7 +222,7 @@ pub(crate) fn take_text(
     fields: &mut Reader<'_>,
     most_bytes: usize,
 ) -> Result<Arc<str>, DecodeError> {
-    let text = std::str::from_utf8(fields.prefixed()?).ok().filter(|it| it.len() <= most_bytes);
+    let text = std::str::from_utf8(fields.prefixed()?).ok().filter(|text| text.len() <= most_bytes);
     text.map(Arc::from).ok_or(DecodeError::BadField("text"))
 }
 
@@ -245,6 +246,7 @@ fn put_gaps(out: &mut impl Sink, gaps: &[(u64, u64)]) {
     let mut previous = 0;
     for (start, end) in gaps {
         let distance = start.wrapping_sub(std::mem::replace(&mut previous, *end)).cast_signed();
+        // Zigzag encoding: gaps are in the order of their creation, so a distance can be negative.
         out.put_varint((distance << 1 ^ distance >> 63).cast_unsigned());
         out.put_varint(end - start);
     }
@@ -334,7 +336,7 @@ mod tests {
         assert_eq!(gaps_bytes(&entry.undecided.gaps), GAPS_BYTES);
         assert!(!entry.set_waiting(LATE - 1, true), "a write would change nothing");
         assert!(entry.encode().len() <= VALUE_BYTES);
-        assert_eq!(TaskEntry::decode(&entry.encode()).map(|it| it.waiting), Ok(vec![5]));
+        assert_eq!(TaskEntry::decode(&entry.encode()).map(|read| read.waiting), Ok(vec![5]));
     }
 
     #[test]

@@ -120,15 +120,18 @@ impl TaskEntry {
         self.reserved.is_some() || self.outcome() == Some(RunOutcome::Running)
     }
 
+    /// Gives the register to a caller for an attempt that it has yet to start.
     pub(crate) fn reserve(&mut self, caller: u64, token: u64, attempt: Attempt) {
         match self.outcome() {
             Some(RunOutcome::Running) => self.end(RunOutcome::Overlapped, None),
+            // A retry has taken over, so the caller of the expired reservation may no longer start.
             Some(RunOutcome::Lost) if attempt.number > 1 => self.unconfirmed = None,
             Some(_) | None => {}
         }
         (self.holder, self.token) = (caller, token);
         (self.reserved, self.is_overdue) = (Some(attempt), false);
-        // The earlier ones have not taken their turn, so their calls may be gone. Any others enter again.
+        // Earlier occurrences have not taken their turn, so their calls may be gone. Those that
+        // still wait enter again.
         self.waiting.retain(|scheduled| *scheduled > attempt.scheduled);
     }
 
@@ -137,7 +140,9 @@ impl TaskEntry {
         let before = self.encode();
         match (self.waiting.binary_search(&scheduled), is_waiting) {
             (Err(place), true) => self.waiting.insert(place, scheduled),
-            (Ok(place), false) => _ = self.waiting.remove(place),
+            (Ok(place), false) => {
+                self.waiting.remove(place);
+            }
             (Ok(_), true) | (Err(_), false) => return false,
         }
         self.waiting.truncate(WAITING_OCCURRENCES);
@@ -194,7 +199,7 @@ impl TaskEntry {
         if !attempt.is_extra {
             self.undecided.remove(attempt.scheduled);
         }
-        // An operation can be applied to its own result.
+        // An operation can be applied to its own result, which must not count the miss twice.
         if self.record.last_missed_millis.replace(attempt.scheduled) != Some(attempt.scheduled) {
             self.record.missed = self.record.missed.saturating_add(1);
         }
@@ -206,7 +211,11 @@ pub(crate) fn label_of(name: Arc<str>, host: Option<&str>) -> Arc<str> {
     host.map(|host| format!("{name}@{host}").into()).unwrap_or(name)
 }
 
+/// Shortens a text to at most `most_bytes`, at a character boundary.
 pub(crate) fn cut(text: Arc<str>, most_bytes: usize) -> Arc<str> {
+    if text.len() <= most_bytes {
+        return text;
+    }
     let shorter = (0..=most_bytes).rev().find_map(|end| text.get(..end));
-    shorter.filter(|_| text.len() > most_bytes).map(Arc::from).unwrap_or(text)
+    shorter.map(Arc::from).unwrap_or(text)
 }

@@ -3,6 +3,10 @@
 //! A waiter enters the queue by a conditional write. It loses each of them if nearer nodes pass the lock on within its
 //! round trip, so it then asks the holder's node to enter it. That request can take effect after the waiter has ended.
 //! The waiter's node then declines the turn, which would otherwise keep the lock idle until it expires.
+//!
+//! The waiter asks after 250 ms of conflicts, and again until it is listed. Once the lock is kept
+//! for it, the register stops changing, and its own write succeeds. No errand grants or ends a
+//! hold.
 
 use std::time::Duration;
 

@@ -1,4 +1,12 @@
 //! How callers and operators change the register of a lock.
+//!
+//! The entry lists up to [`WAITERS`] waiters, sorted by *rank*: the token of the first hold for
+//! which each has waited. A waiter that does not fit keeps its rank, and enters later. A release
+//! makes the first waiter the holder for a [`TURN`], in which it must acquire the lock.
+//!
+//! An operator's release first reads the token, and then marks that hold as revoked. The holder
+//! finds the mark at its next renewal or verification, tells its work to stop, and only then
+//! shortens the hold.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -76,18 +84,20 @@ impl Draft {
         }
     }
 
-    /// Does the same, and returns the verdict that tells the next waiter of its turn.
+    /// Passes the lock on, and returns the verdict that makes this node notify the next waiter.
     fn hand_over(&mut self, ctx: &Context, found: Found<'_>) -> Verdict {
         // On Kubernetes, waiters poll too slowly to enter between quick turns.
         let polls = self.is_crowded() || found.policy().is_kubernetes;
         self.pass_on(ctx);
-        match self.entry.state == LockState::Promised && !polls {
-            true => Verdict::PassedTo(self.entry.holder),
-            false => Verdict::Over(None),
+        if self.entry.state == LockState::Promised && !polls {
+            Verdict::PassedTo(self.entry.holder)
+        } else {
+            Verdict::Over(None)
         }
     }
 
-    /// Ends the hold of a job. Its node stands back until the waiters have read the register, and entered it again.
+    /// Ends the hold of a job. Only its last holder must wait out the new hold time, so that the
+    /// waiters go first.
     fn offer_to_waiters(&mut self) {
         self.entry.waiters.clear();
         (self.entry.state, self.held) = (LockState::Released, TURN / 2);
@@ -153,13 +163,18 @@ impl LockRequest {
     ) -> Applied {
         let before = Draft { entry, held: found.content.held };
         let mut lock = before.clone();
+        // The store has lost the grant, so the holder writes it again during the recovery.
         if let Some(start) = step.start().filter(|start| found.has_lost(start, lock.entry.token)) {
             self.enter(&mut lock.entry, start.grant.token, start.wall_millis);
         }
         let is_revoked = lock.entry.state == LockState::Revoked;
-        let minimum = |start: &Start| match is_revoked {
-            true => Duration::ZERO,
-            false => (start.at + self.options.at_least).since(found.basis),
+        // What remains of `at_least`. An operator's release overrides it.
+        let minimum = |start: &Start| {
+            if is_revoked {
+                Duration::ZERO
+            } else {
+                (start.at + self.options.at_least).since(found.basis)
+            }
         };
         let mut verdict = Verdict::Over(None);
         match step {
@@ -185,26 +200,25 @@ impl LockRequest {
             }
             Step::End(..) | Step::Withdraw { .. } => verdict = lock.hand_over(ctx, found),
         }
+        // A renewal can leave the draft equal, but must still restart the hold time.
         let writes = lock != before || matches!(verdict, Verdict::Held { .. });
         (writes.then(|| lock.content()), verdict)
     }
 
+    /// Grants the lock if it is free or kept for the caller. Otherwise a waiting caller enters the
+    /// queue.
     fn acquire(&self, ctx: &Context, found: Found<'_>, lock: &mut Draft) -> Verdict {
         if !lock.is_held_by(self.caller) {
             if self.is_job && lock.is_open_to_job(ctx) {
                 lock.held = Duration::ZERO;
-            } else if !found.policy().lacks_peers && !self.is_job
-                || lock.entry.state != LockState::Leased
-                || found.follows_outage(ctx)
-            {
-                // Otherwise the expiry counts as a crash: a job must move before that is detected, and a node
-                // without peers detects none.
+            } else if self.allows_reprieve(ctx, found, lock.entry.state) {
                 lock.review_holder(ctx, found);
             }
         } else if !found.recovery.is_zero() && lock.entry.state != LockState::Promised {
             lock.pass_on(ctx); // the caller has missed this grant, and would never release it
         }
         let is_own = lock.is_held_by(self.caller);
+        // A lock that seems free may have a holder whose grant the store has lost.
         if !found.recovery.is_zero() && (is_own || lock.held.is_zero()) {
             return Verdict::Recovering(found.recovery);
         }
@@ -221,6 +235,7 @@ impl LockRequest {
             lock.entry.enqueue(Waiter { caller: self.caller, rank: self.rank.unwrap_or(token) });
         }
         if lock.held.is_zero() && !is_own && !self.is_job {
+            // The hold has expired. Earlier waiters go before this caller.
             lock.pass_on(ctx);
         }
         if lock.held.is_zero() || lock.is_held_by(self.caller) {
@@ -237,6 +252,14 @@ impl LockRequest {
         let is_told = !self.is_job && !lock.is_crowded() && is_living(ctx, lock.entry.holder);
         let polls_slowly = is_told || found.policy().is_kubernetes;
         Verdict::Queued { holder, token, ahead: ahead as u32, polls_slowly }
+    }
+
+    /// Returns whether this caller considers a reprieve for the holder of an expired lease.
+    fn allows_reprieve(&self, ctx: &Context, found: Found<'_>, state: LockState) -> bool {
+        // Without an outage, such an expiry counts as a crash: a job must move before a crash is
+        // detected, and a node without peers detects none.
+        let assumes_crash = self.is_job || found.policy().lacks_peers;
+        !assumes_crash || state != LockState::Leased || found.follows_outage(ctx)
     }
 
     const fn state(&self) -> LockState {
@@ -274,7 +297,8 @@ impl QueueChange {
             Self::Decline(caller) if caller == holder && state == LockState::Promised => {
                 lock.hand_over(ctx, found)
             }
-            // The last holder has had its turn since it asked. A lock that seems free may have lost its holder.
+            // The last holder has had its turn since it asked. An empty or recovering register may
+            // have lost its holder, and must promise no turn.
             Self::Enter(waiter)
                 if waiter.caller != holder
                     && state != LockState::Unknown
@@ -294,7 +318,8 @@ impl QueueChange {
     }
 }
 
-/// Revokes the hold with this token. A retry of the operation therefore spares the next holder.
+/// Revokes the hold with this token, or only reads the hold if there is no token. The token keeps a
+/// retry of the operation from revoking the next holder.
 pub(super) fn revoke(
     ctx: &Context,
     found: Found<'_>,
@@ -313,6 +338,7 @@ pub(super) fn revoke(
         return (None, Verdict::Inspected(Box::new(record)));
     }
     if lock.entry.state == LockState::Released {
+        // Only the minimum hold time remains, and no work has to stop.
         lock.pass_on(ctx);
         return (Some(lock.content()), Verdict::Over(None));
     }

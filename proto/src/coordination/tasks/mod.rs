@@ -54,7 +54,7 @@ use task_rules::TaskRequest;
 /// that is in flight at its end.
 const OUTAGE_ALLOWANCE: Duration = Duration::from_secs(85);
 
-/// Number of waiters among which one with enough time is sought.
+/// Number of the earliest waiters among which [`Tasks::heir`] looks for one with enough time left.
 const HEIRS: usize = 64;
 
 /// A waiting call whose turn may have come.
@@ -256,6 +256,8 @@ impl Tasks {
         self.map_responses.pop_front()
     }
 
+    /// Returns an unused id. Its lower half is the short id of this node, by which other nodes find
+    /// the caller.
     fn next_id(&mut self, io: &TaskIo<'_>) -> RunId {
         loop {
             self.count = self.count.wrapping_add(1);
@@ -270,6 +272,7 @@ impl Tasks {
         if self.is_closed {
             return Err(leaves());
         }
+        // Locks have a lower limit, so that they cannot keep tasks and jobs from starting.
         let is_lock = !call.is_task() && !call.is_job();
         let most = if is_lock { limits::RUN_CALLS } else { limits::ALL_RUN_CALLS };
         if self.calls.len() >= most {
@@ -326,12 +329,14 @@ impl Tasks {
         self.update(io, id, |call, io| call.end(io, failure));
     }
 
+    /// Stops the search of a call, ends its run as failed, and drops it.
     pub(crate) fn remove(&mut self, io: &mut TaskIo<'_>, id: RunId) {
         self.cancel(io, id);
         self.end(io, id, Some("cancelled"));
         self.detach(io, id);
     }
 
+    /// Marks a call as dropped by the application. It is removed once it has nothing left to do.
     pub(crate) fn detach(&mut self, io: &mut TaskIo<'_>, id: RunId) {
         let was_working = self.is_working(id);
         self.update(io, id, |call, io| {
@@ -353,6 +358,7 @@ impl Tasks {
         self.decline_unwanted_turn(io, key, caller);
     }
 
+    /// Passes a turn on if it is for a call of this node that no longer waits.
     fn decline_unwanted_turn(&mut self, io: &mut TaskIo<'_>, key: ClaimKey, caller: u64) {
         if caller as u32 == io.ctx.short_id()
             && matches!(self.last_status(RunId(caller)), RunStatus::Ending | RunStatus::Over(_))
@@ -406,7 +412,7 @@ impl Tasks {
         self.stop_seeking(io, RunCall::is_task);
     }
 
-    /// Does the same for locks. Those that are held continue.
+    /// Ends all calls that have not started, including those for locks. Holds continue.
     pub(crate) fn close(&mut self, io: &mut TaskIo<'_>) {
         if !std::mem::replace(&mut self.is_closed, true) {
             self.stop_seeking(io, |_| true);
@@ -427,7 +433,7 @@ impl Tasks {
         change: impl Fn(&mut RunCall, &mut TaskIo<'_>),
     ) {
         let calls = self.calls.iter().filter(|(_, call)| is_selected(call));
-        for id in Vec::from_iter(calls.map(|(id, _)| *id)) {
+        for id in calls.map(|(id, _)| *id).collect::<Vec<_>>() {
             self.update(io, id, &change);
         }
     }
@@ -500,7 +506,8 @@ impl Tasks {
         Some(result)
     }
 
-    /// Also returns the call whose turn may have come.
+    /// Changes one call, advances it, and updates the indexes. Also returns the call whose turn may
+    /// have come.
     fn update_one<R>(
         &mut self,
         io: &mut TaskIo<'_>,
@@ -514,7 +521,13 @@ impl Tasks {
             self.turns.remove(&(key, time, id));
         }
         let result = change(call, io);
-        let first = self.turns.range((key, 0, RunId(0))..).next().filter(|it| it.0 == key).copied();
+        // The first of the other calls of this node that wait for the same register.
+        let first = self
+            .turns
+            .range((key, 0, RunId(0))..)
+            .next()
+            .filter(|(other, ..)| *other == key)
+            .copied();
         let is_behind = call.turn().zip(first).is_some_and(|(own, (_, time, _))| time < own);
         let next = call.advance(io, is_behind);
         match next {
@@ -531,6 +544,7 @@ impl Tasks {
         }
         let has_changed = call.status != status;
         let has_ended = has_changed && matches!(call.status, RunStatus::Over(_));
+        // If the first waiter ends, another one inherits its place in the lock's queue.
         let was_first = turn.zip(first).is_some_and(|(own, (_, time, _))| own < time);
         let place = if has_ended && was_first { call.place() } else { None };
         if call.is_dropped && call.request.is_none() && next == Time::NEVER {
@@ -545,8 +559,9 @@ impl Tasks {
         Some((result, follower.map(|id| Follower { id, place })))
     }
 
-    /// Returns an early waiter for a lock that has time left to acquire it, or else the latest one if it has. Under
-    /// overload, the first one always times out before the register responds.
+    /// Returns the waiter that inherits a place: the earliest one that has enough time left to
+    /// acquire the lock. It considers the first [`HEIRS`] and the latest one. Under overload, the
+    /// first waiter always times out before the register responds.
     fn heir(&self, now: Time, key: ClaimKey) -> Option<RunId> {
         let mut turns = self.turns.range((key, 0, RunId(0))..=(key, u64::MAX, RunId(u64::MAX)));
         let latest = turns.next_back();

@@ -2,6 +2,19 @@
 //!
 //! An operation is a function of the register's content. It can be applied many times before one result
 //! takes effect, and to its own result if the response to a write was lost.
+//!
+//! # Reprieves
+//!
+//! The first rival extends the expired lease of a holder that may be alive ([`Found::lease_left`]).
+//!
+//! - The reprieve lasts one lease of the leader. In a store it lasts up to 10 s longer, because the
+//!   holder may still wait for a request that was lost. A task with retries always adds those 10 s.
+//! - It ends early if the holder is declared dead. It begins again after a further outage, which a
+//!   rival recognises by a recovering record, or by its own request having taken half a lease.
+//! - A job, and a lock without peers, get a reprieve only if the rival has seen such an outage, or
+//!   a failed request within a lease and 10 s.
+//! - Without peers, a lease that expired over an hour ago gets no reprieve, a recovering record
+//!   renews none that has run out, and `try_lock` waits for the end of a reprieve.
 
 use std::collections::VecDeque;
 use std::sync::Arc;
@@ -121,7 +134,8 @@ impl RecentEnds {
         ends.push_front(end);
     }
 
-    /// Returns the end of the last hold in a register, unless a task's record has it already.
+    /// Returns this node's end of the hold that a register shows, unless a task's record has that
+    /// end already.
     fn find(&self, value: &[u8]) -> Option<&Operation> {
         let (holder, token) = (holder_of(value)?, token_of(value)?);
         let is_running = TaskEntry::decode(value).is_ok_and(|entry| entry.has_lease());
@@ -149,7 +163,8 @@ pub(crate) enum Verdict {
         holder: Arc<str>,
         token: u64,
         ahead: u32,
-        /// Whether it can expect a message when its turn has come, or the store has other users.
+        /// Whether the caller may poll rarely: a message will announce its turn, or the store is
+        /// Kubernetes.
         polls_slowly: bool,
     },
     /// No result yet: a waiter's write has lost to another node, and it has found this hold since.
@@ -190,7 +205,8 @@ pub(crate) struct Found<'a> {
     pub(crate) least_token: u64,
     /// Time for which a hold that the store has lost can still be valid.
     pub(crate) recovery: Duration,
-    /// Time for which the holder of an expired lease may still wait for a request that an outage has swallowed.
+    /// Time for which the holder of an expired lease may still wait for a request that an outage
+    /// has lost.
     pub(crate) holder_delay: Duration,
     /// Whether the hold has expired too long ago for an outage to be the cause.
     pub(crate) is_forsaken: bool,
@@ -248,6 +264,7 @@ impl<'a> Found<'a> {
     /// has interrupted the first.
     pub(super) fn lease_left(self, ctx: &Context, holder: u64, is_overdue: &mut bool) -> Duration {
         let lease = ctx.lease();
+        // The first reprieve follows the expiry. A further one needs a further outage.
         let earns_reprieve =
             if *is_overdue { self.was_interrupted(ctx) } else { self.content.held.is_zero() };
         // Without peers, no crash is detected. The slow login of each new process must not protect a dead one, nor
@@ -321,9 +338,13 @@ impl Operation {
         matches!(self.action, Action::Task(..) | Action::Remove | Action::Map(..))
     }
 
+    /// Returns the change of the register, if any, and the verdict.
+    ///
     /// # Errors
     /// `not_valid` if a later version has written the register.
     pub(crate) fn apply(&self, ctx: &Context, found: Found<'_>) -> Result<Applied> {
+        // The store may have lost the end of this node's earlier hold, so that end is applied
+        // first.
         if matches!(self.step(), Some(Step::Acquire))
             && let Some(store) = found.store
             && let Some(end) = store.recent_ends.find(&found.content.value)
@@ -371,7 +392,8 @@ pub(super) fn is_living(ctx: &Context, caller: u64) -> bool {
     ctx.is_healthy(caller as u32)
 }
 
-/// Returns false for an unknown node, because this one may not have joined yet.
+/// Returns whether the node of a caller is known to be dead or to have left. Returns false for an
+/// unknown node, because this one may not have joined yet.
 pub(super) fn has_exited(ctx: &Context, caller: u64) -> bool {
     member_of(ctx, caller).is_some_and(|member| !member.is_healthy())
 }

@@ -1,4 +1,4 @@
-//! What tasks and locks need from whoever decides: the keepers of claims, or the arbiter.
+//! What tasks and locks need from the keepers of claims, or from the arbiter.
 
 use std::time::Duration;
 
@@ -73,7 +73,7 @@ pub(crate) trait Registers {
     fn store(&mut self) -> Option<&mut StoreState> {
         None
     }
-    /// Returns since when the store's server was up at each failed request.
+    /// Returns since when the store's server has been reachable, although requests may have failed.
     fn up_since(&self) -> Option<Time> {
         None
     }

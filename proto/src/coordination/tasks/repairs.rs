@@ -55,6 +55,7 @@ impl Repairs {
     pub(super) fn on_result(&mut self, io: &mut TaskIo<'_>, id: RunId, result: Result<Verdict>) {
         let Some(repair) = self.open.get_mut(&id) else { return };
         let finding = match result {
+            // The first step has read the token, and the second revokes exactly that hold.
             Ok(Verdict::Inspected(hold)) if repair.hold.is_none() => {
                 let action = Action::Revoke { key: repair.key, token: Some(hold.token) };
                 repair.hold = Some(LockRecord { remaining_millis: 0, is_revoked: true, ..*hold });
@@ -66,6 +67,7 @@ impl Repairs {
                 Err(Error::busy(text))
             }
             Ok(verdict) if repair.is_removal => Ok(Finding::Removed(verdict == Verdict::Removed)),
+            // The lock was free, or is free after the second step.
             Ok(_) => Ok(Finding::Released(repair.hold.take())),
             Err(error) => Err(error),
         };

@@ -1,4 +1,8 @@
 //! For how long a call seeks its lock or run, and how often it reads the register meanwhile.
+//!
+//! Only the first waiting call of a node reads the register, so nodes take turns at a lock. For a
+//! task, a node with a backlog runs several occurrences in a row, until another node's occurrence
+//! demands its turn.
 
 use std::time::Duration;
 
@@ -124,7 +128,8 @@ impl Search {
         }
     }
 
-    /// A holder that has outlasted a lease usually keeps its job for days.
+    /// Returns the search for a job, which has no deadline. A hold that has lasted two leases
+    /// usually lasts for days, so it is then read rarely.
     pub(super) fn for_job(now: Time, lease: Duration) -> Self {
         Self { lasting_from: lease * 2, ..Self::until(now, Time::NEVER) }
     }
@@ -144,6 +149,7 @@ impl Search {
         self.deadline().since(self.began)
     }
 
+    /// Returns whether too little time remains to take over the place of another waiter.
     pub(super) fn is_nearly_over(&self, now: Time) -> bool {
         self.deadline.since(now) < (self.duration() / 2).min(LONGEST_POLL)
     }
@@ -183,7 +189,9 @@ impl Search {
         self.confirmation_poll.on_sent(now)
     }
 
-    /// Nobody wakes an occurrence, so both sides of a turn read often enough that the task is hardly idle.
+    /// Waits for the run of another occurrence. No message announces its end, so a call that
+    /// demands a turn, or gives way to one, reads often at first. The task is then hardly idle
+    /// between the two.
     pub(super) fn wait_for_run(&mut self, now: Time, held: Duration, gives_way: bool) -> Time {
         let patience = (self.deadline.since(now) / 2).clamp(EARLIEST_DEMAND, LATEST_DEMAND);
         let demands_at = *self.demands_at.get_or_insert(now + patience);
@@ -200,6 +208,8 @@ impl Search {
         now + LONGEST_POLL
     }
 
+    /// Waits for a recovery or a reprieve. The first one can postpone the deadline, if its end is
+    /// within the allowance.
     pub(super) fn wait_for_recovery(&mut self, now: Time, left: Duration) -> Time {
         let latest = self.deadline + std::mem::take(&mut self.recovery_allowance);
         if now + left < latest {
@@ -210,7 +220,8 @@ impl Search {
         now + left.clamp(FIRST_SLOW_POLL, LONGEST_POLL)
     }
 
-    /// The interval grows with the age of the hold, and with the number of waiters that are `ahead`.
+    /// Waits for the hold with this token. The interval grows with the age of the hold, and with
+    /// the number of waiters that are `ahead`.
     pub(super) fn wait_in_queue(
         &mut self,
         ctx: &Context,

@@ -1,4 +1,10 @@
 //! How callers and operators change the register of a task.
+//!
+//! An occurrence that has waited for long *demands its turn*: it writes its scheduled time into the
+//! entry. While any is listed, the end of a run holds the register for a [`TURN`], in which no
+//! occurrence starts that is later than the first listed one. After a failure, the delay of the
+//! retry replaces the turn. The list determines only the order: if an older node drops it, the
+//! waiters enter again.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -41,6 +47,7 @@ impl TaskRequest {
     ) -> Applied {
         entry.record.name = Arc::clone(&self.name);
         if let Some(start) = step.start() {
+            // The store has lost the grant, so the holder writes it again during the recovery.
             if found.has_lost(start, entry.token) {
                 let attempt = Attempt { number: start.grant.attempt, ..self.first };
                 entry.expire(ctx);
@@ -86,6 +93,7 @@ impl TaskRequest {
         if self.options.retries > 0 && found.store.is_some() && is_living(ctx, entry.holder) {
             found.holder_delay = found.holder_delay.max(RETRY_REPRIEVE);
         }
+        // The caller's own reservation is undone first: it withdraws, or has missed the response.
         let was_reserved = entry.holder == self.caller && entry.reserved.take().is_some();
         let had_lease = entry.has_lease();
         let mut held = if was_reserved { Duration::ZERO } else { review_holder(ctx, found, entry) };
@@ -137,6 +145,7 @@ impl TaskRequest {
             && entry.waiting.first().is_some_and(|first| *first < self.first.scheduled)
     }
 
+    /// Returns whether the first attempt of this occurrence can still start.
     fn is_undecided(&self, entry: &TaskEntry) -> bool {
         // Only the caller of an expired reservation knows that it has not called the function.
         let is_own = self.first.is_extra || entry.unconfirmed == Some(self.caller);
@@ -232,6 +241,7 @@ pub(super) fn remove(
     mut entry: TaskEntry,
 ) -> Applied {
     if entry.record.name.is_empty() {
+        // The record is gone. If this call has removed it, the response to that write was lost.
         return (None, if entry.holder == caller { Verdict::Removed } else { Verdict::Over(None) });
     }
     entry.is_overdue |= found.policy().lacks_peers; // a reprieve that is not written would never end
@@ -252,9 +262,10 @@ pub(super) fn retry_delay(attempt: u32) -> Duration {
 
 /// Records the outcome of a run that is no longer the last one.
 fn note_earlier_end(record: &mut TaskRecord, scheduled: u64, outcome: RunOutcome) {
-    let last = match outcome == RunOutcome::Done {
-        true => &mut record.last_success_millis,
-        false => &mut record.last_failure_millis,
+    let last = if outcome == RunOutcome::Done {
+        &mut record.last_success_millis
+    } else {
+        &mut record.last_failure_millis
     };
     *last = Some(scheduled).max(*last);
 }

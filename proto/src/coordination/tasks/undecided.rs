@@ -56,9 +56,13 @@ impl Undecided {
         let length = |index: &usize| self.gaps[*index].1 - self.gaps[*index].0;
         let mut by_length: Vec<usize> = (0..self.gaps.len()).collect();
         by_length.compact_sort_by_key(|index| Reverse(length(index)));
-        let (others, shortest) = (by_length.get(LONGEST..)?, length(by_length.last()?));
-        let short = others.iter().filter(|index| length(index) - shortest <= shortest / 2);
-        if short.clone().count() > SHORT { short.min() } else { others.iter().min() }.copied()
+        let closable = by_length.get(LONGEST..)?;
+        let shortest = length(by_length.last()?);
+        let short = closable.iter().filter(|index| length(index) - shortest <= shortest / 2);
+        // The lowest index is the oldest gap.
+        let oldest =
+            if short.clone().count() > SHORT { short.min() } else { closable.iter().min() };
+        oldest.copied()
     }
 }
 
@@ -82,8 +86,8 @@ mod tests {
         for period in [1000, MINUTE, 24 * 60 * MINUTE] {
             let mut undecided = Undecided::default();
             (0..100)
-                .filter(|it| *it != 89)
-                .for_each(|it| decide(&mut undecided, NOW + it * period));
+                .filter(|number| *number != 89)
+                .for_each(|number| decide(&mut undecided, NOW + number * period));
             decide(&mut undecided, NOW + 89 * period);
         }
     }
@@ -91,15 +95,15 @@ mod tests {
     #[test]
     fn occurrences_that_a_regular_schedule_has_left_out_stay_undecided() {
         let (mut undecided, left_out) = (Undecided::default(), [100, 101, 200, 300, 400]);
-        let times = (0..1000).filter(|it| !left_out.contains(it)).chain(left_out);
-        times.for_each(|it| decide(&mut undecided, NOW + it * MINUTE));
+        let times = (0..1000).filter(|number| !left_out.contains(number)).chain(left_out);
+        times.for_each(|number| decide(&mut undecided, NOW + number * MINUTE));
     }
 
     #[test]
     fn a_host_whose_clock_is_ahead_blocks_no_occurrence_of_the_others() {
         for ahead in [5 * MINUTE + 1, YEAR] {
             let mut undecided = Undecided::default();
-            for time in (0..1000).map(|it| NOW + it * MINUTE) {
+            for time in (0..1000).map(|number| NOW + number * MINUTE) {
                 decide(&mut undecided, time);
                 decide(&mut undecided, time + ahead + 1000 * MINUTE);
             }
@@ -109,18 +113,19 @@ mod tests {
     #[test]
     fn a_task_continues_after_the_only_clock_was_corrected() {
         let mut undecided = Undecided::default();
-        let times = (0..300).map(|it| NOW + it * MINUTE + if it / 100 == 1 { YEAR } else { 0 });
+        let times =
+            (0..300).map(|number| NOW + number * MINUTE + if number / 100 == 1 { YEAR } else { 0 });
         times.for_each(|time| decide(&mut undecided, time));
     }
 
     proptest! {
         #[test]
         fn a_decided_time_never_returns(times in prop::collection::vec((0..3_u64, 1..200_u64), 0..200)) {
-            let times: Vec<_> = times.iter().map(|(years, it)| NOW + years * YEAR + it * MINUTE).collect();
+            let times: Vec<_> = times.iter().map(|(years, number)| NOW + years * YEAR + number * MINUTE).collect();
             let mut undecided = Undecided::default();
             for (index, time) in times.iter().enumerate() {
                 undecided.remove(*time);
-                prop_assert!(times[..=index].iter().all(|it| !undecided.contains(*it)));
+                prop_assert!(times[..=index].iter().all(|time| !undecided.contains(*time)));
                 prop_assert!(gaps_bytes(&undecided.gaps) <= GAPS_BYTES);
             }
         }

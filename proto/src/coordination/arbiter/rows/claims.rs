@@ -29,7 +29,8 @@ pub(super) fn new_row(claim: BucketRow, clock: Duration) -> NewRow {
 }
 
 impl Excerpt {
-    /// Without keys, it reads a row of the record `index`.
+    /// Returns the request that reads these rows. Without keys, it reads an unused row of the
+    /// record `index`.
     pub(crate) fn request(index: u8, mut keys: PagedSet<ClaimKey>) -> RowRequest {
         if keys.is_empty() {
             keys.insert([index; 16]); // no name has this key, which serves to test the store
@@ -72,8 +73,9 @@ impl Excerpt {
         holder: &Arc<str>,
     ) -> RowRequest {
         let before = std::mem::replace(&mut self.claims, bucket.rows.clone());
-        let mut keys = PagedSet::from_iter(before.keys().chain(self.claims.keys()).copied());
+        let mut keys: PagedSet<_> = before.keys().chain(self.claims.keys()).copied().collect();
         keys.retain(|key| before.get(key) != self.claims.get(key));
+        // Writing the removal keeps a late write of a failed call from succeeding.
         keys.extend(settled.filter(|key| !self.claims.contains_key(key)));
         if keys.is_empty() {
             keys.extend(self.versions.keys().next().copied());

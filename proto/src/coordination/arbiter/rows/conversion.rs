@@ -132,12 +132,14 @@ impl Conversion<'_> {
         self.name.starts_with("claims-")
     }
 
-    /// The counter continues, because nodes take a lower one for lost writes.
+    /// Returns the next value of the counter. It must continue, because nodes take a lower one for
+    /// lost writes.
     fn writes(&self) -> Result<u64, String> {
         let writes = field(&self.record.value, "writes").and_then(|text| text.parse::<u64>().ok());
         writes.and_then(|writes| writes.checked_add(1)).ok_or_else(|| self.damaged())
     }
 
+    /// Returns for how long lost holds can still be valid, judging by the record `leader`.
     fn doubt(&self) -> Duration {
         HoldDoubt::of(self.leader, false, self.lease, ReadTime::exact(self.clock)).left
     }

@@ -7,6 +7,10 @@
 //! An operation is applied to the row that this node has last seen, or to a vacant one. The store writes the result
 //! only if that guess was right, and otherwise returns the row. A result without a write needs a row that was read
 //! after the operation was submitted. A holder counts from the moment at which it sent its write.
+//!
+//! A *vacant* row is missing, has expired, or is a free lock, whose value is empty. Its times count
+//! from the write, by the server's clock. A write fails after the timeout of its request, by that
+//! clock too.
 
 use std::collections::VecDeque;
 use std::mem;
@@ -98,7 +102,7 @@ pub(crate) struct RowRegisters {
     /// The names that wait for the next exchange, and when that is due.
     ready: PagedSet<ClaimKey>,
     due: Time,
-    /// Those of them without an urgent request wait here for their turn.
+    /// The names without an urgent request, which wait until an exchange has capacity.
     queue: VecDeque<ClaimKey>,
     in_flight: Option<RowsInFlight>,
     sample: Sample,
@@ -113,7 +117,8 @@ pub(crate) struct RowRegisters {
     pub(crate) returned: Vec<(ClaimKey, Request)>,
 }
 
-/// Returns an upper bound for what remains of a time span. Only the store's clock can show that it is over.
+/// Returns an upper bound for what remains of a time span after `age`, with a margin for clock
+/// rates. It never reaches zero, because only the store's clock can show that the span is over.
 fn aged(span: Duration, age: Duration) -> Duration {
     span.saturating_sub(age - age / 500).max(span.min(Duration::from_millis(1)))
 }
@@ -127,7 +132,7 @@ impl Sample {
         self.token.saturating_add(1).max(self.clock_at(now).as_micros() as u64)
     }
 
-    /// Applies requests to a row, one after the other.
+    /// Applies requests to a row, one after the other. Without `known`, it assumes a vacant row.
     fn apply(
         &self,
         ctx: &Context,
@@ -144,6 +149,7 @@ impl Sample {
         (content.held, content.kept) = (aged(content.held, age), aged(content.kept, age));
         let (mut results, mut writes) = (PagedMap::new(), must_write);
         for Request { operation, has_written } in requests {
+            // The row of a free lock has only its token. The rules of locks need that as an entry.
             if let Some(row) = row.filter(|_| content.value.is_empty() && !operation.is_for_task())
             {
                 let (token, state) = (row.token, LockState::Free);
@@ -230,7 +236,7 @@ impl RowRegisters {
         name.requests.remove(place).has_written
     }
 
-    /// Sends what is due. Returns the time of the next thing to do.
+    /// Sends what is due. Returns when to call this again.
     pub(crate) fn update(&mut self, ctx: &mut Context, now: Time, store: &StoreState) -> Time {
         self.prune(now, ctx.lease());
         let gathered_at = if self.follow_ups > 0 { self.follow_ups_until } else { Time::ZERO };
@@ -263,11 +269,14 @@ impl RowRegisters {
         }
     }
 
+    /// Sends one request with a write or a read for each name that is ready.
     fn exchange(&mut self, ctx: &mut Context, now: Time, store: &StoreState) {
         self.admit_queued();
         let sample = &mut self.sample;
         if self.ready.iter().filter_map(|key| self.names.get(key)).any(|name| name.is_overtaken) {
-            // The estimate of the clock is a round trip old when the write arrives. A recovery outlasts this lead.
+            // The estimate of the clock is a round trip old when the write arrives, so nearer nodes
+            // have had higher tokens. This token is therefore ahead of the estimate, by less than a
+            // recovery lasts.
             let lead = (self.last_duration * 3 / 2).min(ctx.lease() / 5);
             sample.token = sample.token.max(sample.clock_at(now + lead).as_micros() as u64);
         }
@@ -282,14 +291,16 @@ impl RowRegisters {
             let expects_vacancy = mem::take(&mut name.is_overtaken)
                 && name.requests.iter().all(|request| request.operation.is_seeking());
             let known = name.known.take().filter(|_| !expects_vacancy);
+            // Other requests concern a hold, so their row is not vacant and must be read first.
             let can_guess = expects_vacancy || known.is_some() || name.requests.iter().all(is_new);
             name.sent = Some(name.requests.len());
             name.draft = can_guess.then(|| {
                 sample.apply(ctx, store, now, known.as_ref(), &mut name.requests, name.is_unsettled)
             });
             let mut write = name.draft.as_ref().and_then(|draft| draft.write.clone());
-            // A failed write expects a vacant row with a lower token. During a recovery, the header rejects it, and
-            // a higher token would keep a holder from writing its lost row again.
+            // A failed write can still succeed on a vacant row with a lower token, so this write
+            // raises the token. Not during a recovery: the header then rejects the failed write,
+            // and a higher token would keep a holder from writing its lost row again.
             let fences = name.is_unsettled && sample.header.recovery.is_zero();
             if let Some(row) = write.as_mut().filter(|row| fences && row.content.value.is_empty()) {
                 row.token = row.token.max(sample.token);
@@ -332,6 +343,7 @@ impl RowRegisters {
                 self.on_exchange(ctx, store, began, now, keys, response);
                 self.check_header(ctx, now, store.knows_leader);
             }
+            // The request has failed, and each of its writes has an unknown result.
             (Some(RowsInFlight::Exchange(keys)), _) => {
                 for key in keys {
                     let name = self.names.get_or_default(key);
@@ -381,6 +393,7 @@ impl RowRegisters {
         }
     }
 
+    /// Starts a recovery if calls wait and the table may have lost writes.
     fn check_header(&mut self, ctx: &mut Context, now: Time, knows_leader: bool) {
         let header = self.sample.header.clone();
         match header.integrity {
@@ -400,6 +413,8 @@ impl RowRegisters {
         self.send(ctx, now, Access::Rows(request), RowsInFlight::Recover);
     }
 
+    /// Handles the result for one row: completes its requests, or leaves them for the next
+    /// exchange.
     fn on_outcome(
         &mut self,
         ctx: &Context,
@@ -425,18 +440,21 @@ impl RowRegisters {
             (Some(RowOutcome::Found(row)), tried) => {
                 self.sample.token = self.sample.token.max(row.as_ref().map_or(0, |row| row.token));
                 if self.sample.header.integrity != Integrity::Intact {
-                    return;
+                    return; // the row may lack writes, so the requests wait for `check_header`
                 }
                 let is_free = row.as_ref().is_some_and(|row| row.content.value.is_empty());
                 let known = &*name.known.insert(Known { row, received: now });
                 let requests = &mut name.requests[..sent];
+                // The guess was wrong, or this was a read. Requests that need no write are complete
+                // now.
                 let draft =
                     self.sample.apply(ctx, store, now, Some(known), requests, name.is_unsettled);
                 if draft.write.is_some() {
                     name.is_overtaken = is_free && !name.is_unsettled;
                     let has_lost = tried.is_some_and(|tried| !tried.is_guess);
                     if let Some(row) = known.row.as_ref().filter(|_| has_lost) {
-                        let notice = |it: &Request| it.conflict_notice(now, &row.content.value);
+                        let notice =
+                            |request: &Request| request.conflict_notice(now, &row.content.value);
                         self.responses.extend(requests.iter().filter_map(notice));
                     }
                     return;
@@ -453,7 +471,8 @@ impl RowRegisters {
             let result = results.remove(&request.operation.caller).invariant("it was applied");
             self.responses.extend(result.map(|result| request.response(began, result)));
         }
-        // A row that another node can change is no better guess than a vacant one.
+        // Only a row that this node holds is remembered. Another node can change any other, so it
+        // is no better a guess than a vacant one.
         name.known.take_if(|known| {
             let held = known.row.as_ref().filter(|row| !row.content.held.is_zero());
             let holder = held.and_then(|row| holder_of(&row.content.value));

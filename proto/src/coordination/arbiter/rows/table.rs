@@ -94,6 +94,8 @@ impl NewRow {
         let token = token_of(&content.value).unwrap_or(0);
         let is_lock = LockEntry::is_kind_of(&content.value);
         if is_lock || is_vacant(&content.value) {
+            // An expired lease stays for as long as an outage can last, so that its holder gets a
+            // reprieve.
             content.kept = content.held + if has_lease { LONGEST_OUTAGE } else { LINGER };
         }
         if is_lock && is_vacant(&content.value) {
@@ -120,7 +122,7 @@ pub struct StoredRow {
 /// What the rows of a cluster share.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct Header {
-    /// As that of a row. A missing header has one too.
+    /// Changes like the version of a row. A missing header has one too.
     pub version: String,
     /// Whether the table may have lost writes since the header was written.
     pub integrity: Integrity,
