@@ -17,7 +17,7 @@ const CONCURRENT: usize = 10;
 const LONGEST_VALUE_BYTES: usize = 100_000;
 /// Number of records for whose creation, and then for whose update, writes compete.
 const RACES: usize = 10;
-/// Maximum difference from the local clock. It is too small for a wrong unit or time zone.
+/// Maximum difference from the local clock. A wrong unit or time zone exceeds it.
 const CLOCK_TOLERANCE: Duration = Duration::from_secs(600);
 /// Interval between two readings of the clock, and their maximum number.
 const CLOCK_STEP: Duration = Duration::from_millis(100);
@@ -173,6 +173,7 @@ impl<'a> Clients<'a> {
     }
 }
 
+/// Checks that the store's clock is near the local one, and advances as its resolution promises.
 async fn check_clock(store: &dyn Store) -> Verdict {
     let first = (read(store, "leader").await?.clock, Instant::now());
     let difference = first.0.abs_diff(Duration::from_millis(wall_millis()));

@@ -7,6 +7,7 @@ use seafoam_proto::unstable::{Access, StoreResponse};
 
 use super::{RecordWrite, Store};
 
+/// Serves a request with a separate operation of the store for each record.
 pub(super) async fn one_by_one(store: &(impl Store + ?Sized), access: &Access) -> StoreResponse {
     match access {
         Access::Record { name, write } => single(store, name, write.as_ref()).await,
@@ -41,6 +42,7 @@ pub(super) fn of_version(version: Option<String>) -> StoreResponse {
     version.map_or(StoreResponse::Conflict, StoreResponse::Written)
 }
 
+/// Polls all parts together, and returns their responses in order.
 async fn concurrently(parts: Vec<impl Future<Output = StoreResponse>>) -> StoreResponse {
     let mut responses = vec![None; parts.len()];
     let mut parts = Vec::from_iter(parts.into_iter().map(Box::pin));

@@ -26,7 +26,7 @@ pub type StoreFactory =
 pub enum Readiness {
     /// A node has all permissions that it needs.
     Ready,
-    /// The same, but the cluster has the older format of PostgreSQL.
+    /// A node has all permissions, but the cluster has the older format of PostgreSQL.
     UsesRecords,
     /// The first node will create this table.
     LacksTable(String),
@@ -37,7 +37,8 @@ pub enum Readiness {
 pub struct Clients(());
 
 impl Clients {
-    /// All clients of a process use the first `host`.
+    /// Returns the handle for creating clients. All clients of a process use the `host` of the
+    /// first call.
     pub fn new(host: Host) -> Self {
         HOST.get_or_init(|| host);
         Self(())

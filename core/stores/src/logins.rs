@@ -17,7 +17,7 @@ const LONGEST_PAUSE: Duration = Duration::from_secs(40);
 
 /// Longest time between two logins of a node that uses the store.
 const CHECK_INTERVAL: Duration = Duration::from_secs(30);
-/// The same if the result is likely to change.
+/// Replaces [`CHECK_INTERVAL`] while the result is likely to change.
 const URGENT_INTERVAL: Duration = Duration::from_millis(500);
 const CHECK_TIMEOUT: Duration = Duration::from_secs(15);
 /// Age at which a failed check is no longer reported. A node that has become idle makes no checks.
@@ -58,6 +58,7 @@ struct Rejection {
     credentials: u64,
     first: Instant,
     latest: Instant,
+    /// The last time at which a login was admitted or rejected.
     retried: Instant,
 }
 
@@ -169,7 +170,7 @@ impl LoginCheck {
         state.report = Some(error);
     }
 
-    /// Follows each successful login.
+    /// Handles a successful login, which ends the report and postpones the next check.
     pub(crate) fn on_success(&self, now: Instant) {
         let fresh = CheckState { checked_at: Some(now), ..CheckState::default() };
         if std::mem::replace(&mut *self.state.lock(), fresh).report.is_some() {

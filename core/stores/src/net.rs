@@ -75,13 +75,14 @@ impl<T: Clone + PartialEq> Rotation<T> {
         self.first_success_until(candidates, try_one, || false).await
     }
 
-    /// Does the same, but stops after a failure if `gives_up` returns true.
+    /// Tries one candidate after the other, but stops after a failure if `gives_up` returns true.
     pub(super) async fn first_success_until<Value, Outcome: Future<Output = io::Result<Value>>>(
         &self,
         mut candidates: Vec<T>,
         try_one: impl Fn(T) -> Outcome,
         gives_up: impl Fn() -> bool,
     ) -> io::Result<Value> {
+        // Each failed candidate moves to the end, so the latest failure is tried last.
         for failed in self.failed.lock().iter() {
             if let Some(index) = candidates.iter().position(|candidate| candidate == failed) {
                 candidates[index..].rotate_left(1);

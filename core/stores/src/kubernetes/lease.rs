@@ -10,7 +10,7 @@ use json_event_parser::{JsonEvent, SliceJsonParser, WriterJsonSerializer};
 
 use crate::{Record, RecordWrite};
 
-/// The annotation with the value of the record. The fields of a Lease have no room for it.
+/// The annotation with the value of the record. No field of a Lease can hold it.
 const ANNOTATION: &str = "seafoam-record";
 const MANAGED_BY: &str = "app.kubernetes.io/managed-by";
 /// The lists in the metadata that an update would erase. The server keeps `managedFields` by itself.
@@ -18,8 +18,8 @@ const LISTS: [&str; 2] = ["finalizers", "ownerReferences"];
 /// Maximum length of the part of a cluster's name that is used.
 const NAME_BYTES: usize = 63;
 
-/// Returns the common start of the names of a cluster's Leases. A name that is no DNS label is shortened
-/// to one, and gets a hash.
+/// Returns the common prefix of the names of a cluster's Leases. A name that is not a DNS label is
+/// reduced to one, and gets a hash so that different clusters keep different prefixes.
 pub(super) fn prefix_of(cluster: &str) -> String {
     let is_allowed = |it: &char| it.is_ascii_lowercase() || it.is_ascii_digit() || *it == '-';
     let label: String =
@@ -68,7 +68,8 @@ pub(super) fn encode(name: &str, write: &RecordWrite, metadata: Metadata) -> io:
     ))
 }
 
-/// Returns `None` if the JSON is no object of the API.
+/// Returns the record and the metadata of a Lease, or `None` if the JSON is not an object of the
+/// API.
 pub(super) fn decode(json: &[u8]) -> Option<(Record, Metadata)> {
     let Document { mut texts, lists } = parse(json)?;
     let version =
@@ -122,6 +123,7 @@ fn take_value(events: &mut SliceJsonParser<'_>) -> Option<String> {
     }
 }
 
+/// Collects the strings of a JSON document down to the depth of an annotation, and the [`LISTS`].
 #[allow(clippy::wildcard_enum_match_arm)] // other values are of no interest
 fn parse(json: &[u8]) -> Option<Document> {
     let (mut texts, mut lists) = (BTreeMap::new(), BTreeMap::new());
@@ -133,6 +135,7 @@ fn parse(json: &[u8]) -> Option<Document> {
             {
                 lists.insert(name.into_owned(), take_value(&mut events)?);
             }
+            // The path has the current key of each open container.
             JsonEvent::StartObject | JsonEvent::StartArray => path.push(String::new()),
             JsonEvent::EndObject | JsonEvent::EndArray => drop(path.pop()),
             JsonEvent::ObjectKey(name) => *path.last_mut()? = name.into_owned(),

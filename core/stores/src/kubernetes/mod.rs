@@ -113,6 +113,7 @@ impl Kubernetes {
         })
     }
 
+    /// Returns the token and the namespace, from the files of the service account if they are due.
     async fn credentials(&self) -> Result<Credentials, Failure> {
         let known = self.credentials.lock().clone();
         if let Some(known) = known.filter(|it| it.read_at.elapsed() < TOKEN_AGE) {
@@ -186,7 +187,8 @@ impl Kubernetes {
             Some(exchanged) => exchanged,
             None => self.connect(Purpose::Request).await?.exchange(request).await?,
         };
-        // Behind a load balancer, a new connection may reach a healthy server.
+        // After a server error, the connection is dropped: behind a load balancer, a new one may
+        // reach a healthy server.
         self.idle.lock().extend(connection.filter(|_| !response.status().is_server_error()));
         if response.status() == StatusCode::UNAUTHORIZED {
             *self.credentials.lock() = None;
@@ -236,6 +238,7 @@ impl Kubernetes {
         Ok(())
     }
 
+    /// Creates or replaces a Lease. Returns its new version, or `None` after a conflict.
     async fn swap(&self, name: &str, write: &RecordWrite) -> Result<Option<String>, Failure> {
         let (method, metadata) = match &write.expected {
             Some(version) => (Method::PUT, self.metadata_of(name, version).await?),
@@ -246,6 +249,7 @@ impl Kubernetes {
         let response = self.call(method, name, body).await?;
         match response.status() {
             StatusCode::CONFLICT => Ok(None),
+            // The Lease was deleted, so it no longer has the expected version.
             StatusCode::NOT_FOUND if write.expected.is_some() => Ok(None),
             status if status.is_success() => Ok(Some(self.record_in(name, &response)?.version)),
             _ => Err(rejection(&response)),

@@ -24,9 +24,11 @@ pub(super) struct CloseGuard {
 }
 
 impl ClosedSockets {
+    /// Resets the sockets that were closed earlier, and returns the guard of a new connection.
     pub(super) fn on_connected(&self, stream: &TcpStream) -> io::Result<CloseGuard> {
         for socket in self.0.lock().drain(..) {
-            // This sends nothing, or fails, if the server has confirmed the close.
+            // A linger time of zero makes the drop send a reset. It sends nothing, or fails, if the
+            // server has confirmed the close.
             let _ = socket.set_linger(Some(Duration::ZERO));
         }
         Ok(CloseGuard { socket: Some(SockRef::from(stream).try_clone()?), closed: self.clone() })

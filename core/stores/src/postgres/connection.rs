@@ -138,12 +138,15 @@ impl Connection {
         Ok(())
     }
 
-    /// Returns the name of a statement.
+    /// Returns the name under which the server has a statement, and queues its preparation if
+    /// needed.
     fn prepare(&mut self, statement: &str) -> io::Result<String> {
         let sum = checksum(statement.as_bytes());
         let mut name = format!("seafoam_{sum:x}");
         match self.prepared.add(sum, self.is_direct) {
             Preparation::Reuse => return Ok(name),
+            // Preparing an existing name fails, and the server may still have it from before an
+            // error.
             Preparation::Named => frontend::close(b'S', &name, &mut self.output)?,
             Preparation::Unnamed => name.clear(),
         }
@@ -154,7 +157,8 @@ impl Connection {
     /// Returns the response to the oldest transaction.
     pub(super) fn poll_outcome(&mut self, context: &mut Context<'_>) -> Poll<Outcome> {
         if let Err(error) = ready!(self.poll_transaction(context)) {
-            // After a fatal error, the server closes the connection.
+            // After a fatal error, the server closes the connection. That error is the better
+            // explanation.
             let fatal = self.outcome.failure.take().map(|it| io::Error::other(it.to_string()));
             self.outcome.failure = Some(fatal.unwrap_or(error).into());
         }
@@ -197,7 +201,8 @@ impl Connection {
     }
 
     fn poll_receive(&mut self, context: &mut Context<'_>) -> Poll<io::Result<Message>> {
-        // The server may not read on before its earlier results are taken.
+        // Reading continues even if sending is blocked: the server may not read on before its
+        // earlier results are taken.
         let _ = self.poll_send(context)?;
         loop {
             // Check the length first, because the parser allocates as much as the header states.
@@ -223,7 +228,7 @@ impl Connection {
 }
 
 impl Drop for Connection {
-    /// Says goodbye if that is possible without waiting. Otherwise the server logs an error.
+    /// Sends `Terminate` if that is possible without waiting. Otherwise the server logs an error.
     fn drop(&mut self) {
         if !self.is_logged_in || !self.output.is_empty() {
             return; // the server would log a violation of the protocol

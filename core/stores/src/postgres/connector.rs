@@ -30,6 +30,8 @@ use crate::logins::{Backoff, LoginCheck, Purpose, is_rejection};
 use crate::net::{self, Rotation, Server};
 use crate::tls::{handshake, server_end_point};
 
+/// Returns whether the server is a replica, whether it is read-only, the id of its process, and the
+/// identity of the database: the start time of the server, and the name.
 const SERVER_FACTS: &str = "SELECT pg_catalog.pg_is_in_recovery(), pg_catalog.current_setting('transaction_read_only'), \
     pg_catalog.pg_backend_pid(), extract(epoch FROM pg_catalog.pg_postmaster_start_time()) || '/' || pg_catalog.current_database()";
 /// Lets the server end a session whose close was lost, which takes two hours by default. The condition leaves
@@ -192,7 +194,8 @@ impl Connector {
         self.all_backoffs().any(Backoff::is_rejected)
     }
 
-    /// Only the driver knows its credentials, so their change ends no pause.
+    /// Logs in through the driver, unless rejections have caused a pause. Only the driver has the
+    /// credentials, so their change ends no pause.
     async fn through_driver<T>(
         &self,
         login: impl Future<Output = io::Result<T>>,
@@ -217,6 +220,7 @@ impl Connector {
         self.hosts.first_success(Vec::from_iter(0..hosts.len()), attempt).await
     }
 
+    /// Logs in at the first address of a host that works, unless rejections have caused a pause.
     async fn connect_to(
         &self,
         host: &Host,
@@ -227,6 +231,7 @@ impl Connector {
         let password = passwords.iter().flatten().next().map_or(0, |it| checksum(it.as_bytes()));
         let credentials = password ^ self.options.protection.tls.version_of_files().await?;
         let admitted = backoff.admit(Instant::now(), credentials, purpose);
+        // A server that has rejected this node is up.
         admitted.inspect_err(|_| self.liveness.note(true))?;
         let (is_retry, is_rejected) = (backoff.is_rejected(), AtomicBool::new(false));
         let attempt = &HostAttempt { passwords, credentials, backoff, is_retry, is_rejected };
@@ -239,6 +244,7 @@ impl Connector {
         self.addresses.first_success_until(server.addresses().await?, open, gives_up).await
     }
 
+    /// Logs in at one address, and records what the result shows about the server.
     async fn open_writable(
         &self,
         attempt: &HostAttempt<'_>,
@@ -249,6 +255,7 @@ impl Connector {
             Err(why) if self.password_file.is_some() => {
                 Err(io::Error::other(why.to_string()).into())
             }
+            // The server may need no password, so the missing one is an error only if it asks.
             Err(why) => self.try_transports(&endpoint, Err(why)).await,
         };
         if let Some(error) = login.as_ref().err().and_then(as_rejection) {
@@ -286,6 +293,7 @@ impl Connector {
         }
     }
 
+    /// Logs in with the spelling of the password that has worked last, and then with the other one.
     async fn try_passwords(
         &self,
         endpoint: &Endpoint,
@@ -299,7 +307,8 @@ impl Connector {
             return outcome;
         }
         if is_retry {
-            // Retries alternate until one spelling has worked.
+            // After a rejection, each attempt makes only one login. The attempts alternate until
+            // one spelling has worked.
             if !self.login_check.has_logged_in() {
                 self.spelling.store(other, Ordering::Relaxed);
             }
@@ -380,8 +389,8 @@ impl Connector {
         Ok(Transport { connection: Connection::new(stream, guard), is_encrypted: true, binding })
     }
 
-    /// Sets the keepalives, and fails unless the server accepts writes.
-    /// Of a write that a replica rejects, the caller could not tell the cause.
+    /// Sets the keepalives, and fails unless the server accepts writes. A rejected write would not
+    /// show the caller that it has reached a replica.
     async fn set_up(&self, mut session: Session, process: &str) -> io::Result<Session> {
         let began = Instant::now();
         let rows = session.query(&[(KEEPALIVES, &[process]), (SERVER_FACTS, &[])]).await;
@@ -401,6 +410,7 @@ impl Connector {
         let database = self.last_login.lock().record(identity);
         match &mut session {
             Session::Native(connection) => {
+                // A pooler states a process id of its own at the login.
                 connection.is_direct = backend == process;
                 connection.round_trip = began.elapsed();
                 connection.database = database;

@@ -2,6 +2,9 @@
 //!
 //! After a change of DNS, a proxy or a data source, the old server can stay writable. Processes that start from then on use
 //! the new one, so a node that kept its connections would grant the same names a second time.
+//!
+//! For one lease after a node or tenure of another store has appeared, the client therefore logs in
+//! again after its requests, at most twice per second.
 
 use std::io;
 use std::sync::Arc;
@@ -35,6 +38,7 @@ impl LastLogin {
     /// Returns the database of a new connection that accepts writes.
     pub(super) fn record(&mut self, identity: String) -> Arc<Database> {
         if self.database.identity != identity {
+            // Each open connection has a reference, so the first login logs nothing.
             if Arc::strong_count(&self.database) > 1 {
                 logged!(
                     Warn,

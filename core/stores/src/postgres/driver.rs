@@ -77,6 +77,7 @@ impl std::fmt::Debug for DriverCommand {
 
 pub(super) struct Driver {
     commands: mpsc::Sender<DriverCommand>,
+    /// Whether the connections come from the application's pool.
     pub(super) is_borrowing: bool,
     next_number: AtomicU64,
     /// A driver cannot cancel a login, so the next request continues one whose request has ended.
@@ -114,7 +115,8 @@ impl Driver {
         Ok((login.take().ok_or_else(closed)?.connection, process?))
     }
 
-    /// Does the same for a connection that no request waits for.
+    /// Returns a further connection for a check of the login, without delaying
+    /// [`connect`](Self::connect).
     pub(super) async fn connect_apart(&self) -> io::Result<(DriverConnection, String)> {
         let mut login = self.begin_login();
         let process = login.finish().await?;
@@ -147,7 +149,7 @@ pub(super) struct DriverConnection {
     pub(super) database: Arc<Database>,
     /// Number of statements in the last query.
     statements: usize,
-    /// That of the last command.
+    /// Receives the response to the last command.
     response: oneshot::Receiver<Response>,
 }
 
@@ -160,7 +162,8 @@ impl DriverConnection {
         Ok(())
     }
 
-    /// A driver reports neither the rows of the earlier statements, nor which statement has failed.
+    /// Returns the response to the query. A driver reports neither the rows of the earlier
+    /// statements, nor which statement has failed.
     pub(super) fn poll_outcome(&mut self, context: &mut Context<'_>) -> Poll<Outcome> {
         self.poll_result(context).map(|response| match response {
             Ok(rows) => {

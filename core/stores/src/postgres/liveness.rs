@@ -1,4 +1,5 @@
-//! Tells an outage, which a caller can wait out, from a server that is up but does not serve this node.
+//! Distinguishes an outage, which a caller can wait out, from a server that is up but does not
+//! serve this node.
 
 use std::io::{self, ErrorKind};
 use std::sync::atomic::{AtomicBool, Ordering};

@@ -89,6 +89,7 @@ impl Login<'_> {
         let failure = rejection(response);
         let error = io::Error::other(failure.to_string());
         let is_excluded = failure.has_code(INVALID_AUTHORIZATION);
+        // `pg_hba.conf` may admit the same login without TLS.
         Err(if is_excluded && self.is_encrypted { LoginFailure::Tls(error) } else { error.into() })
     }
 
@@ -105,6 +106,7 @@ impl Login<'_> {
             _ if need == Need::Require => {
                 Err(mismatch("channel_binding is required, but not available"))?
             }
+            // This tells the server that the client could bind, so it detects a removed offer.
             Some(_) => (SCRAM_SHA_256, ChannelBinding::unrequested()),
             None => (SCRAM_SHA_256, ChannelBinding::unsupported()),
         };

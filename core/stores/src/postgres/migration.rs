@@ -92,6 +92,10 @@ fn grants(table: Table, schema: Option<&str>, role: &str) -> Vec<String> {
 }
 
 /// Returns one statement. It has no percent sign and no colon, which migration tools take for placeholders.
+///
+/// It creates the schema and the table if they are missing. It then revokes what default privileges
+/// have granted on the new table: all writes from `PUBLIC`, and from the other roles what
+/// [`Writers`] describes.
 pub(super) fn create_table(table: Table, schema: Option<&str>, writers: Writers) -> String {
     let (columns, table) = (table.columns(), table.name_in(schema));
     let name = literal(&table);
@@ -157,6 +161,7 @@ END
     format!("DO {}", dollar_quoted(&body))
 }
 
+/// Quotes a body with a tag that it does not contain.
 pub(super) fn dollar_quoted(body: &str) -> String {
     let mut quote = "$$".to_owned();
     while body.contains(&quote) {

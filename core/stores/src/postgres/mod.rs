@@ -40,6 +40,8 @@ use records::{Records, explain};
 use rows::{Rows, count_moved};
 use stalled::StalledSessions;
 
+/// Lists the privileges in `$2` that the role lacks on the table `$1`. It also has a row if row
+/// security is active, and no policy lets the role read, insert or update.
 const MISSING_PRIVILEGES: &str = "SELECT privilege FROM unnest(string_to_array($2::text, ', ')) privilege \
     WHERE NOT has_table_privilege($1, privilege) \
     UNION SELECT 'a row security policy' FROM unnest(ARRAY['r', 'a', 'w']) command \
@@ -96,6 +98,7 @@ impl Postgres {
             return Ok(Readiness::LacksTable(name));
         }
         records.select_in(schema, &["leader"]).await?;
+        // A node can get these privileges by itself, when it first needs them.
         let is_granted_later = matches!(table, Table::Names)
             && rows::grants::covers_role(&records.pool, schema).await?;
         let needed = if is_granted_later { "" } else { table.privileges() };
@@ -168,6 +171,7 @@ impl Store for Postgres {
         self.records.pool.responded_at()
     }
 
+    // The pool keeps a stalled connection until its replacement has logged in.
     fn on_timeout(&self) {}
 
     fn serve_engine<'a>(&'a self, access: &'a Access) -> StoreFuture<'a, StoreResponse> {

@@ -1,6 +1,8 @@
 //! When a write waits, so that it can share its commit with others.
 //!
 //! With fast commits, no write waits: on a distant server, that would cost a round trip.
+//! Writes wait only while commits take 100 ms longer than a round trip. After such a commit, the
+//! node also gathers writes for 20 ms.
 
 use std::pin::Pin;
 use std::task::Context;
@@ -35,6 +37,7 @@ impl CommitPace {
         Self { threshold, slow_at: None, very_slow_at: None, gathering: None }
     }
 
+    /// Handles the response to a write that has taken `duration`.
     pub(super) fn on_write(&mut self, now: Instant, duration: Duration, has_committed: bool) {
         if duration >= self.threshold {
             self.slow_at = Some(now);

@@ -55,6 +55,8 @@ fn password_in(mut line: &str, wanted: [&[&str]; 4]) -> Option<Zeroizing<String>
     Some(split_field(line).0).filter(|password| !password.is_empty())
 }
 
+/// Returns the text before the first unescaped colon, without its escapes, and the rest of the
+/// line.
 fn split_field(line: &str) -> (Zeroizing<String>, &str) {
     let mut field = Zeroizing::new(String::with_capacity(line.len()));
     let mut characters = line.chars();

@@ -4,6 +4,8 @@
 //!
 //! The writes that wait for the connection become one transaction. With a slow disk or standby, a renewal then waits
 //! for two commits at most, and not for one of each other request.
+//! If one of them fails, the others are sent again. A JDBC driver returns only the last result of a
+//! transaction, so its writes share none.
 
 use std::collections::VecDeque;
 use std::task::{Context, Poll, ready};
@@ -57,12 +59,13 @@ pub(super) struct Pipeline {
     session: Session,
     /// Marks its writes in `pg_stat_activity`.
     pub(super) tag: String,
-    /// The engine limits the number of those that have not timed out, and the others are removed.
+    /// The requests that were not sent yet. The engine limits their number, and those that have
+    /// timed out are removed.
     waiting: VecDeque<Request>,
     /// The transactions that the server may be running.
     sent: VecDeque<Transaction>,
     pub(super) pace: CommitPace,
-    /// Since when the first of them has waited for its response.
+    /// Since when the oldest sent transaction has waited for its response.
     pub(super) silent_since: Instant,
     pub(super) responded_at: Option<Instant>,
 }
@@ -95,6 +98,8 @@ impl Pipeline {
         self.sent.iter().any(|transaction| transaction.is_write)
     }
 
+    /// Queues a request. A comment in each statement lets other sessions recognise it in
+    /// `pg_stat_activity`.
     pub(super) fn push(&mut self, statements: &[Statement<'_>], effect: Effect<'_>) -> Reply {
         let is_write = effect != Effect::Read;
         let tag = if is_write { &self.tag } else { "read" };
@@ -142,6 +147,7 @@ impl Pipeline {
             let requests = std::mem::take(&mut first.requests);
             self.sent.pop_front();
             (self.silent_since, self.responded_at) = (now, Some(now));
+            // Requests that the error of another one has rolled back are sent again first.
             for request in distribute(requests, outcome).into_iter().rev() {
                 self.waiting.push_front(request);
             }
@@ -168,6 +174,8 @@ impl Pipeline {
 
     /// Removes the requests of the next transaction from the queue. Reads overtake writes that wait for a commit.
     fn take_ready(&mut self, context: &mut Context<'_>) -> Vec<Request> {
+        // While a transaction is in flight, requests that have timed out stay as the sign of a
+        // stall.
         if self.sent.is_empty() {
             self.waiting.retain(|request| !request.reply.is_closed());
         }
@@ -202,7 +210,8 @@ impl Pipeline {
     }
 }
 
-/// A new connection may reach the primary. With a driver, it can also have another role, as from a vault.
+/// Returns whether a failure calls for a new connection, which may reach the primary. With a
+/// driver, it can also have another role, as from a vault.
 fn needs_login(session: &Session, failure: &Failure) -> bool {
     matches!(failure, Failure::Connection(_))
         || failure.has_code(READ_ONLY_TRANSACTION)
@@ -221,7 +230,8 @@ fn distribute(requests: Vec<Request>, Outcome { mut results, failure }: Outcome)
                 let rows = results.get_mut(end - 1).map(std::mem::take);
                 request.respond(rows.ok_or_else(|| unexpected().into()));
             }
-            // If all statements have completed, the commit has failed.
+            // The first statement without a result has failed. If all have completed, the commit
+            // has.
             Some(failure) if own.contains(&results.len()) || results.len() >= count => {
                 request.respond(Err(failure.duplicate()));
             }

@@ -22,6 +22,7 @@ pub(super) fn positional(statements: &[Statement<'_>]) -> io::Result<(String, Ve
     Ok((texts.join(";"), ordered))
 }
 
+/// Replaces each `$n` outside of quotes with `?`, and appends its value to `ordered`.
 fn replace_parameters(sql: &str, values: &[&str], ordered: &mut Vec<String>) -> io::Result<String> {
     let mut text = String::with_capacity(sql.len());
     let mut open_quote = None;

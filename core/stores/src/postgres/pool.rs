@@ -1,6 +1,7 @@
 //! The one connection of a node, its replacement, and the bound on its processes in the server.
 //!
-//! A stall is when the server runs out of connections, so a stalled one is kept until its replacement has logged in.
+//! A server that stalls may be out of connections, so a stalled connection is kept until its
+//! replacement has logged in.
 //!
 //! Closing a socket ends no statement, so each one runs under timeouts of the server. No timeout ends a
 //! commit that waits for a disk or a synchronous standby, and cancelling it would make a write visible that
@@ -46,7 +47,8 @@ pub(super) const WRITE_SETTINGS: &str = "SELECT set_config('tcp_keepalives_idle'
     THEN set_config('synchronous_commit', 'on', true) END";
 /// A role that the login has switched to cannot see the statements of that login.
 pub(super) const LOGIN_ROLE: &str = "SELECT set_config('role', 'none', true)";
-/// Lists the tags of seafoam's running statements, with `self` for this one.
+/// Lists the tags of seafoam's running statements, with `self` for this one. The second column
+/// shows whether a statement has run for 3 s and waits for a synchronous standby.
 const RUNNING_WRITES: &str = "SELECT \
     CASE WHEN pid = pg_catalog.pg_backend_pid() THEN 'self' ELSE split_part(query, ' ', 3) END, \
     wait_event = 'SyncRep' AND query_start < now() - interval '3 seconds' \
@@ -79,6 +81,7 @@ impl State {
         self.pipeline.as_ref().is_some_and(|pipeline| !pipeline.is_stalled())
     }
 
+    /// Polls the connection, closes it after a failure, and registers the calling task as a waiter.
     fn drive(&mut self, context: &mut Context<'_>) {
         let worked = self.works();
         if let Some(Poll::Ready(failure)) = self.pipeline.as_mut().map(|open| open.poll(context))
@@ -159,8 +162,9 @@ impl Pool {
         self.write_as(statements, Effect::Write).await
     }
 
-    /// Does the same, possibly in one transaction with other such writes. `record` is the first one whose row or names
-    /// it locks. The writes of one transaction get the same version, so they must concern different rows.
+    /// Runs a write like [`write`](Self::write), possibly in one transaction with other such
+    /// writes. `record` is the first record whose row or names it locks. The writes of one
+    /// transaction get the same version, so they must concern different rows.
     pub(super) async fn write_shared(
         &self,
         record: &str,
@@ -224,6 +228,8 @@ impl Pool {
                 .pipeline
                 .as_ref()
                 .is_some_and(|open| open.silent_since.elapsed() > LONGEST_STALL);
+            // The old connection goes before the login if it may occupy the place that the login
+            // needs.
             if is_lost || state.abandoned.len() >= ABANDONED_WRITES {
                 state.close();
             }

@@ -44,6 +44,7 @@ impl PreparedStatements {
         if is_named { Preparation::Named } else { Preparation::Unnamed }
     }
 
+    /// Handles `ParseComplete`, which confirms the oldest pending statement.
     pub(super) fn on_parsed(&mut self) {
         self.confirmed.extend(self.pending.front_mut().and_then(VecDeque::pop_front).flatten());
     }

@@ -24,6 +24,7 @@ use crate::{Record, RecordWrite, Snapshot};
 /// or a manual change, all of which can bring back an earlier value.
 pub(super) const SERVER: &str =
     "(extract(epoch FROM pg_postmaster_start_time()) * 1000000)::bigint || '/' ||";
+/// The id of the current transaction in 32 bits, which is the `xmin` of the rows that it writes.
 pub(super) const TRANSACTION: &str = "txid_current() % 4294967296";
 
 /// A condition that always holds. A write has locked the table when it is evaluated, and may then wait longer
@@ -81,6 +82,8 @@ impl Records {
         result.inspect(|_| *self.missing_since.lock() = None)
     }
 
+    /// Looks the schema up, creates the table if it is missing, and reads records. `missing_for` is
+    /// the time since a table that this node has used has vanished.
     async fn set_up_and_select(
         &self,
         names: &[&str],
@@ -114,11 +117,15 @@ impl Records {
         true
     }
 
+    /// Reads records from the table in this schema.
     pub(super) async fn select_in(
         &self,
         schema: &str,
         names: &[&str],
     ) -> Result<Vec<Snapshot>, Failure> {
+        // Returns one row for each name in the list `$2`, in its order: whether the server is a
+        // replica, the clock, the identity of the database, the version, the stored version, the
+        // value, and the schema that the search path shows. A missing record has no version.
         let select = format!(
             "SELECT pg_is_in_recovery(), (extract(epoch FROM clock_timestamp()) * 1000000)::bigint, \
              {SERVER} current_database(), {SERVER} r.xmin, r.written, r.value, {VISIBLE_SCHEMA} \
@@ -140,6 +147,7 @@ impl Records {
             let mut record = Record::new(version, value);
             record.may_be_stale = written != record.version;
             let record = (!record.version.is_empty()).then_some(record);
+            // A cluster that has any record is not new.
             self.may_start_rows.fetch_and(record.is_none(), Ordering::Relaxed);
             let mut snapshot = Snapshot::new(record, Duration::from_micros(clock), Duration::ZERO);
             // The system identifier and the timeline would be the same in a copy of the files.
@@ -162,8 +170,12 @@ impl Records {
             tuples.push(format!("({})", columns.join(", ")));
             values.extend([*name, &write.value, write.expected.as_deref().unwrap_or_default()]);
         }
-        // The first condition compares with the snapshot, and the second with the locked row. The order rules out
-        // deadlocks. With its columns, the conflict clause fails during a restore, which adds the primary key last.
+        // Inserts or updates each wanted record whose version is the expected one, or that is
+        // missing if none is expected. Returns the names and new versions of those.
+        //
+        // The first condition compares with the snapshot, and the second with the locked row. The
+        // order rules out deadlocks. With its columns, the conflict clause fails during a restore,
+        // which adds the primary key last.
         let statement = format!(
             "WITH wanted(name, value, expected) AS (VALUES {tuples}) \
              INSERT INTO {table} AS r (cluster, name, value, written) \

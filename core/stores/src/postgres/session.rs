@@ -24,7 +24,8 @@ impl Session {
         failure.map_or_else(|| Ok(results.pop().unwrap_or_default()), Err)
     }
 
-    /// Only a direct connection takes another transaction before it has returned the result of this one.
+    /// Queues a transaction. Only a direct connection takes another one before it has returned the
+    /// result of this one.
     pub(super) fn enqueue(&mut self, statements: &[Statement<'_>]) -> io::Result<()> {
         match self {
             Self::Native(connection) => connection.enqueue(statements),

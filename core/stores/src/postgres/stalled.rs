@@ -17,8 +17,10 @@ const INTERVAL: Duration = Duration::from_secs(30);
 /// The interval while such a session may be what blocks this node.
 const URGENT_INTERVAL: Duration = Duration::from_secs(5);
 
-/// Each message of a request resets `query_start`. A session that waits for its client is not in a commit, so
-/// this cannot make a write visible that a standby lacks.
+/// Ends the sessions of this login in which a statement of seafoam has waited 10 s for its client.
+///
+/// Each message of a request resets `query_start`. A session that waits for its client is not in a
+/// commit, so this cannot make a write visible that a standby lacks.
 const END_STALLED: &str = "SELECT pg_catalog.pg_terminate_backend(pid) FROM pg_catalog.pg_stat_activity \
     WHERE usename = session_user AND datname = current_database() AND query LIKE '/* seafoam %' \
     AND state = 'active' AND wait_event IN ('ClientRead', 'ClientWrite') \
@@ -36,7 +38,8 @@ impl Default for StalledSessions {
 }
 
 impl StalledSessions {
-    /// Ends those of all nodes if a check is due. It adds no login to a server that is in trouble.
+    /// Ends the stalled sessions of all nodes, if a check is due. It needs an open connection, so
+    /// it adds no login to a server that is in trouble.
     pub(super) async fn end(&self, pool: &Pool, has_failed: bool) {
         let is_blocked = has_failed || pool.has_abandoned_writes();
         if !pool.is_connected() || !self.begin_check(is_blocked) {

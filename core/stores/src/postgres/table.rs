@@ -55,15 +55,19 @@ const SCHEMA_FACTS: &str = "SELECT has_schema_privilege(n.oid, 'CREATE'), \
       WHERE classid = to_regclass('pg_catalog.pg_publication_namespace') \
       AND a.refobjid = p.oid AND b.refobjid = n.oid)) \
     FROM pg_namespace n WHERE nspname = $1";
+/// Has a row if the database has a slot of logical replication, and thus a subscriber.
 const SUBSCRIBERS: &str = "SELECT 1 FROM pg_replication_slots \
     WHERE database = current_database() AND plugin = 'pgoutput' LIMIT 1";
 /// Time after the table has vanished for which a session of psql, or an empty schema, suggests a restore.
 const RESTORE_PATIENCE: Duration = Duration::from_secs(10);
+/// Lists the clients that may be restoring the database, with `pg_restore` first. It has the row
+/// `somebody` if the schema `$1` has no relation at all.
 const RESTORES: &str = "SELECT application_name FROM pg_stat_activity \
     WHERE datname = current_database() AND application_name IN ('pg_restore', 'psql') \
     UNION SELECT 'somebody' WHERE NOT EXISTS ( \
       SELECT FROM pg_namespace n JOIN pg_class ON relnamespace = n.oid WHERE nspname = $1) \
     ORDER BY 1";
+/// Lists the roles other than the owner that may change the table `$1`.
 const OTHER_WRITERS: &str = "SELECT DISTINCT grantee::regrole FROM pg_class, aclexplode(relacl) \
     WHERE oid = to_regclass($1) AND grantee <> relowner AND privilege_type IN ('UPDATE', 'DELETE')";
 /// Has a row if a plain `CREATE TABLE` can give privileges to other roles.
@@ -92,7 +96,10 @@ impl TableSetup<'_> {
         Ok(last.clone())
     }
 
+    /// Finds the schema by the search path, if the URL names none.
     async fn search(&self) -> Result<String, Failure> {
+        // Compare the schema that the session's path leads to with that of the default path. They
+        // differ if a pooler, or another of its clients, has changed the path.
         let schema = format!("coalesce({VISIBLE_SCHEMA}, current_schema(), '')");
         let remember = format!("SELECT set_config('seafoam.schema', {schema}, true)");
         let both = format!("SELECT current_setting('seafoam.schema'), {schema}");
@@ -102,6 +109,7 @@ impl TableSetup<'_> {
             let missing = || problem("no schema of the search path exists".to_owned());
             return Some(by_default).filter(|schema| !schema.is_empty()).ok_or_else(missing);
         }
+        // The schema with a usable table decides, or else the one with records of this cluster.
         let mut usable = self.pool.read(&[(USABLE, &[])]).await?.concat();
         usable.retain(|schema| [&of_session, &by_default].contains(&schema));
         let is_first_start = usable.is_empty();
@@ -166,8 +174,9 @@ impl TableSetup<'_> {
         Ok(true)
     }
 
-    /// After a change of the search path, a second table would give a running cluster a second leader. But the
-    /// other table can also be that of another environment.
+    /// Fails or warns if the cluster has records in another schema. After a change of the search
+    /// path, a second table would give a running cluster a second leader. But the other table can
+    /// also be that of another environment.
     async fn check_other_schemas(&self, schema: &str) -> Result<(), Failure> {
         let mut others = self.pool.read(&[(USABLE, &[])]).await?.concat();
         others.retain(|other| other != schema);
@@ -184,7 +193,8 @@ impl TableSetup<'_> {
         Ok(())
     }
 
-    /// A restore drops the table and creates it again, which fails if a node has been faster.
+    /// Fails if a restore seems to be running. It drops the table and creates it again, which fails
+    /// if a node has been faster.
     async fn check_restore(
         &self,
         schema: &str,
@@ -232,9 +242,10 @@ impl TableSetup<'_> {
         let all = [&tables[..], &function].concat();
         let mut failure = self.run_creation(schema, &all).await?;
         if failure.as_ref().is_some_and(|failure| failure.has_code(LOCK_NOT_AVAILABLE)) {
-            // Another node may be creating the same tables, which says nothing about the function.
+            // Another node may be creating the same tables, so the function need not be the cause.
             failure = self.run_creation(schema, &all).await?;
         } else if let Some(with_function) = failure.take_if(|_| uses_rows) {
+            // The function may be what has failed, and the tables work without it.
             failure = self.run_creation(schema, &tables).await?;
             if failure.is_none() {
                 logged!(
@@ -299,6 +310,7 @@ impl TableSetup<'_> {
         Ok(())
     }
 
+    /// Returns the error for a table that a node cannot create, with the remedy.
     async fn not_created(&self, schema: &str, why: &str) -> Failure {
         let commands = match self.table {
             Table::Names => "`seafoam sql --rows`",
@@ -310,6 +322,8 @@ impl TableSetup<'_> {
         let mut text = format!(
             "cannot create the table: {why}. Add the output of {commands} to your migrations"
         );
+        // The short migration would leave default privileges in place, so it is shown only without
+        // any.
         if self.pool.read(&[(DEFAULT_PRIVILEGES, &[])]).await.is_ok_and(|rows| rows.is_empty()) {
             text += ". Or, as the owner of the database, run: ";
             text += &shortest_migration(self.table, schema, self.pool.connector.user());

@@ -93,7 +93,8 @@ impl TlsOptions {
         waiting_for_disk(move || options.config().map(Arc::new)).await
     }
 
-    /// Waits for the disk.
+    /// Returns whether an expired certificate is trusted, as in version 0.2. This waits for the
+    /// disk.
     #[cfg(feature = "postgres")]
     pub(super) fn trusts_an_expired_root(&self) -> bool {
         self.ignores_dates_of_roots()
@@ -149,6 +150,7 @@ pub(super) async fn handshake(
     TlsConnector::from(config).connect(name, stream).await.map_err(explain)
 }
 
+/// Adds a remedy to the errors of a handshake that have a known one.
 fn explain(error: io::Error) -> io::Error {
     let hint = match error.get_ref().and_then(|inner| inner.downcast_ref()) {
         Some(Error::General(text)) => return io::Error::other(text.clone()),
@@ -193,7 +195,8 @@ fn is_valid_now(certificate: &CertificateDer<'_>) -> bool {
         .is_some_and(|parsed| parsed.check_validity(UnixTime::now()).is_ok())
 }
 
-/// pgjdbc takes keys in DER format. The error of a parser is dropped, because it can quote the file.
+/// Reads a key in PEM format, or in DER format as pgjdbc does. The error of a parser is dropped,
+/// because it can quote the file.
 fn private_key(path: &str) -> io::Result<PrivateKeyDer<'static>> {
     let bytes = read(Path::new(path))?;
     let from_der = |_| PrivateKeyDer::try_from(bytes.as_slice()).map(|key| key.clone_key());

@@ -65,6 +65,7 @@ impl Verifier {
         Ok(Self { options: options.clone(), trusted, intermediates, standard, algorithms })
     }
 
+    /// Checks that the server's certificate is trusted, or has a valid chain to a trusted one.
     fn check_issuer(
         &self,
         server: &CertificateDer<'_>,
@@ -91,6 +92,8 @@ impl Verifier {
             Error::General("each trusted certificate has expired, or is invalid".to_owned())
         })?;
         let intermediates = [intermediates, &self.intermediates].concat();
+        // The standard verifier checks the name last. The caller does that, if the options demand
+        // it.
         match standard.verify_server_cert(server, &intermediates, name, &[], now) {
             Ok(_)
             | Err(Error::InvalidCertificate(CertificateError::NotValidForNameContext { .. })) => {
@@ -100,8 +103,8 @@ impl Verifier {
         }
     }
 
-    /// rustls applies the name constraints of an authority only to alternative names, so any constraint
-    /// rules the common name out.
+    /// Returns whether the common name may identify the server. rustls applies the name constraints
+    /// of an authority only to alternative names, so any constraint rules the common name out.
     fn accepts_common_name(&self, intermediates: &[CertificateDer<'_>]) -> bool {
         self.options.accepts_common_name
             && intermediates.iter().chain(&self.trusted).all(|authority| {
@@ -130,7 +133,8 @@ impl ServerCertVerifier for Verifier {
         Ok(ServerCertVerified::assertion())
     }
 
-    /// rustls has no function for this version of TLS that takes a public key.
+    /// Verifies with the public key alone, so that certificates of X.509 version 1 work. rustls has
+    /// no such function for this version of TLS.
     fn verify_tls12_signature(
         &self,
         message: &[u8],
@@ -172,7 +176,7 @@ fn has_issuer_in(certificate: &[u8], all: &[CertificateDer<'_>]) -> bool {
         .any(|other| parsed.is_issued_by(&other))
 }
 
-/// Also reads the certificates that rustls rejects, such as those of X.509 version 1.
+/// Returns the key of a certificate, even if rustls rejects that, as for X.509 version 1.
 fn public_key(server: &CertificateDer<'_>) -> Result<SubjectPublicKeyInfoDer<'static>, Error> {
     match ParsedCertificate::try_from(server) {
         Ok(parsed) => Ok(parsed.subject_public_key_info()),
@@ -182,7 +186,8 @@ fn public_key(server: &CertificateDer<'_>) -> Result<SubjectPublicKeyInfoDer<'st
     }
 }
 
-/// As in libpq, `*` stands for the first label of a host name.
+/// Returns whether the common name matches the host. As in libpq, `*` stands for the first label of
+/// a host name.
 fn has_common_name(server: &CertificateDer<'_>, host: &ServerName<'_>) -> bool {
     let is_ip_address = matches!(host, ServerName::IpAddress(_));
     let name = Certificate::parse(server).and_then(|parsed| parsed.common_name(is_ip_address));

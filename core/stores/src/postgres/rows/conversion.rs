@@ -60,6 +60,7 @@ impl Clients {
     }
 }
 
+/// Converts all records to `target`, or only surveys the store without one.
 async fn convert(
     settings: &AllSettings,
     target: Option<StoreFormat>,
@@ -117,6 +118,7 @@ async fn reject_legacy_nodes(records: &Records) -> Result<(), String> {
     }
 }
 
+/// Limits a step of the conversion to [`STEP_TIMEOUT`].
 async fn step<T>(work: impl Future<Output = Result<T, Failure>>) -> Result<T, String> {
     let silent = |_| format!("PostgreSQL: no response within {} s", STEP_TIMEOUT.as_secs());
     timeout(STEP_TIMEOUT, work).await.map_err(silent)?.map_err(explain)
@@ -138,6 +140,8 @@ async fn survey(records: &Records) -> Result<StoreSurvey, Failure> {
 /// Creates the records that are missing.
 async fn fill(records: &Records) -> Result<(), Failure> {
     records.select(&["leader"]).await?;
+    // Inserts the value `$2` for each missing name in the list `$3`. The empty `written` makes
+    // these records possibly stale, because they may have been lost.
     let fill = format!(
         "INSERT INTO {} (cluster, name, value, written) SELECT $1, name, $2, '' \
          FROM set_config('lock_timeout', '1s', true), unnest(string_to_array($3, ',')) name \
@@ -182,6 +186,7 @@ impl<'a> Converter<'a> {
         Ok(Self { session, cluster: &records.cluster, schema, tables, target, lease })
     }
 
+    /// Converts one record in one transaction, unless it has the target format already.
     async fn convert(&mut self, name: &str) -> Result<(), Failure> {
         let locked = columns(self.begin(name).await?);
         let [value, is_stale, leader, is_leader_stale, moved, token] =
@@ -212,6 +217,9 @@ impl<'a> Converter<'a> {
     async fn begin(&mut self, name: &str) -> Result<Vec<Row>, Failure> {
         let Tables { records, names } = &self.tables;
         let settings = format!("{WRITE_SETTINGS}, {TIMEOUTS}, {PLANS}");
+        // Returns the record `$2` and the record `leader`, each with whether it may be stale, the
+        // number of moved records, and the highest token in the rows of `$2`, including vacant
+        // ones.
         let select = format!(
             "SELECT r.value, r.written <> {SERVER} r.xmin, l.value, l.written <> {SERVER} l.xmin, ({}), \
                (SELECT max(token) FROM {names} WHERE cluster = $1 AND record = $2) \
@@ -229,6 +237,7 @@ impl<'a> Converter<'a> {
         self.session.query(&statements).await
     }
 
+    /// Writes the new record, deletes its rows, writes the header, and inserts the new rows.
     async fn replace(
         &mut self,
         name: &str,

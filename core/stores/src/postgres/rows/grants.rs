@@ -23,7 +23,9 @@ fn function(schema: &str) -> String {
     identifier(schema) + ".seafoam_copy_grants()"
 }
 
-/// Returns the statement that creates the function.
+/// Returns the statement that creates the function. That grants the table of names to each role
+/// that may update the records, and lacks `UPDATE` or `DELETE` on the names. Its fixed search path
+/// keeps a caller from substituting objects of its own.
 pub(in crate::postgres) fn create_function(schema: &str) -> String {
     let Tables { records, names } = Tables::new(schema);
     let grant = literal(&format!("GRANT {} ON {names} TO ", Table::Names.privileges()));

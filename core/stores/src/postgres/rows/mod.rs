@@ -24,13 +24,14 @@ use crate::host::{Reminder, logged};
 use sql::Tables;
 use sweep::Sweeper;
 
-/// A plan is made once, perhaps for an empty table, and must suit a large one.
+/// Makes the planner use the primary key. A plan is made once, perhaps for an empty table, and must
+/// suit a large one.
 const PLANS: &str = "set_config('enable_seqscan', 'off', true), set_config('enable_bitmapscan', 'off', true), \
     set_config('jit', 'off', true), set_config('plan_cache_mode', 'force_generic_plan', true)";
 
 /// Replaces [`ROW_WAIT`] while commits outlast it. The wait is then likely to fail, and renewals would be late by it.
 const SHORT_ROW_WAIT: Duration = Duration::from_millis(50);
-/// Its retry waits for no row.
+/// The timeout of the retry that skips locked rows, and therefore waits for none.
 const RETRY_TIMEOUTS: &str = "set_config('lock_timeout', '50ms', true)";
 /// A sweep locks rows in any order, and must be the one that gives up in a deadlock. Renewals wait behind it, and a
 /// long transaction can leave any number of dead rows in its way.
@@ -98,7 +99,9 @@ impl Rows {
         Ok(response)
     }
 
-    /// One statement renews all leases of a node, so a row that stays locked must not fail the others.
+    /// Runs the statement of a request. If it fails on a locked row, it runs again without the
+    /// locked rows: one statement renews all leases of a node, so one such row must not fail the
+    /// others.
     async fn query(
         &self,
         records: &Records,
@@ -187,6 +190,8 @@ impl Rows {
     }
 }
 
+/// Runs a statement on the rows, after the planner settings, the timeouts and the shared advisory
+/// lock.
 async fn run(
     records: &Records,
     tables: &Tables,
@@ -206,6 +211,7 @@ async fn run(
     records.pool.write_shared(order, &[(&begin, &[&*lock]), (sql, &values)]).await
 }
 
+/// Returns the query that counts the records of the cluster `$1` that have the marker.
 fn count_moved_sql(schema: &str) -> String {
     let table = Table::Records.name_in(Some(schema));
     format!("SELECT count(*) FROM {table} WHERE cluster = $1 AND value LIKE '{MARKER}%'")

@@ -2,6 +2,13 @@
 //!
 //! The header of a cluster is the row whose record and key are empty. Its hold is the recovery, which began at
 //! `kept_until`. Its value is its own version, as the column `written` of a record.
+//!
+//! Each write of an exchange has these conditions:
+//!
+//! - Its record has the marker, and the deadline has not passed.
+//! - For tasks and locks, the header is intact, and recovers exactly if the node has assumed that.
+//! - The row has the expected version. Without one, the row is vacant, and the tokens of the row
+//!   and the header are below the node's least token.
 
 use std::fmt::Write;
 use std::io;
@@ -79,7 +86,11 @@ impl Tables {
         self.exchange(exchange, &condition)
     }
 
-    /// Returns a query with one row: the clock and the header.
+    /// Returns a common table expression with one row: the clock and the header.
+    ///
+    /// The header is `lost` if it is missing, was restored or changed manually, or if the clock is
+    /// behind the start of its recovery. Otherwise it is `intact` if this run of the server has
+    /// written it.
     fn header(&self) -> String {
         format!(
             "header AS MATERIALIZED (SELECT clock, {SERVER} '' AS server, r.xmin::text AS writer, \
@@ -92,8 +103,16 @@ impl Tables {
         )
     }
 
-    /// The conditions are checked in the snapshot, so a caller that loses locks and logs nothing. The write then
-    /// demands the row of that snapshot. All nodes lock rows in the same order, which rules out deadlocks.
+    /// Returns the statement of an exchange. `$2` has the rows as JSON, `$3` is the deadline, `$4`
+    /// the least token, and `$5` whether the header recovers, or empty for claims.
+    ///
+    /// `seen` joins each requested row with its record and its stored row, and computes
+    /// `is_allowed`. `written` writes those that meet `condition`. The result has the header, each
+    /// row that is not allowed, and the new version of each written one.
+    ///
+    /// The conditions are checked in the snapshot, so a caller that loses takes no lock and writes
+    /// no WAL. The write then demands the row of that snapshot. All nodes lock rows in the same
+    /// order, which rules out deadlocks.
     fn exchange(&self, exchange: &Exchange, condition: &str) -> String {
         let adds = exchange.rows.iter().any(|row| row.write.is_some() && row.expected.is_none());
         let write = if adds { self.upsert(condition) } else { self.update(condition) };
@@ -120,6 +139,8 @@ impl Tables {
         )
     }
 
+    /// Returns the write of an exchange that may add rows. It replaces an existing row only if that
+    /// is still the one in the snapshot, which the subquery reads. A token never falls.
     fn upsert(&self, condition: &str) -> String {
         let (names, name, holder) = (&self.names, text("name"), text("holder"));
         let texts = set_texts(["excluded.kind", "excluded.name", "excluded.holder"]);
@@ -135,7 +156,8 @@ impl Tables {
         )
     }
 
-    /// Writes renewals and releases. An upsert would lock each row first, which takes 56 bytes of WAL.
+    /// Returns the write of an exchange that only replaces rows, such as renewals and releases. An
+    /// upsert would lock each row first, which takes 56 bytes of WAL.
     fn update(&self, condition: &str) -> String {
         let texts = set_texts(["s.kind", &text("s.name"), &text("s.holder")]);
         format!(
@@ -147,6 +169,9 @@ impl Tables {
         )
     }
 
+    /// Examines `$4` rows after the record `$2` and the key `$3`. Returns those of the kind `$6` in
+    /// the records `$5` that are held locks or unexpired tasks, and the last examined position
+    /// unless there were fewer.
     fn page(&self) -> String {
         format!(
             "WITH {}, examined AS MATERIALIZED (SELECT *, xmin::text AS writer, true AS is_moved FROM {} \
@@ -174,6 +199,11 @@ impl Tables {
         )
     }
 
+    /// Writes the header with the token `$3` and a recovery of `$4` µs, if its version is still
+    /// `$2`.
+    ///
+    /// The version of a missing header names only the server. Without a recovery, the start is the
+    /// epoch, so that a clock that is set back does not make the header lost.
     fn recover(&self) -> String {
         let names = &self.names;
         format!(
@@ -190,6 +220,10 @@ impl Tables {
 
     /// Examines `$4` rows after the record `$2` and the key `$3`, deletes the expired ones, and leaves their highest
     /// token in the header. Returns the last of those rows, unless there were fewer.
+    ///
+    /// It deletes only if it gets the advisory lock `$5`. The header's token keeps a slow caller
+    /// with a lower token from writing where a row was removed. Raising it changes the header's
+    /// `xmin`, so an original header gets the new one in its value, and keeps its integrity.
     pub(super) fn sweep(&self) -> String {
         let names = &self.names;
         format!(
@@ -227,7 +261,10 @@ fn micros(time: &str) -> String {
     format!("(extract(epoch FROM {time}) * 1000000)::bigint")
 }
 
-/// Selects the header and the rows of `seen`, as [`decode`] expects them.
+/// Selects the header and the rows of `seen`, as [`decode`] expects them. The columns are:
+///
+/// - for the header: `header`, integrity, version, token, remaining recovery, clock, visible schema
+/// - for a row: its outcome, key, version, token, remaining hold, remaining lifetime, value
 fn results() -> String {
     let (held, kept) = (micros("r.held_until - clock"), micros("r.kept_until - clock"));
     format!(
@@ -269,7 +306,8 @@ fn from_hex(digits: &str) -> Option<Vec<u8>> {
     (0..digits.len()).step_by(2).map(byte).collect()
 }
 
-/// Also returns the schema in which the search path finds the records.
+/// Decodes the result of a statement. Also returns the schema in which the search path finds the
+/// records.
 pub(super) fn decode(rows: Vec<Row>) -> io::Result<(RowResponse, String)> {
     let (mut response, mut visible) = (RowResponse::default(), String::new());
     for row in rows {
@@ -279,6 +317,7 @@ pub(super) fn decode(rows: Vec<Row>) -> io::Result<(RowResponse, String)> {
     Ok((response, visible))
 }
 
+/// Adds one row of a result to `response`. Returns `None` if it is malformed.
 fn decode_row(row: Row, response: &mut RowResponse, visible: &mut String) -> Option<()> {
     let number = |text: &str| if text.is_empty() { Some(0_i64) } else { text.parse().ok() };
     let span = |micros: i64| Duration::from_micros(micros.try_into().unwrap_or(0));

@@ -11,10 +11,12 @@ use crate::postgres::connection::Failure;
 use crate::postgres::pipeline::INSUFFICIENT_PRIVILEGE;
 use crate::postgres::records::{Records, SERVER, TRANSACTION};
 
+/// Has a row if the table `$1` exists, and the server has at least version 12.
 const HAS_TABLE: &str = "SELECT 1 WHERE to_regclass($1) IS NOT NULL \
     AND current_setting('server_version_num')::int >= 120000";
 
-/// Precedes each write of a record.
+/// Starts the cluster with rows if it may be new, or warns why it cannot. Call this before each
+/// write.
 pub(in crate::postgres) async fn start_if_new(records: &Records) -> Result<(), Failure> {
     if records.may_start_rows.load(Ordering::Relaxed) {
         let obstacle = match start(records).await {
@@ -34,7 +36,8 @@ pub(in crate::postgres) async fn start_if_new(records: &Records) -> Result<(), F
     Ok(())
 }
 
-/// Returns why the cluster cannot start with rows.
+/// Creates the header and all records with the marker, if the cluster has neither. Returns why the
+/// cluster cannot start with rows, if there is a reason.
 async fn start(store: &Records) -> Result<Option<String>, Failure> {
     let (Tables { records, names }, pool) = (&Tables::new(&store.schema()?), &store.pool);
     if pool.read(&[(HAS_TABLE, &[names])]).await?.is_empty() {

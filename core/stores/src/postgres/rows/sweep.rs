@@ -54,13 +54,15 @@ impl Sweeper {
         Some((position, std::mem::take(&mut self.debt).max(FEWEST_ROWS)))
     }
 
-    /// `None` stands for the end of the table.
+    /// Records a successful sweep. `None` means that it has reached the end, so the next one begins
+    /// at the start.
     pub(super) fn continue_after(&mut self, last: Option<Position>) {
         (self.position, self.unfinished) = (Some(last.unwrap_or_default()), 0);
     }
 }
 
-/// Processes that sweep only once must cover the table together. Half of them begin at the start of a record.
+/// Returns a random start, because processes that sweep only once must cover the table together.
+/// Half of them begin at the start of a record.
 fn random_position() -> Option<Position> {
     let [record, key, choice, _] = getrandom::u32().ok()?.to_le_bytes();
     let record = record_names().nth(usize::from(record) % record_names().count())?;

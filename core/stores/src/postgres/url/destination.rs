@@ -132,6 +132,7 @@ impl Destination {
     }
 }
 
+/// Pairs each host with its port and its address. A single port applies to all hosts.
 fn hosts_of(parameters: &Parameters) -> Result<Vec<Host>, String> {
     let list = |name| Vec::from_iter(parameters.get(name).unwrap_or_default().split(','));
     let (hosts, ports, addresses) = (list("host"), list("port"), list("hostaddr"));

@@ -56,6 +56,7 @@ impl Environment {
         }
     }
 
+    /// Fills in what the driver would take from variables, the user's name and default files.
     pub(super) fn complete(&self, mut parameters: Parameters) -> Parameters {
         let names_certificate = parameters.has("sslcert");
         self.add_variables(&mut parameters);
@@ -105,7 +106,8 @@ impl Environment {
         }
     }
 
-    /// `names_certificate` says whether the URL itself has `sslcert`. Prisma reads no variables.
+    /// Adds the default files for TLS that the driver would use. `names_certificate` is whether the
+    /// URL itself has `sslcert`, which is the only source that Prisma reads.
     fn add_certificates(&self, parameters: &mut Parameters, names_certificate: bool) {
         let is_jdbc = parameters.dialect == Dialect::Jdbc;
         let add = |parameters: &mut Parameters, name, file| {
@@ -115,6 +117,7 @@ impl Environment {
         if parameters.has("sslcert") {
             add(parameters, "sslkey", if is_jdbc { "postgresql.pk8" } else { "postgresql.key" });
         }
+        // A certificate without a key is no client certificate.
         if !parameters.has("sslkey") {
             if !names_certificate {
                 parameters.remove("sslcert");
@@ -131,7 +134,8 @@ impl Environment {
         }
     }
 
-    /// Prisma's `sslcert` is the server's authority, relative to the directory of `schema.prisma`.
+    /// Turns `sslcert` into `sslrootcert`. For Prisma it is the server's authority, relative to the
+    /// directory of `schema.prisma`.
     fn move_authority_of_prisma(&self, parameters: &mut Parameters) {
         let named = PathBuf::from(parameters.get("sslcert").unwrap_or_default());
         let beside_schema = Path::new("prisma").join(&named);

@@ -38,6 +38,9 @@ pub(super) struct Options {
 }
 
 impl Options {
+    /// Reads a URL. With `follows_driver`, the driver's protections apply, and the URL is rejected
+    /// if the two readings can lead to different databases. Otherwise such differences are
+    /// warnings.
     pub(super) fn parse(
         url: &str,
         environment: &Environment,
@@ -47,6 +50,7 @@ impl Options {
         let released = released::parse(url);
         let working = released.as_ref().and_then(|parameters| Self::of(parameters).ok());
         let (Some(released), Some(mut options)) = (released, working) else {
+            // No node of 0.2 can work with this URL, so only the driver's reading counts.
             return Self::of(&driver?);
         };
         let destination = driver.as_ref().map_err(String::clone);
@@ -121,6 +125,7 @@ fn schemas_of(parameters: &Parameters) -> Vec<String> {
     parameters.owned("user").into_iter().chain(second).collect()
 }
 
+/// Returns the first schema of a search path. As in SQL, a name without quotes is lowercased.
 fn first_entry(path: &str) -> Option<String> {
     Some(match path.trim_start().strip_prefix('"') {
         // No value has a NUL, so it can stand for a doubled quote.

@@ -139,6 +139,8 @@ fn is_supported(name: &str, value: &str) -> bool {
     }
 }
 
+/// Returns the encryption and the verification that the parameters demand, or `None` for an unknown
+/// `sslmode`.
 fn ssl_mode(parameters: &Parameters) -> Option<(Need, Verification)> {
     let roots = parameters.get("sslrootcert");
     // Prisma reads an unknown value as `strict`.

@@ -23,6 +23,7 @@ pub(super) fn parse(text: &str) -> Result<Parameters, String> {
     Ok(parameters)
 }
 
+/// Reads the form `host=db password='two words'`. Returns `None` if it is malformed.
 fn keywords(text: &str) -> Option<Parameters> {
     let mut parameters = Parameters::default();
     let mut rest = text.trim_ascii_start();
@@ -50,6 +51,7 @@ fn keywords(text: &str) -> Option<Parameters> {
     Some(parameters)
 }
 
+/// Reads a URL, whose scheme selects the dialect. Returns `None` if it is malformed.
 fn url(scheme: &str, rest: &str) -> Option<Parameters> {
     let (dialect, rest) = if scheme.eq_ignore_ascii_case("jdbc") {
         (Dialect::Jdbc, rest.split_once(':')?.1)
@@ -89,6 +91,7 @@ fn url(scheme: &str, rest: &str) -> Option<Parameters> {
 /// Django `@`; pgjdbc accepts `@` in the query.
 fn split_credentials(text: &str) -> (&str, &str) {
     let Some((before, after)) = text.split_once('@') else { return ("", text) };
+    // The first `@` ends no credentials if it is in the path or in the query.
     let is_in_path = before.split(':').next().is_some_and(|user| user.contains(['/', '?']));
     let is_in_query = before.split_once('?').is_some_and(|(start, query)| {
         start.contains('/') || query.contains("user=") || query.contains("password=")
@@ -96,11 +99,13 @@ fn split_credentials(text: &str) -> (&str, &str) {
     if is_in_path || is_in_query {
         return ("", text);
     }
+    // Otherwise they end at the last `@` before the path or the query.
     let authority = &text[..=before.len() + after.find(['/', '?']).unwrap_or(after.len())];
     let end = authority.rfind('@').unwrap_or(before.len());
     (&text[..end], &text[end + 1..])
 }
 
+/// Adds the parameters of a query. Returns `None` if a name is malformed.
 fn add_query(parameters: &mut Parameters, query: &str) -> Option<()> {
     let dialect = parameters.dialect;
     let (mut hosts, mut ports) = (Vec::new(), Vec::new());
