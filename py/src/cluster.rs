@@ -39,14 +39,14 @@ pub(crate) struct ClusterBase {
     begun: AtomicBool,
     /// Whether the cluster was closed during its start. It then closes as soon as the start
     /// completes.
-    unwanted: AtomicBool,
+    close_after_start: AtomicBool,
     first_send: FirstSend,
     running: OnceLock<Cluster>,
     /// Key of the cluster in the list of running clusters.
     number: u64,
 }
 
-static NUMBERS: AtomicU64 = AtomicU64::new(1);
+static NEXT_NUMBER: AtomicU64 = AtomicU64::new(1);
 
 impl ClusterBase {
     pub(crate) fn cluster(&self) -> PyResult<&Cluster> {
@@ -84,6 +84,8 @@ struct Start {
 }
 
 impl Start {
+    /// Stores and registers the started cluster, or closes it if the application has closed it
+    /// meanwhile.
     fn done(&self, py: Python<'_>, started: seafoam::Result<Cluster>) -> PyResult<Py<PyAny>> {
         let base = self.cluster.get();
         let cluster = started.map_err(|error| {
@@ -92,7 +94,7 @@ impl Start {
         })?;
         let _ = base.running.set(cluster.clone()); // `begun` ensures that this is set once
         base.setup.discard(); // the cluster now owns its subscriptions
-        if base.unwanted.load(Ordering::Acquire) {
+        if base.close_after_start.load(Ordering::Acquire) {
             drop(py.detach(|| cluster.close())); // no caller waits for this close
             let text = "the cluster was closed while it started";
             return Err(failure(ErrorCode::Closed, text));
@@ -105,11 +107,12 @@ impl Start {
 impl Drop for Start {
     fn drop(&mut self) {
         let base = self.cluster.get();
+        // The start has failed or was cancelled, so allow another attempt.
         if base.running.get().is_none() {
             if !self.failed.load(Ordering::Acquire) {
                 base.setup.discard(); // cancelled, but the engine still uses the setup
             }
-            base.unwanted.store(false, Ordering::Release);
+            base.close_after_start.store(false, Ordering::Release);
             base.begun.store(false, Ordering::Release);
         }
     }
@@ -133,10 +136,10 @@ impl ClusterBase {
             setup: Setup::new(args, config)?,
             way_to_start: class.getattr("_WAY_TO_START")?.extract()?,
             begun: AtomicBool::new(false),
-            unwanted: AtomicBool::new(false),
+            close_after_start: AtomicBool::new(false),
             first_send: FirstSend::default(),
             running: OnceLock::new(),
-            number: NUMBERS.fetch_add(1, Ordering::Relaxed),
+            number: NEXT_NUMBER.fetch_add(1, Ordering::Relaxed),
         })
     }
 
@@ -149,7 +152,7 @@ impl ClusterBase {
     #[allow(clippy::needless_pass_by_value)] // PyO3 creates an owned list
     fn _check_shared(&self, given: &Bound<'_, PyDict>, others: Vec<String>) -> PyResult<()> {
         let wanted = crate::config::config(Some(given))?;
-        let quoted = |it: Error| Error::new(it.code(), it.message().replace('"', "'"));
+        let quoted = |error: Error| Error::new(error.code(), error.message().replace('"', "'"));
         self.call(|cluster| cluster.check_shared(&wanted, &others).map_err(quoted))
     }
 
@@ -191,7 +194,7 @@ impl ClusterBase {
         let timeout = seconds(timeout)?;
         let cluster = self.cluster()?;
         let pending = match min_members {
-            Some(least) => cluster.ready(least, valid, timeout),
+            Some(min_members) => cluster.ready(min_members, valid, timeout),
             None => cluster.settled_with(valid, timeout),
         };
         Ok(Pending::nothing(pending))
@@ -206,7 +209,7 @@ impl ClusterBase {
     /// when the start completes.
     fn _close(&self, py: Python<'_>) -> Option<Pending> {
         if self.begun.load(Ordering::Acquire) {
-            self.unwanted.store(true, Ordering::Release);
+            self.close_after_start.store(true, Ordering::Release);
         }
         let cluster = self.running.get()?;
         let closing = py.detach(|| cluster.close());
@@ -221,7 +224,9 @@ impl ClusterBase {
 
     /// Lets the node outlast the next `close` while a function of `to_thread` runs.
     fn _keep_blocking_work(&self) {
-        self.running.get().into_iter().for_each(Cluster::keep_blocking_work);
+        if let Some(cluster) = self.running.get() {
+            cluster.keep_blocking_work();
+        }
     }
 
     #[allow(clippy::needless_pass_by_value)] // PyO3 creates an owned list
@@ -245,7 +250,9 @@ impl ClusterBase {
     }
 
     fn _work_returned(&self, term: u64) {
-        self.running.get().inspect(|cluster| cluster.work_returned(None, term));
+        if let Some(cluster) = self.running.get() {
+            cluster.work_returned(None, term);
+        }
     }
 
     fn _job(&self, name: &str) -> PyResult<NativeJob> {
@@ -295,13 +302,15 @@ impl ClusterBase {
     /// Returns the numbers of these event kinds, or None for all kinds.
     #[staticmethod]
     fn _kinds(kinds: Option<&Kinds<'_>>) -> PyResult<Option<Vec<u8>>> {
+        if kinds.is_none() {
+            return Ok(None);
+        }
         let wanted = event_kinds(kinds)?;
         // Each set contains `lagged`, but it must stay known whether the application has selected it.
         let is_selected = |kind: &&EventKind| {
             wanted.contains(**kind) && (**kind != EventKind::Lagged || wanted.selects_lagged())
         };
-        let kinds = kinds.map(|_| EventKind::ALL.iter().filter(is_selected));
-        Ok(kinds.map(|kinds| kinds.map(|kind| kind.number()).collect()))
+        Ok(Some(EventKind::ALL.iter().filter(is_selected).map(|kind| kind.number()).collect()))
     }
 
     fn _subscribe(

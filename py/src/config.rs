@@ -85,7 +85,7 @@ pub(crate) fn config(given: Option<&Bound<'_, PyDict>>) -> PyResult<Config> {
     for (key, value) in given.into_iter().flatten() {
         let key = key.cast_into::<PyString>()?;
         let key = key.to_string_lossy();
-        find(&key).map_err(raise)?;
+        find(&key).map_err(raise)?; // an unknown key is an error even if its value is None
         if value.is_none() {
             continue;
         }
@@ -115,7 +115,7 @@ pub(crate) fn text(key: &str, value: &Bound<'_, PyAny>) -> PyResult<String> {
     if let Ok(map) = value.cast::<PyMapping>() {
         return pairs(key, map);
     }
-    if let Some(word) = known_word(key, value)? {
+    if let Some(word) = try_scalar_text(key, value)? {
         return Ok(word);
     }
     // Bytes are iterable too, but a list of their numbers is never what the program means.
@@ -123,12 +123,12 @@ pub(crate) fn text(key: &str, value: &Bound<'_, PyAny>) -> PyResult<String> {
         || value.is_instance_of::<PyByteArray>()
         || value.is_instance_of::<PyMemoryView>();
     let Some(given) = value.try_iter().ok().filter(|_| !is_bytes) else {
-        return no_word(key, value);
+        return unsupported_value(key, value);
     };
     let mut items = Vec::new();
     for item in given {
         let item = item?;
-        let item = known_word(key, &item)?.ok_or_else(|| no_item(key, &item))?;
+        let item = try_scalar_text(key, &item)?.ok_or_else(|| unsupported_item(key, &item))?;
         if item.contains(',') {
             let text =
                 format!("{key}: an item of the list contains a comma, which separates items");
@@ -145,7 +145,7 @@ fn pairs(key: &str, map: &Bound<'_, PyMapping>) -> PyResult<String> {
     let mut pairs = BTreeMap::new();
     for item in map.items()?.iter() {
         let (name, value): (Bound<'_, PyAny>, Bound<'_, PyAny>) = item.extract()?;
-        let (name, value) = (word(key, &name)?, word(key, &value)?);
+        let (name, value) = (scalar_text(key, &name)?, scalar_text(key, &value)?);
         if name.contains(['=', ',']) || value.contains(',') {
             let text = format!("{key}: {name:?} = {value:?} contains a separator (= or ,)");
             return Err(refused(text));
@@ -155,18 +155,20 @@ fn pairs(key: &str, map: &Bound<'_, PyMapping>) -> PyResult<String> {
     Ok(pairs.render())
 }
 
-fn word(key: &str, value: &Bound<'_, PyAny>) -> PyResult<String> {
-    known_word(key, value)?.map_or_else(|| no_word(key, value), Ok)
+/// Converts a single value to text, and rejects a type that is not supported.
+fn scalar_text(key: &str, value: &Bound<'_, PyAny>) -> PyResult<String> {
+    try_scalar_text(key, value)?.map_or_else(|| unsupported_value(key, value), Ok)
 }
 
 /// Converts a single value to text. Returns `None` if its type is not supported.
-fn known_word(key: &str, value: &Bound<'_, PyAny>) -> PyResult<Option<String>> {
+fn try_scalar_text(key: &str, value: &Bound<'_, PyAny>) -> PyResult<Option<String>> {
     if let Ok(text) = value.cast::<PyString>() {
         return text
             .extract()
             .map(Some)
             .map_err(|_| refused(format!("{key} takes text that can be encoded as UTF-8")));
     }
+    // Before `int`, of which `bool` is a subclass.
     if value.is_instance_of::<PyBool>() {
         return Ok(Some(value.is_truthy()?.to_string()));
     }
@@ -178,7 +180,7 @@ fn known_word(key: &str, value: &Bound<'_, PyAny>) -> PyResult<Option<String>> {
     if key == "defaults" && value.is_instance_of::<PyFloat>() {
         return Ok(Some(value.to_string()));
     }
-    if let Some(count) = in_unit_of(key, value) {
+    if let Some(count) = timedelta_in_unit_of(key, value) {
         return Ok(Some(count.to_string()));
     }
     if let Ok(path) = value.call_method0("__fspath__") {
@@ -189,7 +191,7 @@ fn known_word(key: &str, value: &Bound<'_, PyAny>) -> PyResult<Option<String>> {
 }
 
 /// Converts a `timedelta` to the unit in the name of a key. The engine rejects a fraction.
-fn in_unit_of(key: &str, value: &Bound<'_, PyAny>) -> Option<f64> {
+fn timedelta_in_unit_of(key: &str, value: &Bound<'_, PyAny>) -> Option<f64> {
     let unit_micros = match key.rsplit('_').next()? {
         "millis" => 1e3,
         "seconds" => 1e6,
@@ -200,7 +202,7 @@ fn in_unit_of(key: &str, value: &Bound<'_, PyAny>) -> Option<f64> {
 
 /// Returns the error for an invalid item of a list. It does not show the item, which may be an
 /// encryption key.
-fn no_item(key: &str, item: &Bound<'_, PyAny>) -> PyErr {
+fn unsupported_item(key: &str, item: &Bound<'_, PyAny>) -> PyErr {
     let is_host = find(key).is_ok_and(|key| matches!(key.accepts, Accepts::Hosts(_)));
     let example = if is_host { ", as \"127.0.0.1:9999\"" } else { "" };
     let class = item.get_type();
@@ -208,7 +210,7 @@ fn no_item(key: &str, item: &Bound<'_, PyAny>) -> PyErr {
     refused(format!("an item of {key} is text or a whole number{example}, not {class}"))
 }
 
-fn no_word<T>(key: &str, value: &Bound<'_, PyAny>) -> PyResult<T> {
+fn unsupported_value<T>(key: &str, value: &Bound<'_, PyAny>) -> PyResult<T> {
     let text = format!(
         "{key} takes text, a whole number, a truth value, a path, a list or a map, not {}",
         value.get_type().name()?
@@ -225,7 +227,7 @@ pub(crate) fn tag_text(value: &TagValue<'_>) -> PyResult<String> {
         return value.extract();
     }
     let text = || format!("a tag takes str or int, not {}", value.get_type());
-    known_word("tags", value)?.ok_or_else(|| PyTypeError::new_err(text()))
+    try_scalar_text("tags", value)?.ok_or_else(|| PyTypeError::new_err(text()))
 }
 
 /// Converts an argument to tags. None stands for no tags.

@@ -75,6 +75,7 @@ impl<'a> Receivers<'a> {
     }
 }
 
+/// Wraps the pending response of a request, which Python receives as `bytes`.
 fn response(pending: seafoam::Pending<Arc<[u8]>>) -> Pending {
     Pending::of_result(pending, |py, bytes| {
         Ok(PyBytes::new(py, &bytes.map_err(raise)?).into_any().unbind())
@@ -96,7 +97,7 @@ impl NativeGroup {
     }
 }
 
-/// Refuses a member that shares state but does not read.
+/// Rejects a member that shares state but does not read.
 pub(crate) fn check_role(shares_state: bool, reads: bool) -> PyResult<()> {
     if shares_state && !reads {
         let text = "shares_state = True is refused with reads = False: state must be read";
@@ -256,10 +257,10 @@ impl NativeGroup {
 
     fn presence(&self, subject: &str) -> Pending {
         Pending::new(self.group.presence(subject), |entries| {
-            Vec::from_iter(entries.into_iter().map(|entry| {
-                let seafoam::PresenceEntry { node, subject, key, value, .. } = entry;
+            let convert = |seafoam::PresenceEntry { node, subject, key, value, .. }| {
                 PresenceEntry(Entry { node, subject, key, value })
-            }))
+            };
+            entries.into_iter().map(convert).collect::<Vec<_>>()
         })
     }
 

@@ -7,7 +7,7 @@ use std::sync::Arc;
 use seafoam::{AnyEvents, Event, Events};
 
 /// Maximum number of used events that a thread collects.
-const WAITING: usize = 512;
+const MAX_SPENT: usize = 512;
 
 thread_local! {
     /// Used events of this thread. A reader drops its events one by one, and returns them to the
@@ -42,7 +42,7 @@ impl Drop for Held {
         // When the thread ends, the list no longer exists, and the event is dropped at once.
         let _ = SPENT.try_with(|spent| {
             let mut spent = spent.borrow_mut();
-            if spent.len() < WAITING {
+            if spent.len() < MAX_SPENT {
                 spent.push(event);
             }
         });

@@ -46,5 +46,8 @@ impl NativeKeyring {
 }
 
 fn members(members: Vec<MemberKeys>) -> Vec<(String, bool, Vec<String>)> {
-    members.into_iter().map(|it| (it.name.to_string(), it.answered, it.keys)).collect()
+    members
+        .into_iter()
+        .map(|member| (member.name.to_string(), member.answered, member.keys))
+        .collect()
 }

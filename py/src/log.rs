@@ -89,6 +89,7 @@ impl LogReader {
         let (begun, bell) = (Instant::now(), Arc::clone(&self.bell));
         self.lines.set_wake(Some(Box::new(move || bell.ring(0))));
         loop {
+            // Clear the bell first, so that a line that arrives after the read rings it again.
             self.bell.take();
             let lines = self.lines.drain_records(limits::LOG_LINES, Duration::ZERO);
             let left = timeout.saturating_sub(begun.elapsed());
@@ -96,7 +97,8 @@ impl LogReader {
             if !lines.is_empty() || left.is_zero() || is_over {
                 return Ok(lines);
             }
-            select.wait(&self.bell, (timeout < limits::WAIT).then_some(left))?;
+            let has_timeout = timeout < limits::WAIT;
+            select.wait(&self.bell, has_timeout.then_some(left))?;
         }
     }
 }

@@ -175,7 +175,8 @@ impl NativeMap {
     /// The result is a list of events, and the next cursor.
     fn changes(&self, prefix: &str, cursor: &[u8]) -> Pending {
         Pending::new(self.0.changes(prefix, cursor), |changes| {
-            (Vec::from_iter(changes.events.into_iter().map(MapEvent)), changes.cursor)
+            let events: Vec<_> = changes.events.into_iter().map(MapEvent).collect();
+            (events, changes.cursor)
         })
     }
 }

@@ -15,9 +15,13 @@ use crate::wake::{Bell, WakeHub};
 /// Maximum time between two checks for signals. Ctrl-C ends a wait within twice this time.
 pub(crate) const SLICE: Duration = Duration::from_millis(100);
 
+/// A pending result of any type, with its conversion to Python.
 trait Outcome: Send + Sync {
+    /// Takes the result if it has arrived.
     fn take(&self, py: Python<'_>) -> Option<PyResult<Py<PyAny>>>;
+    /// Takes the result if it arrives within `slice`. Other Python threads run meanwhile.
     fn wait_slice(&self, py: Python<'_>, slice: Duration) -> Option<PyResult<Py<PyAny>>>;
+    /// Returns whether the result arrives within `slice`, without taking it.
     fn arrives_within(&self, py: Python<'_>, slice: Duration) -> bool;
     fn set_wake(&self, wake: WakeOnce);
 }
@@ -87,6 +91,7 @@ impl Pending {
         Self { home: Home::here(), outcome }
     }
 
+    /// Wraps a result without a value, which becomes None.
     pub(crate) fn nothing(pending: seafoam::Pending<()>) -> Self {
         Self::of_result(pending, |py, result| result.map(|()| py.None()).map_err(raise))
     }
@@ -95,7 +100,8 @@ impl Pending {
     fn wait_interruptibly(&self, py: Python<'_>, slice: Duration) -> PyResult<Option<Py<PyAny>>> {
         let outcome = self.outcome()?;
         let has_arrived = outcome.arrives_within(py, slice);
-        // Before the result is taken: a tenure that the exception then discarded would stay held.
+        // Check for signals before taking the result. If KeyboardInterrupt discarded a tenure that
+        // was already taken, the node would keep holding it.
         py.check_signals().inspect_err(|_| self.give_up())?;
         match has_arrived {
             true => outcome.take(py),
@@ -116,6 +122,7 @@ impl Pending {
         select.wait(&bell, timeout).inspect_err(|_| self.give_up())
     }
 
+    /// Returns the operation. Fails in a forked child, and after `give_up`.
     fn outcome(&self) -> PyResult<Arc<dyn Outcome>> {
         self.home.check()?;
         let outcome = lock(&self.outcome).clone();
@@ -158,7 +165,7 @@ impl Pending {
     ) -> PyResult<Option<(Py<PyAny>,)>> {
         let limit = seconds(timeout)?;
         let deadline = Instant::now() + limit;
-        self.wait_green(py, timeout.and(Some(limit)))?;
+        self.wait_green(py, timeout.is_some().then_some(limit))?;
         loop {
             let rest = deadline.saturating_duration_since(Instant::now());
             if let Some(value) = self.wait_interruptibly(py, rest.min(SLICE))? {

@@ -163,7 +163,8 @@ fn join_failure(fields: &Fields<'_, '_>) -> PyResult<JoinFailure> {
 }
 
 fn joined(fields: &Fields<'_, '_>) -> PyResult<Joined> {
-    let failures = fields.list("failures", |it| Ok(it.cast::<JoinFailure>()?.get().0.clone()))?;
+    let failures =
+        fields.list("failures", |item| Ok(item.cast::<JoinFailure>()?.get().0.clone()))?;
     Ok(Joined(seafoam::Joined::new(fields.list("members", node)?, failures)))
 }
 

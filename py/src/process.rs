@@ -44,7 +44,7 @@ pub(crate) fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
 static RUNNING: Mutex<Vec<(u64, Cluster)>> = Mutex::new(Vec::new());
 
 /// Maximum time that the interpreter waits at exit for all clusters to close.
-const CLOSE_ALL: Duration = Duration::from_secs(1);
+const CLOSE_ALL_TIMEOUT: Duration = Duration::from_secs(1);
 
 pub(crate) fn register(number: u64, cluster: Cluster) {
     lock(&RUNNING).push((number, cluster));
@@ -55,7 +55,7 @@ pub(crate) fn register(number: u64, cluster: Cluster) {
 /// stays for work remains, because the exit must wait until the end of that work is recorded.
 pub(crate) fn forget_stopped() {
     let mut running = lock(&RUNNING);
-    let ended: Vec<_> = running.extract_if(.., |(_, one)| !one.is_node_running()).collect();
+    let ended: Vec<_> = running.extract_if(.., |(_, cluster)| !cluster.is_node_running()).collect();
     drop(running);
     drop(ended); // without the lock
 }
@@ -80,8 +80,9 @@ pub(crate) fn leave_at_exit(number: u64) {
     unsafe extern "C" {
         fn atexit(handler: extern "C" fn()) -> std::ffi::c_int;
     }
+    let is_first_call = NUMBER.swap(number, Ordering::AcqRel) == NONE;
     // Windows ends the engine's thread before it runs the handlers of a library.
-    if NUMBER.swap(number, Ordering::AcqRel) == NONE && cfg!(unix) {
+    if is_first_call && cfg!(unix) {
         // SAFETY: The declaration is that of the C standard, and Python never unloads an extension module.
         unsafe { atexit(leave) };
     }
@@ -94,11 +95,11 @@ pub(crate) fn close_all(py: Python<'_>) {
     let running = std::mem::take(&mut *lock(&RUNNING));
     // A node that has stayed for work first records its end, unless Ctrl-C is pressed. Work that is still running, on
     // a daemon thread, does not delay the exit.
-    while running.iter().any(|it| it.1.is_finishing()) && py.check_signals().is_ok() {
-        py.detach(|| std::thread::sleep(CLOSE_ALL / 50));
+    while running.iter().any(|(_, cluster)| cluster.is_finishing()) && py.check_signals().is_ok() {
+        py.detach(|| std::thread::sleep(CLOSE_ALL_TIMEOUT / 50));
     }
     py.detach(|| {
-        let deadline = Instant::now() + CLOSE_ALL;
+        let deadline = Instant::now() + CLOSE_ALL_TIMEOUT;
         let closing: Vec<_> = running.iter().map(|(_, cluster)| cluster.close_at_exit()).collect();
         for pending in closing {
             // At exit, nothing is left to handle an error.

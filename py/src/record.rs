@@ -27,10 +27,11 @@ pub(crate) fn describe(value: &Bound<'_, PyAny>, fields: &[&str]) -> PyResult<St
 /// Python code, which must not happen below a Rust frame: see `words::exception`.
 fn show(field: &Bound<'_, PyAny>) -> PyResult<String> {
     let class = field.get_type();
-    let is_word = field.is_instance_of::<PyInt>()
+    // The only other subclass of `int` among the fields is `bool`.
+    let is_enum_member = field.is_instance_of::<PyInt>()
         && !field.is_instance_of::<PyBool>()
         && !field.is_exact_instance_of::<PyInt>();
-    if is_word {
+    if is_enum_member {
         return Ok(format!("{}.{}", class.name()?, field.getattr("_name_")?));
     }
     Ok(field.repr()?.to_string())

@@ -172,7 +172,7 @@ impl NativeRun {
 
     /// Makes the node keep the run for a function that nothing can interrupt. Returns false if it is not held.
     fn begin_blocking(&self) -> bool {
-        // In this order, so that the node cannot give up the run after the check.
+        // Set the flag first. Otherwise the node could give up the run right after the check.
         self.0.set_blocking(true);
         let is_held = self.0.is_held();
         if !is_held {

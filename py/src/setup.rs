@@ -41,7 +41,7 @@ impl Setup {
             None => PyDict::new(arguments.py()),
         };
         if !arguments.is_empty() {
-            given.set_item(0, arguments)?; // never a configuration key
+            given.set_item(0, arguments)?; // no valid key, so that `has_keys_only` is false
         }
         Ok(Self { given: Mutex::new(Some(given.unbind())), ..Self::default() })
     }
@@ -94,7 +94,7 @@ impl Setup {
             let text = format!("{ON_CALLBACK_ERROR} takes a function, not {class}");
             return Err(PyTypeError::new_err(text));
         }
-        replace(&self.on_callback_error, Some(function.clone()).filter(|it| !it.is_none()));
+        replace(&self.on_callback_error, (!function.is_none()).then(|| function.clone()));
         Ok(())
     }
 
@@ -122,7 +122,7 @@ impl Setup {
         let config = lock(&self.config).clone();
         let mut prepared = lock(&self.prepared);
         match &*prepared {
-            Some((home, made)) if home.is_here() => Ok(Arc::clone(made)),
+            Some((home, existing)) if home.is_here() => Ok(Arc::clone(existing)),
             _ => {
                 let made = Arc::new(Cluster::prepare(config));
                 *prepared = Some((Home::here(), Arc::clone(&made)));

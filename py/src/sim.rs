@@ -47,6 +47,7 @@ impl SimCluster {
     }
 }
 
+/// Converts seconds of virtual time.
 pub(crate) fn span(label: &str, seconds: f64) -> PyResult<Duration> {
     if (0.0..=LONGEST_SECONDS).contains(&seconds) {
         return Ok(Duration::from_secs_f64(seconds));
@@ -55,6 +56,7 @@ pub(crate) fn span(label: &str, seconds: f64) -> PyResult<Duration> {
     Err(PyValueError::new_err(text))
 }
 
+/// Converts a share from 0 to 1 to thousandths.
 fn permille(label: &str, share: f64) -> PyResult<u64> {
     let permille = (share * 1000.0).round();
     if (0.0..=1000.0).contains(&permille) {
@@ -90,12 +92,12 @@ impl SimCluster {
     }
 
     fn add(&self, name: &str, config: Option<&Bound<'_, PyDict>>) -> PyResult<()> {
-        let config = given(config)?;
+        let config = optional_config(config)?;
         self.call(|cluster| cluster.add(name, config.as_ref()))
     }
 
     fn restart(&self, node: &str, config: Option<&Bound<'_, PyDict>>) -> PyResult<()> {
-        let config = given(config)?;
+        let config = optional_config(config)?;
         self.call(|cluster| cluster.restart(node, config.as_ref()))
     }
 
@@ -110,9 +112,10 @@ impl SimCluster {
         let left = span("seconds", seconds)?;
         let end = self.with(|cluster| cluster.now()) + left;
         loop {
-            let goes_on = py.detach(|| self.with(|cluster| (0..STEPS).all(|_| cluster.step(end))));
+            let has_time_left =
+                py.detach(|| self.with(|cluster| (0..STEPS).all(|_| cluster.step(end))));
             py.check_signals()?;
-            if !goes_on {
+            if !has_time_left {
                 return Ok(());
             }
         }
@@ -415,7 +418,7 @@ impl SimCluster {
     }
 }
 
-fn given(config: Option<&Bound<'_, PyDict>>) -> PyResult<Option<Config>> {
+fn optional_config(config: Option<&Bound<'_, PyDict>>) -> PyResult<Option<Config>> {
     config.map(|config| self::config(Some(config))).transpose()
 }
 

@@ -31,9 +31,9 @@ impl SimGroup {
         reads: bool,
     ) -> PyResult<Self> {
         check_role(shares_state, reads)?;
-        let group = cluster.get().call(|own| match reads {
-            true => own.join_group(node, name, shares_state),
-            false => own.join_group_for_sending(node, name),
+        let group = cluster.get().call(|sim| match reads {
+            true => sim.join_group(node, name, shares_state),
+            false => sim.join_group_for_sending(node, name),
         })?;
         Ok(Self { cluster, group })
     }

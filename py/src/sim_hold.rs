@@ -32,7 +32,7 @@ impl SimHold {
     ) -> PyResult<Self> {
         let scheduled = scheduled.map(|seconds| span("scheduled", seconds)).transpose()?;
         let options = task_options(options)?;
-        let hold = cluster.get().call(|own| own.run_task(node, name, scheduled, options))?;
+        let hold = cluster.get().call(|sim| sim.run_task(node, name, scheduled, options))?;
         Ok(Self { cluster, hold })
     }
 
@@ -45,7 +45,7 @@ impl SimHold {
         timeout: f64,
     ) -> PyResult<Self> {
         let options = times.options()?.timeout(span("timeout", timeout)?);
-        let hold = cluster.get().call(|own| own.try_lock(node, name, options))?;
+        let hold = cluster.get().call(|sim| sim.try_lock(node, name, options))?;
         Ok(Self { cluster, hold })
     }
 
@@ -59,7 +59,7 @@ impl SimHold {
     ) -> PyResult<Self> {
         let wait = timeout.map(|seconds| span("timeout", seconds)).transpose()?;
         let options = times.options()?;
-        let hold = cluster.get().call(|own| own.lock(node, name, wait, options))?;
+        let hold = cluster.get().call(|sim| sim.lock(node, name, wait, options))?;
         Ok(Self { cluster, hold })
     }
 

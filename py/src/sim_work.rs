@@ -24,8 +24,8 @@ fn group(group: &GroupWork) -> GroupRow<'_> {
     (&group.name, group.is_exclusive, counts, workers, keys.collect())
 }
 
-fn worker(it: &Worker) -> WorkerRow<'_> {
-    (&it.name, it.is_exclusive, it.state.word(), it.listed_count, it.held_count)
+fn worker(worker: &Worker) -> WorkerRow<'_> {
+    (&worker.name, worker.is_exclusive, worker.state.word(), worker.listed_count, worker.held_count)
 }
 
 fn job(job: &JobWork) -> JobRow<'_> {
@@ -34,6 +34,7 @@ fn job(job: &JobWork) -> JobRow<'_> {
 }
 
 fn work<'a>(name: &'a str, holders: &'a [Holder], idle: Option<&'a Idle>) -> KeyRow<'a> {
-    let holders = holders.iter().map(|it| (&*it.name, it.token, it.since_millis)).collect();
+    let holders =
+        holders.iter().map(|holder| (&*holder.name, holder.token, holder.since_millis)).collect();
     (name, holders, idle.map(|idle| (idle.reason.word(), &*idle.message)))
 }

@@ -61,17 +61,23 @@ impl Subscription {
     /// Makes this the subscription of a callback. `drain` then returns no event while another callback
     /// comes first. Call it again after a wake-up, or after 20 ms.
     fn feed_callback(&self) {
-        self.events.of_cluster().into_iter().for_each(|events| events.feed_callbacks(false));
+        if let Some(events) = self.events.of_cluster() {
+            events.feed_callbacks(false);
+        }
     }
 
     /// Declares that the callback has handled all events that `drain` has returned.
     fn end_turn(&self) {
-        self.events.of_cluster().into_iter().for_each(seafoam::Events::end_turn);
+        if let Some(events) = self.events.of_cluster() {
+            events.end_turn();
+        }
     }
 
     /// Declares whether the callback lets other work run before it handles the rest of these events.
     fn set_paused(&self, is_paused: bool) {
-        self.events.of_cluster().into_iter().for_each(|events| events.set_paused(is_paused));
+        if let Some(events) = self.events.of_cluster() {
+            events.set_paused(is_paused);
+        }
     }
 
     /// Returns whether events are waiting.
@@ -88,8 +94,8 @@ impl Subscription {
 }
 
 thread_local! {
-    /// Empty, with the capacity for a batch. Allocating that costs more than a single event.
-    static MEMORY: Cell<Vec<AnyEvent>> = const { Cell::new(Vec::new()) };
+    /// An empty vector that each read reuses, because allocating one costs more than an event.
+    static SPARE_BATCH: Cell<Vec<AnyEvent>> = const { Cell::new(Vec::new()) };
 }
 
 /// Passes up to `most` waiting events to `read`. Returns `None` if no event will follow.
@@ -98,10 +104,10 @@ fn take_batch<T>(
     most: usize,
     read: impl FnOnce(Drain<'_, AnyEvent>) -> T,
 ) -> Option<T> {
-    let mut batch = MEMORY.try_with(Cell::take).unwrap_or_default();
+    let mut batch = SPARE_BATCH.try_with(Cell::take).unwrap_or_default();
     batch.reserve(most); // not while the queue is locked
     let result = events.drain(&mut batch, most, Duration::ZERO).ok().map(|_| read(batch.drain(..)));
-    let _destroyed = MEMORY.try_with(|kept| kept.set(batch));
+    let _destroyed = SPARE_BATCH.try_with(|kept| kept.set(batch));
     result
 }
 
@@ -140,16 +146,19 @@ pub(crate) struct BlockingEvents {
 }
 
 /// What a reader takes from the events that are ready.
-struct Share<T> {
+struct ReadMode<T> {
     /// Whether a whole batch is moved from the queue, even if other threads are waiting. Otherwise
     /// they get events too.
-    whole: bool,
+    takes_whole_batch: bool,
     take: fn(&mut VecDeque<AnyEvent>) -> Option<T>,
 }
 
-const ONE: Share<AnyEvent> = Share { whole: false, take: VecDeque::pop_front };
-const ALL: Share<VecDeque<AnyEvent>> =
-    Share { whole: true, take: |ready| (!ready.is_empty()).then(|| std::mem::take(ready)) };
+const ONE_EVENT: ReadMode<AnyEvent> =
+    ReadMode { takes_whole_batch: false, take: VecDeque::pop_front };
+const ALL_EVENTS: ReadMode<VecDeque<AnyEvent>> = ReadMode {
+    takes_whole_batch: true,
+    take: |ready| (!ready.is_empty()).then(|| std::mem::take(ready)),
+};
 
 /// Result of a wait.
 enum Waited<T> {
@@ -185,30 +194,31 @@ impl BlockingEvents {
         lock(&self.ready).pop_front()
     }
 
-    /// Waits until events are ready. Checks for signals at regular intervals.
+    /// Calls [`wait`](Self::wait), and counts this thread among the readers meanwhile.
     fn fill<T>(
         &self,
         py: Python<'_>,
         timeout: Option<Duration>,
-        share: &Share<T>,
+        mode: &ReadMode<T>,
     ) -> PyResult<Waited<T>> {
         self.home.check()?;
         give_back(&self.events);
         self.readers.fetch_add(1, Ordering::AcqRel);
-        let waited = self.wait(py, timeout, share);
+        let waited = self.wait(py, timeout, mode);
         self.readers.fetch_sub(1, Ordering::AcqRel);
         waited
     }
 
+    /// Waits until events are ready, and takes them. Checks for signals at regular intervals.
     fn wait<T>(
         &self,
         py: Python<'_>,
         timeout: Option<Duration>,
-        share: &Share<T>,
+        mode: &ReadMode<T>,
     ) -> PyResult<Waited<T>> {
         let limit = timeout.map(|limit| (limit, Instant::now()));
         loop {
-            if let Some(waited) = self.take(share) {
+            if let Some(waited) = self.take(mode) {
                 return Ok(waited);
             }
             let left = limit.map(|(limit, begun)| limit.saturating_sub(begun.elapsed()));
@@ -224,6 +234,7 @@ impl BlockingEvents {
                 let _ = py.detach(|| self.events.drain(&mut Vec::new(), 0, slice));
                 py.check_signals()?;
             }
+            // A signal handler or another greenlet can have forked.
             self.home.check()?;
         }
     }
@@ -244,21 +255,21 @@ impl BlockingEvents {
 
     /// Takes ready events, and moves more from the queue if there are none. Returns `None` if the
     /// queue is empty, too.
-    fn take<T>(&self, share: &Share<T>) -> Option<Waited<T>> {
+    fn take<T>(&self, mode: &ReadMode<T>) -> Option<Waited<T>> {
         // The lock is held until this reader has its event: another one could take it in between.
         let mut ready = lock(&self.ready);
         // Check this first: the queue can have ended while events of another reader are still left
         // here.
-        if let Some(taken) = (share.take)(&mut ready) {
+        if let Some(taken) = (mode.take)(&mut ready) {
             return Some(Waited::Ready(taken));
         }
         // Other readers are awake now and take the next events.
-        let is_shared = !share.whole && self.readers.load(Ordering::Acquire) > 1;
+        let is_shared = !mode.takes_whole_batch && self.readers.load(Ordering::Acquire) > 1;
         let most = if is_shared { 1 } else { BATCH };
         if take_batch(&self.events, most, |batch| ready.extend(batch)).is_none() {
             return Some(Waited::Ended);
         }
-        (share.take)(&mut ready).map(Waited::Ready)
+        (mode.take)(&mut ready).map(Waited::Ready)
     }
 
     fn timed_out(timeout: Option<Duration>) -> PyErr {
@@ -279,7 +290,7 @@ impl BlockingEvents {
         if let Some(event) = self.pop() {
             return to_python(py, event);
         }
-        match self.fill(py, self.timeout, &ONE)? {
+        match self.fill(py, self.timeout, &ONE_EVENT)? {
             Waited::Ready(event) => to_python(py, event),
             Waited::Ended => Err(PyStopIteration::new_err(())),
             Waited::TimedOut => Err(Self::timed_out(self.timeout)),
@@ -298,7 +309,7 @@ impl BlockingEvents {
         if let Some(event) = self.pop() {
             return to_python(py, event).map(Some);
         }
-        match self.fill(py, timeout, &ONE)? {
+        match self.fill(py, timeout, &ONE_EVENT)? {
             Waited::Ready(event) => to_python(py, event).map(Some),
             Waited::Ended | Waited::TimedOut => Ok(None),
         }
@@ -315,7 +326,7 @@ impl BlockingEvents {
         timeout: Option<&DurationArgument<'_>>,
     ) -> PyResult<Vec<EventObject>> {
         let timeout = limit(timeout.map(timeout_seconds).transpose()?)?;
-        match self.fill(py, timeout, &ALL)? {
+        match self.fill(py, timeout, &ALL_EVENTS)? {
             Waited::Ready(events) => list(py, events.into_iter()),
             Waited::Ended | Waited::TimedOut => Ok(Vec::new()),
         }

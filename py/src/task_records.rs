@@ -53,5 +53,5 @@ fn run_fields(run: &RunRecord) -> RunFields {
 #[pyfunction]
 pub(crate) fn list_tasks(cluster: &ClusterBase) -> PyResult<Pending> {
     let pending = cluster.cluster()?.tasks();
-    Ok(Pending::new(pending, |tasks| Vec::from_iter(tasks.iter().map(task_fields))))
+    Ok(Pending::new(pending, |tasks| tasks.iter().map(task_fields).collect::<Vec<_>>()))
 }

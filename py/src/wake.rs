@@ -48,10 +48,11 @@ impl Bell {
     /// interpreter.
     pub(crate) fn ring(self: &Arc<Self>, token: u64) {
         let mut ready = lock(&self.ready);
-        let (was_silent, has_waiters) = (ready.tokens.is_empty(), ready.waiters > 0);
+        let (is_first_token, has_waiters) = (ready.tokens.is_empty(), ready.waiters > 0);
         ready.tokens.insert(token);
         drop(ready); // the woken thread needs the lock first
-        if was_silent {
+        // The reader takes all tokens together, so only the first one needs to wake it.
+        if is_first_token {
             wake_soon(Arc::clone(self).into());
             if has_waiters {
                 self.rung.notify_all();

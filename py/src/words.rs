@@ -23,7 +23,7 @@ pub(crate) trait Vocabulary: Copy + 'static {
     /// Name of the type.
     const NAME: &'static str;
     /// Index in the list of all enumerations.
-    const PLACE: usize;
+    const INDEX: usize;
     /// Returns the value with this number.
     fn from_number(number: u8) -> Option<Self>;
     /// Returns the value with this word, in upper or lower case.
@@ -35,10 +35,10 @@ pub(crate) trait Vocabulary: Copy + 'static {
 }
 
 macro_rules! vocabularies {
-    ($($place:literal $name:ident: $type:ident,)*) => {
+    ($($index:literal $name:ident: $type:ident,)*) => {
         $(impl Vocabulary for $type {
             const NAME: &'static str = stringify!($name);
-            const PLACE: usize = $place;
+            const INDEX: usize = $index;
             fn from_number(number: u8) -> Option<Self> {
                 Self::from_number(number)
             }
@@ -112,7 +112,7 @@ impl<'py, T: Vocabulary> IntoPyObject<'py> for Word<T> {
     type Error = PyErr;
 
     fn into_pyobject(self, py: Python<'py>) -> PyResult<Self::Output> {
-        let members = installed(py)?.members.get(T::PLACE);
+        let members = installed(py)?.members.get(T::INDEX);
         members
             .and_then(|members| members.get(&self.0.number()))
             .map(|member| member.bind(py).clone())

@@ -92,8 +92,8 @@ __version__: str = _native.VERSION
 CONFIG_KEYS: tuple[ConfigKey, ...] = _native.config_keys()
 """All configuration keys, with their environment variables, defaults and accepted values."""
 
-# Modules that need asyncio, logging or threading. They are imported on first use.
-_LATER = {
+# The module of each name that needs asyncio, logging or threading. It is imported on first use.
+_LAZY_MODULES = {
     "CallbackHandle": "seafoam._callbacks",
     "Cluster": "seafoam._cluster",
     "Events": "seafoam._events",
@@ -264,12 +264,12 @@ __all__ += [
 
 
 def __getattr__(name: str) -> object:
-    place = _LATER.get(name)
-    if place is None:
+    module_name = _LAZY_MODULES.get(name)
+    if module_name is None:
         raise AttributeError(f"module 'seafoam' has no attribute {name!r}")
     from importlib import import_module
 
-    module = import_module(place)
+    module = import_module(module_name)
     value = module if name in ("blocking", "sim") else getattr(module, name)
     globals()[name] = value
     return value

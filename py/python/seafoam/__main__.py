@@ -15,16 +15,16 @@ SECONDS = 10.0
 
 async def check() -> None:
     """Start two nodes on loopback, send a broadcast between them, and let one of them leave."""
-    own: dict[str, Any] = {
+    config: dict[str, Any] = {
         "cluster_name": f"self-check-{uuid4()}",
         "listen_ip": "127.0.0.1",
         "listen_port": 0,
         "multicast_enabled": False,
     }
-    async with seafoam.Cluster(name="one", **own) as one:
+    async with seafoam.Cluster(name="one", **config) as one:
         seen = one.events(kinds=[seafoam.EventKind.STATUS, seafoam.EventKind.BROADCAST])
         seeds = [one.local_node().address]
-        async with seafoam.Cluster(name="two", initial_hosts=seeds, **own) as two:
+        async with seafoam.Cluster(name="two", initial_hosts=seeds, **config) as two:
             await one.ready(2, timeout=SECONDS)
             await two.ready(2, timeout=SECONDS)
             print(f"joined: {', '.join(node.name for node in one.healthy_nodes())}")

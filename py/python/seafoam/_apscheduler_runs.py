@@ -1,4 +1,4 @@
-"""Identifies the jobs of APScheduler and their runs alike in all processes."""
+"""Gives the jobs of APScheduler and their runs identities on which all processes agree."""
 
 from __future__ import annotations
 
@@ -33,7 +33,7 @@ _DECISION_SECONDS = 30.0
 
 _LONGEST_GRACE_SECONDS = 30 * 86_400.0
 _TASK_NAME_BYTES = 90
-"""It leaves space for the number of an instance."""
+"""Maximum length of a task's name. It leaves space for the number of an instance."""
 
 
 @dataclass(frozen=True)
@@ -49,7 +49,7 @@ class Occurrence:
     """The names by which processes of version 0.1.0 exclude each other."""
     remember: float
     is_task: bool
-    """Whether it is worth a record. Otherwise the claims alone decide."""
+    """Whether it runs as a task of the cluster, with a record. Otherwise only the claims decide."""
     is_deferred: bool = False
     """Whether it became due while an earlier run was undecided. It then waits for that run."""
 
@@ -74,26 +74,33 @@ class Occurrence:
         return max(_DECISION_SECONDS, self.deadline - time.time())
 
 
-def _stable(value: object) -> str:
+def _stable_repr(value: object) -> str:
     """Return `repr(value)` with the elements of sets in an order that all processes share."""
     if type(value) in (set, frozenset):
         assert isinstance(value, set | frozenset)
-        return f"{{{', '.join(sorted(map(_stable, value)))}}}" if value else repr(value)
+        return f"{{{', '.join(sorted(map(_stable_repr, value)))}}}" if value else repr(value)
     if type(value) is dict:
-        return f"{{{', '.join(f'{_stable(key)}: {_stable(it)}' for key, it in value.items())}}}"
+        pairs = (f"{_stable_repr(key)}: {_stable_repr(item)}" for key, item in value.items())
+        return f"{{{', '.join(pairs)}}}"
     if type(value) is list:
-        return f"[{', '.join(map(_stable, value))}]"
+        return f"[{', '.join(map(_stable_repr, value))}]"
     if type(value) is tuple:
-        return f"({', '.join(map(_stable, value))}{',' * (len(value) == 1)})"
+        trailing_comma = "," if len(value) == 1 else ""
+        return f"({', '.join(map(_stable_repr, value))}{trailing_comma})"
     return repr(value)
 
 
 def names(job: Job) -> tuple[str, ...]:
-    """Return the name of a job in all processes, and that in version 0.1.0 if it differs."""
+    """Return the job's name in all processes, then its name in version 0.1.0 if that differs.
+
+    A job without an id of its own is named by a hash of its function, arguments and trigger.
+    """
     if not GENERATED_ID.fullmatch(job.id):
         return (str(job.id),)
     call = (job.func_ref, job.args, sorted(job.kwargs.items()))
-    texts = dict.fromkeys(f"{text(call)} {job.trigger}" for text in (_stable, repr))
+    # Version 0.1.0 uses the plain `repr`. The dict drops that text if both are equal.
+    texts = dict.fromkeys(f"{show(call)} {job.trigger}" for show in (_stable_repr, repr))
+    # The memory addresses in a default `repr` differ between processes.
     digests = (hashlib.sha256(_ADDRESS.sub("", text).encode()).hexdigest() for text in texts)
     return tuple(f"{job.name[:200]} {digest[:16]}" for digest in digests)
 
@@ -104,10 +111,10 @@ def startup_claim(job: Job) -> str:
 
 
 def ambiguity(job: Job, *, is_immediate: bool) -> str | None:
-    """Return why other processes could not recognise the runs of a job."""
+    """Return why other processes could not recognise the runs of a job, or None if they can."""
     parts = list(getattr(job.trigger, "triggers", ()))
     for part in parts:
-        parts += getattr(part, "triggers", ())
+        parts += getattr(part, "triggers", ())  # so that the loop also visits nested triggers
         # Without a start date, an interval begins at the microsecond of its creation.
         if getattr(part, "jitter", None) or (
             isinstance(part, IntervalTrigger) and part.start_date.microsecond
@@ -145,6 +152,7 @@ def check_jitter(job: Job) -> None:
 
 
 def _task_name(name: str) -> str:
+    """Return the name if a task accepts it, and otherwise a readable prefix and a hash."""
     data = name.encode(errors="replace")
     if len(data) <= _TASK_NAME_BYTES and name.isprintable():
         return name
@@ -157,21 +165,24 @@ def occurrence(job: Job, run_time: datetime, *, is_on_demand: bool) -> Occurrenc
     due, now, all_names = run_time.timestamp(), time.time(), names(job)
     slot, scheduled, length = str(due), due, 0.0
     if isinstance(job.trigger, IntervalTrigger):
-        # Each process counts the intervals from its own start.
+        # Each process counts the intervals from its own start, so their due times differ. They
+        # agree on the slot: the number of whole intervals since the epoch.
         length = job.trigger.interval_length
         slot, scheduled = str(int(due // length)), due // length * length
     grace = job.misfire_grace_time or _UNLIMITED_GRACE_SECONDS
     deadline = max(due + grace, now + _DECISION_SECONDS)
     task = _task_name(all_names[0])
     if is_on_demand:
-        return Occurrence(task, None, min(deadline, now + _UNLIMITED_GRACE_SECONDS), (), 0.0, True)
+        deadline = min(deadline, now + _UNLIMITED_GRACE_SECONDS)
+        return Occurrence(task, None, deadline, claims=(), remember=0.0, is_task=True)
     is_task = (
         not isinstance(job.trigger, DateTrigger)
         and due <= now + 1
         and deadline - scheduled < _LONGEST_GRACE_SECONDS
     )
     claims = tuple(f"apscheduler {name} {slot}" for name in all_names)
-    return Occurrence(task, scheduled, deadline, claims, length + grace + _MARGIN_SECONDS, is_task)
+    remember = length + grace + _MARGIN_SECONDS
+    return Occurrence(task, scheduled, deadline, claims, remember, is_task)
 
 
 def is_moved(job: Job, last_run_time: datetime | None) -> bool:
@@ -180,8 +191,10 @@ def is_moved(job: Job, last_run_time: datetime | None) -> bool:
     if due is None or not isinstance(trigger, IntervalTrigger):
         return False
     if trigger.jitter:
+        # Jitter hides the schedule, so only a run that is due now counts as moved.
         return bool(due.timestamp() <= time.time() + 1)
     length = trigger.interval_length
+    # A regular run is a whole number of intervals after the start date or the last run.
     origins = [origin for origin in (trigger.start_date, last_run_time) if origin is not None]
     offsets = ((due.timestamp() - origin.timestamp()) % length for origin in origins)
     return all(min(offset, length - offset) > 1e-5 for offset in offsets)

@@ -71,6 +71,7 @@ class CacheLink:
         self._thread.join(1.0)
 
     def _confirm(self) -> None:
+        """Wait until the members have the invalidations, unless an earlier call has done so."""
         if self._has_sent and not self._is_confirmed:
             try:
                 self._native.flush().wait()
@@ -79,6 +80,7 @@ class CacheLink:
                 records.warning("an invalidation may not have arrived: %s", error)
 
     def _run(self) -> None:
+        """Apply the invalidations of other processes until the link ends."""
         with suppress(SeafoamError):  # the node has left, or the cluster has closed
             while True:
                 has_new_member = self._native.readable().wait_in_background()
@@ -86,6 +88,7 @@ class CacheLink:
                     _project.check()
                 while (invalidation := self._native.take()) is not None:
                     self._apply(*invalidation)
+        # No more invalidations arrive, so any entry could become stale unnoticed.
         self._apply(None, None)
 
 

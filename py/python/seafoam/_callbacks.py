@@ -20,7 +20,7 @@ if TYPE_CHECKING:
 # Time that closing a cluster waits for callbacks that still have events to process.
 JOIN_SECONDS = 1.0
 # Maximum number and duration of consecutive calls before other tasks or callbacks run.
-_TURN = 64
+_CALLS_PER_TURN = 64
 TURN_SECONDS = 0.005
 # Interval at which a callback that waits for another one checks whether it has waited long enough.
 RETRY_SECONDS = 0.02
@@ -52,7 +52,7 @@ def excludes_closed(kinds: Kinds | None) -> bool:
     return kinds is not None
 
 
-def _expected_other_kind(event: Event, error: BaseException) -> bool:
+def _is_caused_by_closed_event(event: Event, error: BaseException) -> bool:
     """Return whether a callback has read a field of other events from a ClosedEvent.
 
     A callback gets that event even if its filter selects only other kinds.
@@ -79,8 +79,8 @@ class ErrorReport:
         self._log = ErrorLog(cluster)
 
     def report(self, event: Event, error: BaseException, caught: type[BaseException]) -> None:
-        """Report an exception. One of type `caught` that the report raises is logged."""
-        if self._is_filtered and _expected_other_kind(event, error):
+        """Report an exception. If `on_callback_error` raises one of type `caught`, log that."""
+        if self._is_filtered and _is_caused_by_closed_event(event, error):
             return
         if self._on_error is None:
             text = "a callback raised on a %s event; it stays installed"
@@ -142,9 +142,9 @@ class CallbackHandle:
         subscription, self._subscription = self._subscription, None
         if subscription is not None:
             subscription.close()
-            self._let_go()
+            self._unregister()
 
-    def _let_go(self) -> None:
+    def _unregister(self) -> None:
         if self._forget is not None:
             self._forget(self)
 
@@ -162,7 +162,7 @@ class CallbackHandle:
         self._ended = True
         if self._subscription is not None:
             self._subscription.close()
-        self._let_go()
+        self._unregister()
 
     def turn(self, caught: type[BaseException] = Exception) -> Outcome:
         """Call the callback for waiting events. The result is true if more may be waiting."""
@@ -195,18 +195,21 @@ class CallbackHandle:
     def _call_all(
         self, subscription: Subscription, end: float, caught: type[BaseException]
     ) -> Outcome:
-        most = self._calls + _TURN
-        while self._calls < most:
+        """Call the callback for up to `_CALLS_PER_TURN` events, until the time `end`."""
+        call_limit = self._calls + _CALLS_PER_TURN
+        while self._calls < call_limit:
             if not length_hint(self._ready):
-                events = subscription.drain(most - self._calls)
-                if events is None:
+                events = subscription.drain(call_limit - self._calls)
+                if events is None:  # the subscription has ended
                     self._ended = True
-                    self._let_go()
+                    self._unregister()
                 if not events:
+                    # `drain` withholds queued events while another callback comes first.
                     is_waiting = not self._ended and subscription.has_events()
                     return Outcome.WAITING if is_waiting else Outcome.IDLE
                 self._ready = iter(events)
             for event in self._ready:
+                # An earlier call, or another thread, can have removed or suspended the callback.
                 if self._ended or self._subscription is not subscription:
                     return Outcome.IDLE
                 self._calls += 1
@@ -264,7 +267,7 @@ class EarlyCallbacks:
         """Install the callbacks, because the cluster is about to start."""
         self._starts += 1
         try:
-            self._begin()
+            self._install_waiting()
         except BaseException as error:
             self.__exit__(type(error))
             raise
@@ -275,12 +278,13 @@ class EarlyCallbacks:
         if self._starts:
             return  # another start is in progress and does this
         if kind is None:
-            self._begin()
+            self._install_waiting()
             self._waiting.clear()
-        for handle, *_options in self._waiting:
-            handle.suspend()
+        else:
+            for handle, *_options in self._waiting:
+                handle.suspend()
 
-    def _begin(self) -> None:
+    def _install_waiting(self) -> None:
         for handle, kinds, initial in self._waiting:
             if handle.is_waiting():
                 self._install(handle, kinds, initial)

@@ -23,7 +23,7 @@ class LoopCallback:
         self._handle = handle
         self._loop = asyncio.get_running_loop()
         self._neighbours = _handles.setdefault(hub, WeakSet())
-        self._is_due = False
+        self._is_scheduled = False
         self._retry: asyncio.TimerHandle | None = None
 
     def begin(self, subscription: Subscription) -> None:
@@ -36,12 +36,12 @@ class LoopCallback:
         subscription.wake(hub.native, token)
 
     def _schedule(self) -> None:
-        if not self._is_due:
-            self._is_due = True
+        if not self._is_scheduled:
+            self._is_scheduled = True
             self._loop.call_soon(self._run)
 
     def _run(self) -> None:
-        self._is_due = False
+        self._is_scheduled = False
         if self._retry is not None:
             self._retry.cancel()
             self._retry = None
@@ -58,7 +58,7 @@ class LoopCallback:
     def _turn(self) -> Outcome:
         """Run the callback, and those of this loop that it waits for.
 
-        Otherwise each change between two callbacks would take an iteration of a loop that may be
+        Otherwise each switch between two callbacks would take an iteration of a loop that may be
         busy. The others need no scheduling here: each has its own pending step while it has events.
         """
         end = monotonic() + TURN_SECONDS
@@ -67,14 +67,14 @@ class LoopCallback:
             outcome = self._handle._take_turn(Exception, end)
             if outcome is not Outcome.WAITING:
                 return outcome
-            has_moved = self._handle._calls != calls
+            has_progressed = self._handle._calls != calls
             for other in list(self._neighbours):
                 if other is self._handle or not other._has_work():
                     continue
                 calls = other._calls
                 other._take_turn(Exception, end)
-                has_moved |= other._calls != calls
+                has_progressed |= other._calls != calls
                 if monotonic() > end:
                     return Outcome.BUSY
-            if not has_moved:
+            if not has_progressed:
                 return outcome

@@ -11,7 +11,7 @@ from typing import Any
 from weakref import WeakKeyDictionary
 
 GRACE_SECONDS = 1.0
-"""Time in which a task whose cancellation is postponed can commit and clean up, and so complete."""
+"""Delay of a postponed cancellation, in which the task can commit, clean up and complete."""
 
 _postponed = WeakKeyDictionary["asyncio.Future[Any]", tuple[object, ...]]()
 """The cancellations that `postpone` has not delivered, each with its message."""
@@ -64,7 +64,7 @@ def is_in_cancelled_scope() -> bool:
 
 
 def postpone(task: asyncio.Task[Any], cancellation: asyncio.CancelledError) -> None:
-    """Deliver a cancellation of seafoam that the running task has caught after `GRACE_SECONDS`."""
+    """Cancel a task again after `GRACE_SECONDS`. It has just caught a cancellation by seafoam."""
     _postponed[task] = cancellation.args[:1]
     task.get_loop().call_later(GRACE_SECONDS, deliver, task)
 

@@ -48,6 +48,7 @@ class Memberships:
         group, channel, version, seconds, capacity = change
         if version < self.version(group, channel):
             return
+        # An ended membership stays for `_remember` seconds, so that its version is still known.
         if seconds + self._remember <= 0:
             self._remove(group, channel)
             return
@@ -72,7 +73,9 @@ class Memberships:
         members = self._groups.get(group)
         if members is None:
             return []
-        return [(channel, each[1]) for channel, each in members.items() if each[0] > now]
+        return [
+            (channel, capacity) for channel, (until, capacity, _) in members.items() if until > now
+        ]
 
     def changes(self) -> list[Change]:
         """Return changes that recreate this table."""

@@ -40,7 +40,7 @@ MAX_CHANNELS = 1_000_000
 
 _TOKEN_LENGTH = 16
 _FULL = b"full"
-_REJECTED = 16_384
+_MAX_REJECTIONS = 16_384
 """Number of rejected messages whose senders can still ask to keep them."""
 _REQUEST_SECONDS = 60.0
 _FLUSH_SECONDS = 5.0
@@ -88,9 +88,9 @@ class Router(Link):
     def become_server(self) -> None:
         """Announce that this process has readers, so that jobs wait until it has their messages."""
         if not self.is_server:
-            with self._lock, self._dropping():
+            with self._lock, self._dropping_undeliverable():
                 self.is_server = True
-                self._announce(self._greeting(False))
+                self._announce(self._greeting(wants_reply=False))
 
     def _announce(self, frame: bytes) -> None:
         """Post a change that later members get with the greeting.
@@ -116,7 +116,7 @@ class Router(Link):
         with self._lock:
             nodes = self._route(channel)
             if nodes is None and not self.is_server:
-                nodes = self._keeper(channel)
+                nodes = self._route_to_server(channel)
             entry = (monotonic() + seconds, body)
             is_stored = nodes is None and self._store(channel, entry, capacity, woken, burst=False)
         if nodes is None:
@@ -126,7 +126,8 @@ class Router(Link):
         for node in nodes:
             if await self._send_to(node, ("send", channel, body, seconds), capacity):
                 return True
-        return not nodes  # the process of the channel is gone
+        # Without a node to try, the process of the channel is gone. That does not count as full.
+        return not nodes
 
     async def _send_to(self, node: str, head: tuple[object, ...], capacity: int) -> bool:
         """Send a message to a process. Return False if it was rejected.
@@ -143,8 +144,10 @@ class Router(Link):
             if error.code is not ErrorCode.BUSY:
                 raise
             return False
+        # The receiver may yet reject the request. `keep` then makes it store the message anyway.
+        # A process of version 0.1.0 lacks that frame, and is never in `_is_server`.
         if answer is None and node in self._is_server:
-            return self._post_at_once(packb(("keep", *head[1:], number)), [node])
+            return self._try_post(packb(("keep", *head[1:], number)), [node])
         return answer != _FULL
 
     async def group_send(self, group: str, body: bytes, seconds: float) -> None:
@@ -154,7 +157,7 @@ class Router(Link):
             now = monotonic()
             self._deliver(group, (now + seconds, body), now, woken)
             for channel, capacity in self._common.channels(group, now):
-                self._pass_on(channel, (now + seconds, body), capacity, woken)
+                self._store_or_forward(channel, (now + seconds, body), capacity, woken)
         if woken:
             wake(woken)
         await self.post(packb(("group", group, body, seconds)), room=group)
@@ -168,6 +171,7 @@ class Router(Link):
                 if nodes is None:
                     self._own.apply(change)
             else:
+                # The version must exceed the last one even if this host's clock is behind.
                 version = max(time.time(), self._common.version(group, channel) + 0.001)
                 change = Change(group, channel, version, seconds, capacity)
                 self._common.apply(change)
@@ -222,11 +226,14 @@ class Router(Link):
 
     def _subject(self, room: str | None) -> str | None:
         # A call that waits for the subscribers of a subject cannot skip the jobs among them.
-        if not self.is_server and False in map(self._is_server.get, self._with_all_rooms.copy()):
+        if not self.is_server and any(
+            self._is_server.get(node) is False for node in self._with_all_rooms.copy()
+        ):
             return None
         return super()._subject(room)
 
     def _is_late(self, node: str) -> bool:
+        """Return whether the response to an earlier request to this process is still overdue."""
         with self._lock:
             try:
                 if node not in self._late:
@@ -260,13 +267,14 @@ class Router(Link):
         ]
         if channel in self._reading or not readers:
             return None
+        # Round robin among the readers.
         self._turn += 1
         first = self._turn % len(readers)
         readers = readers[first:] + readers[:first]
         self._forward_waiting(channel, readers)
         return readers
 
-    def _keeper(self, channel: str) -> list[str] | None:
+    def _route_to_server(self, channel: str) -> list[str] | None:
         """Return a server to hold the messages of a normal channel until it has a reader."""
         servers = [node for node, is_server in self._is_server.items() if is_server]
         servers = [node for node in servers if not self._is_late(node)]
@@ -290,6 +298,7 @@ class Router(Link):
         woken: list[Waiter],
         burst: bool,
     ) -> bool:
+        """Put a message into a local channel. Return False if that or the channel table is full."""
         if len(self._boxes) >= MAX_CHANNELS and channel not in self._boxes:
             return False
         return self._box(channel).put(entry, capacity, woken, burst=burst)
@@ -300,40 +309,43 @@ class Router(Link):
         """Store a group message in the process-specific channels of this process."""
         full = 0
         for channel, capacity in self._own.channels(group, now):
-            full += not self._store(channel, entry, capacity, woken, True)
+            if not self._store(channel, entry, capacity, woken, burst=True):
+                full += 1
         if full:
             records.info("%s full channels of the group %s missed a message", full, group)
 
-    def _pass_on(
+    def _store_or_forward(
         self, channel: str, entry: tuple[float, bytes], capacity: int, woken: list[Waiter]
     ) -> None:
         """Store or forward a message whose sender does not wait for the outcome."""
         nodes = self._route(channel)
         if nodes:
             self._forward(nodes[0], channel, entry, capacity)
-        elif nodes is None and not self._store(channel, entry, capacity, woken, True):
+        elif nodes is None and not self._store(channel, entry, capacity, woken, burst=True):
             # A sender was told that a message with this capacity is accepted.
             log = records.warning if capacity == BURST else records.info
             log("the full channel %s missed a message", channel)
 
     def _forward(self, node: str, channel: str, entry: tuple[float, bytes], capacity: int) -> None:
-        seconds = entry[0] - monotonic()
+        """Post a message to another process with its remaining lifetime, unless it has expired."""
+        expires_at, body = entry
+        seconds = expires_at - monotonic()
         if seconds > 0:
-            with self._dropping():
-                self.group.post(packb(("send", channel, entry[1], seconds, capacity)), to=[node])
+            with self._dropping_undeliverable():
+                self.group.post(packb(("send", channel, body, seconds, capacity)), to=[node])
 
     def _forward_waiting(self, channel: str, nodes: list[str]) -> None:
         """Spread the messages that wait in a normal channel over these processes."""
         if (box := self._boxes.get(channel)) is not None:
             for number, entry in enumerate(box.take_all()):
-                # These messages were accepted once, so the receiver makes room for all of them.
+                # These messages were accepted once, so the receiver must accept all of them.
                 self._forward(nodes[number % len(nodes)], channel, entry, BURST)
 
-    def _release(self) -> None:
+    def _forward_to_readers(self) -> None:
         """Forward the waiting messages of all normal channels that have readers elsewhere."""
         for channel in {channel for channels in self._readers.values() for channel in channels}:
             if len(self._boxes.get(channel, ())) > 0:
-                self._route(channel)
+                self._route(channel)  # forwards as a side effect
 
     def _stop_reading(self, channel: str) -> None:
         self._announce(packb(("reads", channel, False)))
@@ -361,14 +373,14 @@ class Router(Link):
             case ["send", str(channel), bytes(body), float(seconds), int(capacity), *more]:
                 entry = (monotonic() + seconds, body)
                 if not is_request or self._route(channel) is not None:
-                    self._pass_on(channel, entry, capacity, woken)
-                elif not self._store(channel, entry, capacity, woken, False):
+                    self._store_or_forward(channel, entry, capacity, woken)
+                elif not self._store(channel, entry, capacity, woken, burst=False):
                     self._note_rejection(sender, more)
                     return _FULL
             case ["keep", str(channel), bytes(body), float(seconds), int(number), *_]:
                 if (sender, number) in self._rejected:
                     del self._rejected[sender, number]
-                    self._pass_on(channel, (monotonic() + seconds, body), BURST, woken)
+                    self._store_or_forward(channel, (monotonic() + seconds, body), BURST, woken)
             case ["member", change, *_]:
                 self._apply(change)
             case ["joining", str(group), *_]:
@@ -376,14 +388,15 @@ class Router(Link):
             case ["reads", str(channel), bool(reads), *_]:
                 self._set_reader(sender, channel, reads)
             case ["hello", list(channels), list(changes), bool(wants_reply), *more]:
+                # A process that is gone has no entry, and must not get a new one.
                 if sender in self._readers:
                     self._note_role(sender, more)
                     self._readers[sender] = set(map(str, channels[:MAX_CHANNELS]))
-                    self._release()
+                    self._forward_to_readers()
                 for change in changes:
                     self._apply(change)
                 if wants_reply:
-                    self.group.post(self._greeting(False), to=[sender])
+                    self.group.post(self._greeting(wants_reply=False), to=[sender])
             case ["flush", *_]:
                 self._clear()
             case _:
@@ -391,12 +404,15 @@ class Router(Link):
         return b""
 
     def _note_rejection(self, sender: str, fields: list[object]) -> None:
+        """Remember a rejected request for a later `keep`. `fields` can begin with its number."""
         if fields and isinstance(number := fields[0], int):
             self._rejected[sender, number] = None
-            if len(self._rejected) > _REJECTED:
+            if len(self._rejected) > _MAX_REJECTIONS:
                 del self._rejected[next(iter(self._rejected))]
 
     def _note_role(self, sender: str, fields: list[object]) -> None:
+        """Store a greeting's optional fields: whether the sender is a server, and has all rooms."""
+        # A greeting without the second field is from a version that does not route by room.
         if fields[1:2] != [False]:
             self._with_all_rooms.add(sender)
         if fields:
@@ -420,7 +436,7 @@ class Router(Link):
             channels.discard(channel)
         elif len(channels) < MAX_CHANNELS:
             channels.add(channel)
-            self._route(channel)
+            self._route(channel)  # forwards the waiting messages to the new reader
 
     def _member(self, name: str, joined: bool) -> None:
         self._late.pop(name, None)
@@ -434,10 +450,11 @@ class Router(Link):
             self._is_server.pop(name, None)
 
     def _tick(self) -> None:
+        """Stop reading idle channels, forward waiting messages, and drop what has expired."""
         now = monotonic()
         for channel in [name for name in self._reading if not self._box(name).is_read(now)]:
             self._stop_reading(channel)
-        self._release()
+        self._forward_to_readers()
         if now < self._sweep_at:
             return
         self._sweep_at = now + _SWEEP_SECONDS
@@ -449,15 +466,16 @@ class Router(Link):
                 del self._boxes[channel]
 
     def _hand_over(self) -> None:
+        """Pass the messages of normal channels to other processes before this one leaves."""
         for channel in list(self._reading):
             self._stop_reading(channel)
-        self._release()
+        self._forward_to_readers()
         # Other processes may be short commands too, so the oldest one takes the rest.
         others = [node for node in self.group.members() if node.name != self.node]
         if others:
-            heir = min(others, key=lambda node: (self._is_late(node.name), node.generation)).name
+            oldest = min(others, key=lambda node: (self._is_late(node.name), node.generation)).name
             for channel in [name for name in self._boxes if "!" not in name]:
-                self._forward_waiting(channel, [heir])
+                self._forward_waiting(channel, [oldest])
 
     def _ended(self) -> None:
         for box in self._boxes.values():

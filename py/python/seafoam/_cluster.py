@@ -44,7 +44,7 @@ if TYPE_CHECKING:
     from seafoam.blocking import Cluster as BlockingCluster
 
 # Interval at which closing checks whether all callbacks have ended.
-_LOOK_AGAIN_SECONDS = 0.001
+_POLL_SECONDS = 0.001
 
 C = TypeVar("C", bound="Cluster")
 C_co = TypeVar("C_co", bound="Cluster", covariant=True)
@@ -245,7 +245,7 @@ class Cluster(OwnLogger, LiveSetters):
         pending = self._close()
         if pending is not None:
             await result(pending)
-            await _last_calls(self._installed or ())
+            await _drain_callbacks(self._installed or ())
 
     async def join(self, addresses: Sequence[str], timeout: Duration | None = 5.0) -> Joined:
         """Contact addresses once, and return the members that responded and the failures.
@@ -738,14 +738,14 @@ class Cluster(OwnLogger, LiveSetters):
 Cluster.__module__ = "seafoam"
 
 
-async def _last_calls(installed: Iterable[CallbackHandle]) -> None:
+async def _drain_callbacks(installed: Iterable[CallbackHandle]) -> None:
     """Let callbacks process their waiting events, for a limited time. No call starts afterwards."""
     handles = list(installed)
     deadline = time.monotonic() + _callbacks.JOIN_SECONDS
     try:
         # The callbacks can belong to other loops, so an asyncio.Event does not work here.
         while not all(handle.ended for handle in handles) and time.monotonic() < deadline:  # noqa: ASYNC110
-            await asyncio.sleep(_LOOK_AGAIN_SECONDS)
+            await asyncio.sleep(_POLL_SECONDS)
     finally:
         for handle in handles:
             handle.detach()

@@ -15,7 +15,7 @@ from seafoam._native import NativeGroup, Subscription
 if TYPE_CHECKING:
     from seafoam import Event
 
-_SLICE = 0.001
+_SLICE_SECONDS = 0.001
 """Seconds for which small batches follow each other before other tasks run."""
 
 
@@ -29,9 +29,9 @@ class Reader:
     __slots__ = (
         "__weakref__",
         "_arrived",
+        "_busy_since",
         "_hub",
         "_serving_loop",
-        "_since",
         "_token",
         "ended",
         "group",
@@ -50,9 +50,9 @@ class Reader:
         self.task: weakref.ref[asyncio.Task[Any]] | None = None
         """The task that has last waited for events."""
         self.iterates = False
-        """Whether that task runs a loop. Otherwise it may only fetch one event for another task."""
-        self._since: float | None = None
-        """When the reader got its first events after the loop had last run."""
+        """Whether that task uses `async for`. Otherwise it may fetch one event for another task."""
+        self._busy_since: float | None = None
+        """When the reader got its first batch since it last yielded to the event loop."""
         self._arrived: Arrival | None = None
         self._hub: LoopHub | None = None
         self._token = 0
@@ -70,19 +70,21 @@ class Reader:
         """
         # This runs for each single message, with cold caches, so it avoids calls.
         loop = self._serving_loop
+        # `serve` always reads in the same task, so its loop and task are looked up only once.
         if loop is None or served is None:
             loop, self._serving_loop = asyncio.get_running_loop(), None
             task = asyncio.current_task(loop)
             self.task, self.iterates = None if task is None else weakref.ref(task), iterates
         if (
-            self._since is not None
+            self._busy_since is not None
             and self.subscription.has_events()
-            and monotonic() >= self._since + _SLICE * (served is not None)
+            and monotonic() >= self._busy_since + (0.0 if served is None else _SLICE_SECONDS)
         ):
             # Reading events that have already arrived does not suspend the task. Without this
             # pause, a busy subscription would block all other tasks of the loop.
-            self._since = None
+            self._busy_since = None
             if served is not None:
+                # The dispatcher must not take this pause for a slow handler.
                 served.set_yielding(True)
             await asyncio.sleep(0)
             if served is not None:
@@ -93,10 +95,10 @@ class Reader:
                 self.ended = True
             elif events:
                 self.ready = iter(events)
-                self._since = self._since or monotonic()
+                self._busy_since = self._busy_since or monotonic()
                 return True
             else:
-                self._since = None
+                self._busy_since = None
                 if self._arrived is not None:
                     raise RuntimeError(
                         "another task waits for these events: open a subscription for each reader"
@@ -112,6 +114,7 @@ class Reader:
         return False
 
     def _listen(self, hub: LoopHub) -> None:
+        """Direct the subscription's wake-ups to this hub. An earlier read can have used another."""
         if hub is self._hub:
             return
         if self._hub is not None:
@@ -119,12 +122,12 @@ class Reader:
         self._hub = hub
         reader = weakref.ref(self)  # the hub must not keep the subscription alive
 
-        def rung(resumes: bool) -> None:
+        def on_ready(resumes: bool) -> None:
             alive = reader()
             if alive is not None and alive._arrived is not None:
                 alive._arrived.arrive(resumes)
 
-        self._token = hub.add(rung)
+        self._token = hub.add(on_ready)
         self.subscription.wake(hub.native, self._token)
 
     def close(self) -> None:

@@ -36,7 +36,7 @@ def prepare() -> None:
     if not _registered:
         _registered = True
         # Not at import: earlier handlers may wait for a thread that reads until the cluster closes.
-        atexit.register(_end)
+        atexit.register(_close_at_exit)
 
 
 def has_greenlets() -> bool:
@@ -57,13 +57,13 @@ def _check_greenlets() -> None:
         )
 
 
-def _begin_again() -> None:
+def _reset_after_fork() -> None:
     """Forget the threads of the parent in a forked child, where they do not exist."""
     global _threads
     _threads = weakref.WeakSet()
 
 
-call_in_child(_begin_again)
+call_in_child(_reset_after_fork)
 
 
 def join_at_exit(thread: Joinable) -> None:
@@ -71,7 +71,7 @@ def join_at_exit(thread: Joinable) -> None:
     _threads.add(thread)
 
 
-def _end() -> None:
+def _close_at_exit() -> None:
     _native.close_all()
     for thread in list(_threads):
         thread.join()

@@ -54,18 +54,23 @@ class Group(GroupCalls):
         self._server: Server | None = None
 
     def _skip_if_idle(self) -> None:
+        # With `has_stopped`, exclusive keys move immediately, otherwise when the permit expires.
         reader, native = self._events._reader, self._native
         if self._server is not None:
             if self._server.task is current_task():
-                native.leave_unconfirmed(False)  # work that a function has started may still run
+                # A handler leaves. Work that it has started may still run.
+                native.leave_unconfirmed(has_stopped=False)
         elif reader.task is not None:
-            task, here = reader.task(), current_task()
-            if task is not None and task is here:
-                native.leave_unconfirmed(True)
+            task, caller = reader.task(), current_task()
+            if task is not None and task is caller:
+                # The reading task leaves, so it cannot read the event that it must confirm.
+                native.leave_unconfirmed(has_stopped=True)
             elif task is None or task.done():
-                native.leave_unconfirmed(reader.iterates)
-            elif reader.iterates and here is not None and here.get_loop() is task.get_loop():
-                task.add_done_callback(lambda _: native.leave_unconfirmed(True))
+                # A task that only fetched one event may have passed it to one that still works.
+                native.leave_unconfirmed(has_stopped=reader.iterates)
+            elif reader.iterates and caller is not None and caller.get_loop() is task.get_loop():
+                # The reading task can still confirm, unless it ends first.
+                task.add_done_callback(lambda _: native.leave_unconfirmed(has_stopped=True))
 
     @cached_property
     def blocking(self) -> BlockingGroup:

@@ -56,11 +56,13 @@ class Group(GroupCalls):
         if self._server is not None:
             if self._server.thread is threading.current_thread():
                 # Work that a function has started may still run.
-                self._native.leave_unconfirmed(False)
+                self._native.leave_unconfirmed(has_stopped=False)
         elif reader is not None and not self._native.is_read_elsewhere():
+            # The library knows only the threads of the system. Another greenlet on this one can
+            # still read and confirm.
             is_other_greenlet = reader is not threading.current_thread() and reader.is_alive()
             if not is_other_greenlet:
-                self._native.leave_unconfirmed(True)
+                self._native.leave_unconfirmed(has_stopped=True)
 
     @cached_property
     def asyncio(self) -> AsyncGroup:

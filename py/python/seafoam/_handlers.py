@@ -57,10 +57,10 @@ class Handlers(NamedTuple):
 
 
 def steps(group: NativeGroup, handlers: Handlers, event: Event) -> Generator[Any, Any, None]:
-    """Call the handlers for an event that is no message or request, and pass their result on.
+    """Call the handlers for an event other than a message or request, and respond if needed.
 
-    Yields what each handler has returned. The caller sends back the result, which it awaits first
-    if necessary.
+    The generator yields each handler's return value. The caller sends it back, after awaiting it if
+    necessary, so asyncio and threads share this code.
     """
     if isinstance(event, StateEvent):
         if event.node is not None and handlers.merge is not None:
@@ -70,13 +70,14 @@ def steps(group: NativeGroup, handlers: Handlers, event: Event) -> Generator[Any
     elif isinstance(event, WorkEvent):
         if handlers.work is not None:
             yield handlers.work(event.added, event.removed)
-        group.respond(event.id, b"")
+        group.respond(event.id, b"")  # confirms that the work on removed keys has stopped
     elif isinstance(event, MemberEvent) and handlers.member is not None:
         yield handlers.member(event.node, event.joined)
     elif isinstance(event, PresenceEvent) and handlers.presence is not None:
         yield handlers.presence(group.entry_of(event), event.joined)
     elif isinstance(event, LaggedEvent):
-        yield (handlers.lagged or group.warn_of_lag)(event.missed)
+        on_lag = handlers.lagged or group.warn_of_lag
+        yield on_lag(event.missed)
     elif isinstance(event, ClosedEvent) and event.error is not None:
         raise failure(ErrorCode.CLOSED, f"the cluster closed itself: {event.error}")
 
@@ -84,7 +85,7 @@ def steps(group: NativeGroup, handlers: Handlers, event: Event) -> Generator[Any
 def fail(group: NativeGroup, handlers: Handlers, event: Event, error: BaseException) -> None:
     """Report the exception of a handler that runs in order, and raise it if it ends `serve`."""
     if isinstance(event, ClosedEvent):
-        raise error
+        raise error  # from `steps`, not from a handler: the cluster has closed itself
     report(group, handlers.log, event, error)
     if handlers.stop_on_error:
         raise error
@@ -93,6 +94,7 @@ def fail(group: NativeGroup, handlers: Handlers, event: Event, error: BaseExcept
 def report(group: NativeGroup, log: ErrorLog, event: Event, error: BaseException) -> None:
     """Pass the failure of a handler to the dispatcher, and log it."""
     node = getattr(event, "sender", None) or getattr(event, "node", None)
-    origin, reason = "" if node is None else node.name, f"{type(error).__name__}: {error}"
+    origin = "" if node is None else node.name
+    reason = f"{type(error).__name__}: {error}"
     line = group.fail(str(event.kind), origin, getattr(event, "id", 0), reason)
     log.write(error, "%s", line)

@@ -44,7 +44,7 @@ class KeyringCalls:
 
         The list is empty if the cluster is not encrypted.
         """
-        return [KeyInfo(*key) for key in self._native.keys(False)]
+        return [KeyInfo(*key) for key in self._native.keys(reload=False)]
 
     def install(self, key: str) -> str:
         """Add a key for decryption, 32 bytes in base64, and return its id.
@@ -82,4 +82,4 @@ class KeyringCalls:
         Raises `invalid_config` if `keys_file` is not set or cannot be read; `bad_key` for a
         malformed key; `key_required` if the file has no key. On failure, the keyring is unchanged.
         """
-        return [KeyInfo(*key) for key in self._native.keys(True)]
+        return [KeyInfo(*key) for key in self._native.keys(reload=True)]

@@ -11,13 +11,13 @@ from seafoam._errors import LeadershipLost, SeafoamTimeoutError
 from seafoam._forked import left_to_parent
 from seafoam._loop import result
 from seafoam._loss_watch import LossWatch
-from seafoam._tenure import Standing, role_of
+from seafoam._tenure import BaseTenure, role_of
 
 if TYPE_CHECKING:
     from seafoam._native import ClusterBase, Pending
 
 
-class Tenure(Standing):
+class Tenure(BaseTenure):
     """A tenure: one period of leadership of this node, with one term. For asyncio."""
 
     async def wait_lost(self) -> None:
@@ -44,11 +44,11 @@ class Leadership:
         self._cluster = cluster
         self._resign = resign
         self._job = job
-        self._inside: _Inside | None = None
+        self._block: _OpenBlock | None = None
 
     async def __aenter__(self) -> Tenure:
         """Wait until this node leads, and return the tenure."""
-        if self._inside is not None:
+        if self._block is not None:
             raise RuntimeError("this block is entered already: call leadership() for another")
         role = role_of(self._cluster, self._job)
         lease = None
@@ -57,7 +57,7 @@ class Leadership:
             with suppress(SeafoamTimeoutError):
                 lease = await result(role._elected(0))
         tenure = Tenure(role, lease, self._job)
-        self._inside = _Inside(tenure, role._deposed(tenure.term))
+        self._block = _OpenBlock(tenure, role._deposed(tenure.term))
         return tenure
 
     async def __aexit__(
@@ -67,27 +67,28 @@ class Leadership:
         trace: TracebackType | None,
     ) -> None:
         """Give up the lead. Raise LeadershipLost if the block was cancelled for its loss."""
-        inside, self._inside = self._inside, None
-        if inside is None:
+        block, self._block = self._block, None
+        if block is None:
             return
-        was_lost = inside.leave(error)
+        was_lost = block.leave(error)
         # A job that was lost moves sooner if the node reports that its work has stopped.
         resigns = self._job is not None if was_lost else self._resign
         if resigns:
             with left_to_parent(), shielded():
-                await inside.tenure.resign()
+                await block.tenure.resign()
         else:
-            inside.tenure._role._work_returned(inside.tenure.term)
+            block.tenure._role._work_returned(block.tenure.term)
         if was_lost:
-            raise LeadershipLost(inside.tenure.term) from error
+            raise LeadershipLost(block.tenure.term) from error
 
     def _skip_if_idle(self) -> None:
-        inside = self._inside
-        if inside is not None and inside.is_cleaning_up_here():
-            inside.tenure._role._work_returned(inside.tenure.term)
+        block = self._block
+        # The block itself calls `leave` while it handles its loss, so `leave` must not wait for it.
+        if block is not None and block.is_cleaning_up_here():
+            block.tenure._role._work_returned(block.tenure.term)
 
 
-class _Inside(LossWatch):
+class _OpenBlock(LossWatch):
     """The tenure of a block that was entered."""
 
     def __init__(self, tenure: Tenure, pending: Pending) -> None:

@@ -35,7 +35,10 @@ PATIENCE_SECONDS = 0.05
 """Maximum time that a call waits for another process, which may be stopped or dead."""
 
 CONFIRM_SECONDS = 0.5
-"""The same in a process that only sends. A job can call `os._exit`, which discards its queue."""
+"""Maximum time that a process that only sends waits for its receivers.
+
+It waits because a job can call `os._exit`, which discards its queue.
+"""
 
 _SILENT_SECONDS = 10.0
 """Time for which calls do not wait again for a member that has not confirmed a message."""
@@ -101,6 +104,7 @@ class Link(ABC):
                         link.rooms.add_all()
                         link.is_ready = False
                     return link
+                # The link only sends. A group cannot begin to read, so it is joined anew.
                 link.is_ready = False
                 link.group.leave()
             _project.mark(cluster)
@@ -126,18 +130,19 @@ class Link(ABC):
         """Wait until the other members know this one, or it is clear that there are none."""
         with self._starting():
             await self.group.asyncio.ready(timeout=_START_SECONDS)
-            for seconds in self._pauses():
+            for seconds in self._greeting_delays():
                 await asyncio.sleep(seconds)
 
     def ready_blocking(self) -> None:
         """Like `ready`, for threads."""
         with self._starting():
             self.group.ready(timeout=_START_SECONDS)
-            for seconds in self._pauses():
+            for seconds in self._greeting_delays():
                 time.sleep(seconds)
 
     @contextmanager
     def _starting(self) -> Iterator[None]:
+        """Mark the link as ready after the block. A timeout is only logged."""
         try:
             yield
         except SeafoamTimeoutError as error:
@@ -145,7 +150,7 @@ class Link(ABC):
         with self._lock:
             self.is_ready = not self._cluster.is_closed()
 
-    def _pauses(self) -> Iterator[float]:
+    def _greeting_delays(self) -> Iterator[float]:
         """Yield times to sleep while greetings are needed, or members still filter by room."""
         deadline = time.monotonic() + _GREETING_SECONDS
         while time.monotonic() < deadline and (self.rooms.is_adding_all() or self._lacks_state()):
@@ -168,10 +173,10 @@ class Link(ABC):
         process is a server, the call waits until the receivers have the message.
         """
         subject = self._subject(room)
-        is_sent = self.is_server and self._post_at_once(frame, to, subject)
+        is_sent = self.is_server and self._try_post(frame, to, subject)
         if not is_sent:
             publish = self.group.asyncio.publish
-            with self._dropping():
+            with self._dropping_undeliverable():
                 if self.is_server:
                     await publish(frame, PATIENCE_SECONDS, to=to, subject=subject)
                 else:
@@ -186,17 +191,18 @@ class Link(ABC):
         subject = self._subject(room)
         if not self.is_server:
             self.confirm(frame, None, subject)
-        elif not self._post_at_once(frame, None, subject):
-            with self._dropping():
+        elif not self._try_post(frame, None, subject):
+            with self._dropping_undeliverable():
                 self.group.publish(frame, PATIENCE_SECONDS, subject=subject)
 
     def confirm(self, frame: bytes, to: list[str] | None, subject: str | None = None) -> None:
         """Send a message, and block until its receivers have it and all earlier ones."""
-        with self._dropping():
+        with self._dropping_undeliverable():
             awaited = None if subject else self._post_to_unawaited(frame, to)
             self._note(self.group.publish(frame, CONFIRM_SECONDS, to=awaited, subject=subject))
 
     def _subject(self, room: str | None) -> str | None:
+        """Return the subject for a message to a room, or None if it goes to all members."""
         if room is None or time.monotonic() < self._unrouted_until:
             return None
         return self.rooms.route(room)
@@ -209,17 +215,19 @@ class Link(ABC):
             return to
         receivers = self.others() if to is None else to
         unawaited = [name for name in receivers if name in skipped]
-        if unawaited and not self._post_at_once(frame, unawaited):
+        # If the queue is full, the caller must publish to all receivers.
+        if unawaited and not self._try_post(frame, unawaited):
             return to
         return [name for name in receivers if name not in skipped]
 
     def _note(self, receipt: Receipt) -> None:
+        """Stop waiting for the members that a receipt lists as missing, for `_SILENT_SECONDS`."""
         if receipt.missing:
             until = self._unrouted_until = time.monotonic() + _SILENT_SECONDS
             for name in {node.name for node in receipt.missing}.intersection(self.others()):
                 self._unawaited[name] = max(until, self._unawaited.get(name, 0.0))
 
-    def _post_at_once(self, frame: bytes, to: list[str] | None, subject: str | None = None) -> bool:
+    def _try_post(self, frame: bytes, to: list[str] | None, subject: str | None = None) -> bool:
         """Post a message. Return False if the queue is full; `publish` still accepts it then."""
         try:
             self.group.post(frame, to=to, subject=subject)
@@ -230,7 +238,7 @@ class Link(ABC):
         return True
 
     @contextmanager
-    def _dropping(self) -> Iterator[None]:
+    def _dropping_undeliverable(self) -> Iterator[None]:
         """Log a message that cannot be sent now, instead of failing."""
         try:
             yield
@@ -244,24 +252,25 @@ class Link(ABC):
         self._thread.join(1.0)
 
     def _run(self) -> None:
+        """Handle the events of the group until it ends. Readers are woken without the lock."""
         events, woken = self.group._native.events_in_background(), list[Waiter]()
         tick_at = 0.0
         while True:
             batch = events.next_batch(_TICK_SECONDS)
             with self._lock:
                 for event in batch:
-                    self._guarded(event, woken)
+                    self._handle_or_log(event, woken)
                 if batch and isinstance(batch[-1], ClosedEvent):
                     self.is_ready = False
                     self._ended()
                     break
                 if (now := time.monotonic()) >= tick_at:
                     tick_at = now + _TICK_SECONDS
-                    self._guarded(None, woken)
+                    self._handle_or_log(None, woken)
             wake(woken)
         wake(woken)
 
-    def _guarded(self, event: Event | None, woken: list[Waiter]) -> None:
+    def _handle_or_log(self, event: Event | None, woken: list[Waiter]) -> None:
         """Handle an event, or the passing of time. A failure costs only this event."""
         try:
             if event is None:
@@ -327,7 +336,7 @@ _links: dict[str, Link] = {}
 _locks: dict[None, threading.Lock] = {}
 
 
-def _begin_again() -> None:
+def _reset_after_fork() -> None:
     """Make the users of the parent's links open new ones in a forked child."""
     for link in _links.values():
         link.is_ready = False
@@ -335,4 +344,4 @@ def _begin_again() -> None:
     _locks.clear()
 
 
-call_in_child(_begin_again)
+call_in_child(_reset_after_fork)

@@ -46,9 +46,9 @@ def is_interruption(error: BaseException | None) -> bool:
 
 
 def take_block(blocks: dict[object, _Block], owner: object) -> _Block:
-    """Remove the open block of a task or thread.
+    """Remove and return the open block of a task or thread, or the oldest block if it has none.
 
-    Another one can end it, as with a generator or a dependency of FastAPI. That ends the oldest.
+    A block can end in another task than it began in, as in a generator or a dependency of FastAPI.
     """
     return blocks.pop(owner if owner in blocks else next(iter(blocks)))
 
@@ -81,6 +81,7 @@ class BaseLock:
         return self._run is not None and self._run.is_held()
 
     def _acquired(self) -> NativeRun:
+        """Return the run of the lock. Raises LockLost if it was not acquired."""
         if self._run is None:
             raise LockLost("the wait for the lock has ended without it")
         return self._run

@@ -79,7 +79,7 @@ class Lock(BaseLock):
     async def release(self) -> None:
         """Release the lock if it was acquired. Wait until that is recorded, for 2 s at most."""
         try:
-            await self._threads.join()
+            await self._threads.join()  # the functions of `to_thread` still need the lock
         finally:
             ended = self._runner.end(None)
         await result(ended)
@@ -98,6 +98,7 @@ async def acquire(runner: NativeRunner) -> Lock:
     """Wait for the decision about a lock."""
     try:
         while await result(runner.ready()):
+            # None means that the offer has expired meanwhile.
             if (run := runner.start()) is not None:
                 return Lock(runner, run)
     except BaseException:
@@ -136,6 +137,7 @@ class Locking:
     ) -> None:
         """Release the lock. Raise LockLost if it was not held until now."""
         lock, watch = take_block(self._blocks, asyncio.current_task())
+        # A block that has caught its cancellation may have stopped early, so it has not succeeded.
         if watch.was_seen():
             lock._acquired().note_stop()
         is_cancelled_by_loss = watch.leave(error)

@@ -61,6 +61,7 @@ def acquire(runner: NativeRunner) -> Lock:
     """Wait for the decision about a lock."""
     try:
         while runner.ready().wait():
+            # None means that the offer has expired meanwhile.
             if (run := runner.start()) is not None:
                 return Lock(runner, run)
     except BaseException:
@@ -87,7 +88,7 @@ class Locking:
         if thread in self._blocks:
             raise RuntimeError("this thread is in the block already: a lock is not reentrant")
         lock = acquire(self._begin())
-        lock._acquired()
+        lock._acquired()  # raises if the wait has ended without the lock
         self._blocks[thread] = lock
         return lock
 

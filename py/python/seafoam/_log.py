@@ -41,14 +41,14 @@ _STOP_SECONDS = 1.0
 records = logging.getLogger("seafoam")
 
 
-def _name_origin(record: logging.LogRecord) -> bool:
+def _add_default_origin(record: logging.LogRecord) -> bool:
     """Give every record the attributes `cluster` and `node`, so that each format can use them."""
     if not hasattr(record, "cluster"):
         record.cluster = record.node = ""
     return True
 
 
-records.addFilter(_name_origin)
+records.addFilter(_add_default_origin)
 
 
 class _Pump:
@@ -82,7 +82,7 @@ class _Pump:
             reader.close()  # lines go to standard error until the next start
 
     def release(self) -> None:
-        """Leave later lines to others. The thread delivers the waiting ones and ends."""
+        """Stop taking lines, without waiting. The thread delivers the queued ones and ends."""
         if self._reader is not None:
             self._reader.close()
 
@@ -112,7 +112,8 @@ def _write(line: _Line) -> None:
     if _target is None:
         _write_to(records, line)
     else:
-        _target(*line[:2])
+        level, text, _, _ = line
+        _target(level, text)
 
 
 def _write_to(logger: ClusterLogger, line: _Line) -> None:
@@ -122,7 +123,7 @@ def _write_to(logger: ClusterLogger, line: _Line) -> None:
 
 
 _pump = _Pump(_native.LogReader, _write)
-# Those of clusters with a logger of their own.
+# The pumps of clusters with a logger of their own.
 _pumps: weakref.WeakSet[_Pump] = weakref.WeakSet()
 
 
@@ -196,13 +197,14 @@ class ErrorLog:
 
     def __init__(self, cluster: OwnLogger | None = None) -> None:
         """Refer to the cluster weakly, because its callbacks and groups must not keep it alive."""
-        owner = None if cluster is None else cluster._original or cluster
+        owner = None if cluster is None else (cluster._original or cluster)
         self._owner = None if owner is None else weakref.ref(owner)
         self._last_logger: ClusterLogger | None = None if owner is None else owner._own_logger()
 
     def write(self, error: BaseException, text: str, *arguments: object) -> None:
         """Log an exception. Use the logger `seafoam` if the cluster has none, or that one fails."""
         owner = None if self._owner is None else self._owner()
+        # Callbacks can outlive the cluster object.
         logger = self._last_logger if owner is None else owner._own_logger()
         if logger is not None:
             try:
@@ -243,7 +245,7 @@ def log(level: LogLevel | int | str, text: str) -> None:
     _native.log(level, text)
 
 
-def _begin_again() -> None:
+def _reset_after_fork() -> None:
     """Create a new pump in a forked child, where the threads do not exist.
 
     The locks of the old ones may be locked forever.
@@ -252,4 +254,4 @@ def _begin_again() -> None:
     _pump, _pumps = _Pump(_native.LogReader, _write), weakref.WeakSet()
 
 
-call_in_child(_begin_again)
+call_in_child(_reset_after_fork)

@@ -39,14 +39,16 @@ class Arrival(asyncio.Future[None]):
         if self.done():
             return
         waiter, self._waiter = self._waiter, None
+        # Removing the task's callback keeps `set_result` from scheduling it a second time.
         if resumes and waiter is not None and self.remove_done_callback(waiter[0]):
+            wake_task, context = waiter
             self.set_result(None)
-            waiter[1].run(waiter[0], self)
+            context.run(wake_task, self)
         else:
             self.set_result(None)
 
 
-def _may_nest(loop: asyncio.AbstractEventLoop) -> bool:
+def _may_run_nested(loop: asyncio.AbstractEventLoop) -> bool:
     """Return whether a task might run the loop again, as with nest_asyncio or a dialog of Qt.
 
     The hub cannot be called there if it has resumed that task, because its context is in use.
@@ -65,7 +67,7 @@ class LoopHub:
         self.native = WakeHub()
         self._calls: dict[int, Callable[[bool], object]] = {}
         self._next = 0
-        self._resumes = not _may_nest(loop)
+        self._resumes = not _may_run_nested(loop)
         try:
             loop.add_reader(self.native.fileno(), self.call)
         except NotImplementedError:  # asyncio's default loop on Windows
@@ -74,7 +76,8 @@ class LoopHub:
     def add(self, call: Callable[[bool], object]) -> int:
         """Return a new token. The loop calls `call` each time that the token is ready.
 
-        Its argument says whether it may resume a task. Otherwise it must not raise.
+        The argument of `call` is whether it may resume a task directly. If that is false, `call`
+        must not raise, because the functions of further tokens may follow.
         """
         self._next += 1
         self._calls[self._next] = call
@@ -87,7 +90,7 @@ class LoopHub:
     def call(self, tokens: list[int] | None = None) -> None:
         """Call the functions of these tokens, or of the ready ones, on the loop."""
         tokens = self.native.take() if tokens is None else tokens
-        # A task can raise SystemExit, which would lose other tokens.
+        # Only with one token: a resumed task can raise SystemExit, which would lose the others.
         resumes = self._resumes and len(tokens) == 1
         for token in tokens:
             call = self._calls.get(token)
@@ -167,6 +170,7 @@ async def arrival_within(pending: Pending, seconds: float | None) -> tuple[Any] 
 
 
 async def _arrival(pending: Pending, seconds: float | None = None) -> None:
+    """Wait until the result has arrived or `seconds` have passed, without taking it."""
     loop = asyncio.get_running_loop()
     hub, arrived = running_hub(loop), Arrival(loop=loop)
     token = hub.add(arrived.arrive)

@@ -25,12 +25,12 @@ class LossWatch:
         self._task = task
         self._pending = pending
         self._cancelled = False
-        self._before = count_cancellations(task)
+        self._cancellations_before = count_cancellations(task)
         self._hub: LoopHub = running_hub()
-        self._token = self._hub.add(self._rung)
+        self._token = self._hub.add(self._cancel_block)
         pending.wake(self._hub.native, self._token)
 
-    def _rung(self, _resumes: bool) -> None:
+    def _cancel_block(self, _resumes: bool) -> None:
         if not self._cancelled:
             self._cancelled = True
             if not self._task.cancel(self._message):
@@ -54,12 +54,12 @@ class LossWatch:
         self._pending.give_up()
         if not self._cancelled:
             return False
-        withdraw(self._task)
-        own = isinstance(error, asyncio.CancelledError)
+        withdraw(self._task)  # a postponed cancellation must not hit the code after the block
+        is_cancellation = isinstance(error, asyncio.CancelledError)
         if hasattr(self._task, "uncancel"):
             # If more cancellation requests are left than before the block, other code cancelled the
             # task too.
-            return self._task.uncancel() <= self._before and own
+            return self._task.uncancel() <= self._cancellations_before and is_cancellation
         # Python 3.10 does not count cancellations, and it drops their message when a task is
         # awaited.
-        return own
+        return is_cancellation

@@ -27,7 +27,7 @@ Waiter = asyncio.Future[None] | threading.Event
 class Mailbox:
     """Messages in order of arrival, each with the time of `monotonic` at which it expires.
 
-    The caller holds `lock` for all methods except `get` and `get_blocking`. It must be reentrant,
+    The caller holds `lock` for all methods except `get` and `get_blocking`. The lock is reentrant,
     because the garbage collector can end an abandoned `get` on any thread at any time.
     """
 
@@ -121,6 +121,7 @@ class Mailbox:
             return self._take()
 
     def _take(self) -> bytes | None:
+        """Return the next unexpired message, or None. Raises `closed` if none can follow."""
         now = self.read_at = monotonic()
         while self._entries:
             expires, message = self._entries.popleft()

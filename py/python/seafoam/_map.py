@@ -57,9 +57,10 @@ class WatchPosition:
         self._cursor = b""
         self._events = deque[MapEvent]()
         self._call: Pending | None = None
-        """The call of a wait that has ended. A new one would have to skip other keys again."""
+        """The call that an interrupted wait has left. A new one would skip other keys again."""
 
     def _take_call(self) -> Pending:
+        """Return the call that an interrupted wait has left, or start a new one."""
         call, self._call = self._call, None
         return call or self._native.changes(self._prefix, self._cursor)
 

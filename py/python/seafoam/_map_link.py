@@ -26,7 +26,7 @@ _MAP_OPTIONS = ("max_bytes", "evict", "copy", "lease", "timeout")
 _TTL_SECONDS = (0.001, 3650 * 86400.0)
 _CONCURRENT_CALLS = 64
 _CONCURRENT_BYTES = 2**19
-_PATIENCE_SECONDS = 10.0
+_UPDATE_SECONDS = 10.0
 _LONGEST_BACKOFF_SECONDS = 0.25
 _PROJECT_CHECK_SECONDS = 5.0
 _LOAD_POLL_SECONDS = 0.2
@@ -45,7 +45,7 @@ class MapLink:
         self._opened: tuple[Cluster, Map] | None = None
         self._opened_at = self._check_at = 0.0
         self._warnings = set[str]()
-        Cluster(**self._config)
+        Cluster(**self._config)  # raises for an unknown key or an invalid value
 
     def open(self) -> Map:
         """Return the open map. Raises the errors of `shared` and `Cluster.map`."""
@@ -62,7 +62,7 @@ class MapLink:
 
     @property
     def native(self) -> NativeMap:
-        """The calls that `Steps` yield."""
+        """The native map, whose calls return the `Pending` objects that `Steps` yield."""
         return self.open()._native
 
     def warn_once(self, text: str, *arguments: object) -> None:
@@ -86,28 +86,30 @@ class MapLink:
                 if self._is_loading():
                     active_at = time.monotonic()
                 is_awaited = awaits_replicas and native.may_be_held()
-                patience = _LONGEST_LOAD_SECONDS if is_awaited else _LOAD_IDLE_SECONDS
-                if time.monotonic() < min(active_at + patience, deadline):
+                idle_limit = _LONGEST_LOAD_SECONDS if is_awaited else _LOAD_IDLE_SECONDS
+                if time.monotonic() < min(active_at + idle_limit, deadline):
                     continue
                 records.warning("the application starts, although %s", error.message)
             return
 
     def get_all(self, keys: Sequence[str]) -> Steps[list[MapEntry | None]]:
         """Return the entry of each key."""
-        return self._each(self.native.get, keys)
+        return self._call_for_each(self.native.get, keys)
 
     def set_all(self, values: Mapping[str, bytes], ttl: float | None) -> Steps[list[int]]:
         """Store each value, and return the versions."""
         native = self.native
-        # The timeouts of concurrent calls begin together.
+        # The timeouts of concurrent calls begin together, so fewer long values are sent at a time.
         longest = max(map(len, values.values()), default=0)
-        width = min(_CONCURRENT_CALLS, 1 + _CONCURRENT_BYTES // (longest + 1))
-        return self._each(lambda key: native.set(key, values[key], ttl, None), list(values), width)
+        concurrency = min(_CONCURRENT_CALLS, 1 + _CONCURRENT_BYTES // (longest + 1))
+        return self._call_for_each(
+            lambda key: native.set(key, values[key], ttl, None), list(values), concurrency
+        )
 
     def delete_all(self, keys: Sequence[str]) -> Steps[list[MapEntry | None]]:
         """Remove and return the entry of each key."""
         native = self.native
-        return self._each(lambda key: native.delete(key, None), keys)
+        return self._call_for_each(lambda key: native.delete(key, None), keys)
 
     def clear(self) -> Steps[int]:
         """Remove all entries that were written before this call, and return their number."""
@@ -119,21 +121,23 @@ class MapLink:
         self, key: str, change: Callable[[MapEntry | None], bytes | None], ttl: float | None
     ) -> Steps[bool]:
         """Atomically replace an entry by `change(entry)`. Return False if that returns None."""
-        deadline, backoff = time.monotonic() + _PATIENCE_SECONDS, 0.001
+        deadline, backoff = time.monotonic() + _UPDATE_SECONDS, 0.001
         while time.monotonic() < deadline:
             entry = yield self.native.get(key)
             value = change(entry)
             if value is None:
                 return False
-            if (yield self.native.set(key, value, ttl, entry.version if entry else 0)):
+            expected_version = entry.version if entry else 0  # 0: the key must have no entry
+            if (yield self.native.set(key, value, ttl, expected_version)):
                 return True
             yield random.uniform(0, backoff)
             backoff = min(2 * backoff, _LONGEST_BACKOFF_SECONDS)
         raise SeafoamTimeoutError(
-            f"map {self._name}: other callers kept changing the entry for {_PATIENCE_SECONDS} s"
+            f"map {self._name}: other callers kept changing the entry for {_UPDATE_SECONDS} s"
         )
 
     def _is_loading(self) -> bool:
+        """Return whether the map is available, but this process has no complete copy yet."""
         info = next(info for info in _shared.shared().maps() if info.name == self._name)
         return info.problem is None and not info.has_copy
 
@@ -147,13 +151,19 @@ class MapLink:
                 if time.monotonic() >= deadline or not self._is_loading():
                     raise
 
-    def _each(
-        self, call: Callable[[str], Pending], keys: Sequence[str], width: int = _CONCURRENT_CALLS
+    def _call_for_each(
+        self,
+        call: Callable[[str], Pending],
+        keys: Sequence[str],
+        concurrency: int = _CONCURRENT_CALLS,
     ) -> Steps[list[Any]]:
-        """Overlap the calls. An oversized value removes the old one, and raises after all calls."""
+        """Make the call for each key, in concurrent batches, and return the results.
+
+        A key whose value is oversized loses its old value. That error is raised after all calls.
+        """
         results, oversized = [], None
-        for start in range(0, len(keys), width):
-            batch = keys[start : start + width]
+        for start in range(0, len(keys), concurrency):
+            batch = keys[start : start + concurrency]
             for key, pending in [(key, call(key)) for key in batch]:
                 try:
                     results.append((yield pending))
@@ -162,7 +172,8 @@ class MapLink:
                         raise
                     yield self.native.delete(key, None)
                     reason = error.message.partition(";")[0]  # without "nothing was changed"
-                    error.args, oversized = (f"{reason}; the key has no value now",), error
+                    error.args = (f"{reason}; the key has no value now",)
+                    oversized = error
         if oversized:
             raise oversized
         return results

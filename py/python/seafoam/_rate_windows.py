@@ -55,10 +55,12 @@ class RateWindows(MapLink):
         """Count a hit if the sliding window has capacity for it."""
         now = time.time()
         previous, overlap, current, _ = yield from self.sliding(key, expiry, now)
+        # The previous period counts in proportion to its overlap with the window.
         capacity = limit - int(previous * overlap / expiry)
         if current + amount > capacity:
             return False
         _, current_key = _sliding_keys(key, expiry, now)
+        # A counter lasts for two periods: as the current one, and then as the previous one.
         if (yield from self.add(current_key, 2 * expiry, amount)) <= capacity:
             return True
         yield from self.add(current_key, 2 * expiry, -amount)  # concurrent hits were first

@@ -18,8 +18,8 @@ if TYPE_CHECKING:
 JOIN_SECONDS = 0.5
 """Maximum time that a join waits until all processes have its subscription."""
 
-_HURRIED_SECONDS = 0.02
-"""The same for `_LATE_SECONDS` after a join has timed out, because a process may be stopped."""
+_SHORT_JOIN_SECONDS = 0.02
+"""Replaces `JOIN_SECONDS` for `_LATE_SECONDS` after a timeout, because a process may be stopped."""
 
 _LATE_SECONDS = 10.0
 
@@ -27,6 +27,7 @@ REMOTE_JOIN_SECONDS = 10.0
 """Time that another process has to subscribe after it was told to add a client to a room."""
 
 _SLOTS = 4096
+"""Bounds the table of expected joins. Rooms that share a slot only cause extra traffic."""
 
 
 def subject_of(room: str) -> str:
@@ -51,7 +52,7 @@ class Rooms:
         self._group = group
         self._lock = threading.RLock()
         self._counts: dict[str, int] = {}
-        self._hurried_until = 0.0
+        self._short_joins_until = 0.0
         self._unrouted_until: dict[int, float] = {}
         self._all_pending: Pending | None = None
         self.has_all = False
@@ -120,6 +121,7 @@ class Rooms:
         return subject_of(room) if is_routed else None
 
     def _unconfirmed(self, room: str) -> Pending | None:
+        """Return the subscription of a room if it was added and is not complete yet."""
         subject = subject_of(room)
         with self._lock:
             if subject not in self._counts:
@@ -128,8 +130,9 @@ class Rooms:
         return pending if pending.take() is None else None
 
     def _patience(self) -> float:
-        return _HURRIED_SECONDS if monotonic() < self._hurried_until else JOIN_SECONDS
+        return _SHORT_JOIN_SECONDS if monotonic() < self._short_joins_until else JOIN_SECONDS
 
     def _note_timeout(self, seconds: float) -> None:
+        # The timeout of a short wait must not prolong the period of short waits.
         if seconds == JOIN_SECONDS:
-            self._hurried_until = monotonic() + _LATE_SECONDS
+            self._short_joins_until = monotonic() + _LATE_SECONDS

@@ -47,7 +47,7 @@ def describe(error: BaseException | None) -> str | None:
     if error is None:
         return None
     text = "".join(traceback.format_exception(error)).rstrip()
-    return text.encode(errors="replace").decode()
+    return text.encode(errors="replace").decode()  # the library rejects lone surrogates
 
 
 @contextmanager

@@ -69,9 +69,10 @@ async def call_while_held(function: Function, run: Run) -> None:
     awaitable: object = function(run)
     if not inspect.isawaitable(awaitable):
         return
-    work, lost = asyncio.ensure_future(awaitable), asyncio.create_task(result(run._native.watch()))
+    work = asyncio.ensure_future(awaitable)
+    lost = asyncio.create_task(result(run._native.watch()))
 
-    def insist() -> None:
+    def cancel_again() -> None:
         withdraw(work)
         work.cancel()
 
@@ -81,14 +82,15 @@ async def call_while_held(function: Function, run: Run) -> None:
     except asyncio.CancelledError as error:
         cancellation = error
     run._threads.keep_results_for(work, None)
-    is_told_to_stop = work.cancel()
+    is_told_to_stop = work.cancel()  # false if the work has ended already
     lost.cancel()
-    # The run must not end before its work has stopped. A caller that insists interrupts the
-    # function's cleanup, as it would if it awaited the function itself.
-    cancellation = await wait_despite_cancellation([work, lost], cancellation, insist)
+    # The run must not end before its work has stopped. A second cancellation of the caller
+    # interrupts the function's cleanup, as it would if the caller awaited the function itself.
+    cancellation = await wait_despite_cancellation([work, lost], cancellation, cancel_again)
     cancellation = await wait_despite_cancellation(run._threads.running, cancellation)
     if not work.cancelled() and work.exception() is None:
-        # If the application cancels all tasks, the work can end before `work.cancel` above.
+        # A function that returns after it has seen a cancellation may have stopped early. If the
+        # application cancels all tasks, that can happen before `work.cancel` above.
         if (is_told_to_stop or cancellation is not None) and not is_postponed(work):
             run._native.note_stop()
         elif not inspect.iscoroutine(work.result()):
@@ -106,7 +108,7 @@ async def call_while_held(function: Function, run: Run) -> None:
 
 
 _ENDS_THE_TASK = (asyncio.CancelledError, GeneratorExit, KeyboardInterrupt, SystemExit)
-"""These concern the caller's task or the process. A signal handler can raise one in any code."""
+"""Exceptions that end the caller's task or the process. A signal handler can raise one anywhere."""
 
 
 async def _run_all(
@@ -120,11 +122,12 @@ async def _run_all(
     try:
         while await result(runner.ready()):
             if (native := runner.start()) is None:
-                continue
+                continue  # the offer has expired meanwhile
             run, has_run, failure = Run(native), True, None
             try:
                 await function(run)
             except _ENDS_THE_TASK:
+                # The work is done, so the caller's cancellation must not record a failure.
                 if run._has_completed:
                     runner.end(None)
                 raise
@@ -163,6 +166,8 @@ class Worker:
             try:
                 await call_while_held(function, run)
             except LeadershipLost:
+                # The loss of this tenure is no failure. While it lasts, the exception is about
+                # another one.
                 if run.held():
                     raise
 

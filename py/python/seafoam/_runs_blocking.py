@@ -55,7 +55,7 @@ def _run_all(
     try:
         while runner.ready().wait():
             if (run := runner.start()) is None:
-                continue
+                continue  # the offer has expired meanwhile
             has_run, failure = True, None
             try:
                 reject_coroutine(function(Run(run)))

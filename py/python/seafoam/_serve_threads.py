@@ -23,15 +23,18 @@ class Server:
         self._group, self._events, self._handlers = group, events, handlers
         self.thread = threading.current_thread()
         self._responders = WeakSet[threading.Thread]()
-        self._over = threading.Event()
-        self._is_over = False
-        """The same as `_over`, and cheap enough to read after each event."""
+        self._finished = threading.Event()
+        self._is_finished = False
+        """Whether `_finished` is set. This flag is cheap enough to read after each event."""
 
     def run(self) -> None:
         """Serve until the group ends. After Ctrl-C, leave the group and serve to its end."""
-        overdue, has_failed = (self._group.serve_blocking(),), True
+        overdue = self._group.serve_blocking()
+        has_failed = True
         try:
-            threading.Thread(None, self._start_all, "seafoam-serve", overdue, daemon=True).start()
+            threading.Thread(
+                target=self._serve_overdue, name="seafoam-serve", args=(overdue,), daemon=True
+            ).start()
             self._handle_all()
             has_failed = False
         except KeyboardInterrupt:
@@ -40,13 +43,13 @@ class Server:
             raise
         finally:
             self._group.end(has_failed)
-        self._over.wait()
+        self._finished.wait()
 
     def join(self) -> None:
         """Wait until `run` has ended, unless a handler calls this."""
         current = threading.current_thread()
         if current is not self.thread and current not in self._responders:
-            self._over.wait(END_SECONDS)
+            self._finished.wait(END_SECONDS)
 
     def _handle_all(self) -> None:
         message, subject_message = self._handlers.message, self._handlers.subject_message
@@ -64,26 +67,30 @@ class Server:
                     self._handle(event)
             except Exception as error:  # noqa: BLE001 - a handler can raise anything
                 fail(self._group, self._handlers, event, error)
-            if self._is_over:
+            if self._is_finished:
                 return
 
     def _handle(self, event: Event) -> None:
-        calls, made = steps(self._group, self._handlers, event), None
+        """Run the `steps` of an event. Nothing needs to be awaited here."""
+        calls, returned = steps(self._group, self._handlers, event), None
         with suppress(StopIteration):
             while True:
-                made = calls.send(made)
+                returned = calls.send(returned)
 
-    def _start_all(self, overdue: Events) -> None:
+    def _serve_overdue(self, overdue: Events) -> None:
+        """Start a thread for each request that slow handlers would delay, until serving ends."""
         for event in overdue:
             if isinstance(event, Request):
-                thread = threading.Thread(None, self._respond, "seafoam-answer", (event,))
+                thread = threading.Thread(
+                    target=self._respond, name="seafoam-answer", args=(event,)
+                )
                 self._responders.add(thread)
                 try:
                     thread.start()  # a daemon, as this thread is
                 except RuntimeError as error:
                     report(self._group, self._handlers.log, event, error)
-        self._is_over = True
-        self._over.set()
+        self._is_finished = True
+        self._finished.set()
 
     def _respond(self, request: Request, caught: type[BaseException] = BaseException) -> None:
         """Respond to a request. On a thread of its own, even SystemExit must reject it."""

@@ -36,6 +36,7 @@ class _Running:
     def check(self, config: dict[str, Any]) -> None:
         """Raise `invalid_config` unless the cluster has started with these settings."""
         changed = {key: value for key, value in config.items() if self._config.get(key) != value}
+        # The library compares the settings, but cannot compare Python objects.
         objects = [key for key in _OBJECTS if key in changed]
         others = [f"{key} = {self._config.get(key)!r}, not {changed.pop(key)!r}" for key in objects]
         self.cluster._check_shared(changed, others)
@@ -45,6 +46,7 @@ _running: _Running | None = None
 _config: dict[str, Any] = {}
 """The arguments of the last start, in this process or in its parent."""
 _is_inherited = False
+"""Whether `_config` is that of the parent process."""
 # The lock is created at its first use in a process, so that gevent can patch `threading` before.
 _locks: dict[None, threading.Lock] = {}
 
@@ -68,6 +70,7 @@ def shared(**config: Unpack[Options]) -> Cluster:
     `Cluster.start`.
     """
     global _running, _config, _is_inherited
+    # An iterator can be read only once, but the settings are kept for later calls.
     given = {
         key: list(value) if isinstance(value, Iterator) else value
         for key, value in config.items()
@@ -77,7 +80,8 @@ def shared(**config: Unpack[Options]) -> Cluster:
         if _running is not None and not _running.cluster.is_closed():
             _running.check(given)
         else:
-            given = {**_config, **given} if _is_inherited or not given else given
+            if _is_inherited or not given:
+                given = {**_config, **given}
             _running = _Running(given)
             _config, _is_inherited = given, False
             _leave_at_exit()
@@ -124,7 +128,7 @@ def _leave_on_signal(**_: object) -> None:
     leave()
 
 
-def _begin_again() -> None:
+def _reset_after_fork() -> None:
     """Forget the cluster of the parent in a forked child, but keep its settings."""
     global _running, _is_inherited
     _is_inherited = _is_inherited or (_running is not None)
@@ -132,5 +136,5 @@ def _begin_again() -> None:
     _locks.clear()
 
 
-call_in_child(_begin_again)
+call_in_child(_reset_after_fork)
 shared.__module__ = "seafoam"

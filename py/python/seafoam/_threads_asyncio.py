@@ -56,10 +56,11 @@ class Threads:
         self._message: str | None = None
 
     def keep_results_for(self, owner: asyncio.Future[Any] | None, message: str | None) -> None:
-        """Let the task that does the work have the results of functions when seafoam cancels it.
+        """Let `owner`, the task that does the work, get a function's result if seafoam cancels it.
 
-        Without a message, that cancellation must follow immediately. Any other one is raised as
-        usual: it can be the timeout of one step, or concern the code after the work.
+        `message` identifies seafoam's cancellation. Without one, the caller must cancel `owner`
+        immediately. Any other cancellation is raised as usual: it can be the timeout of one step,
+        or concern the code after the work.
         """
         self._owner, self._message = owner, message
 
@@ -68,6 +69,7 @@ class Threads:
         run, call = self._run, _current_call.get(None)
         if run is None:
             return False
+        # Only the function of a cancelled call is told to stop, and only with newer `defaults`.
         if call is not None and call.run is run and call.is_cancelled and run.fails_if_stopped():
             call.has_seen_cancellation = True
             return False
@@ -84,14 +86,23 @@ class Threads:
         first = await _wait_until_cancelled(thread)
         if first is None:
             return thread.result()
+        # A thread cannot be interrupted, so the hold must last until the function has returned.
         call.is_cancelled = True
         cancellation = await wait_despite_cancellation([thread], first) or first
-        is_own = self._message is None or (cancellation is first and first.args == (self._message,))
+        is_from_seafoam = self._message is None or (
+            cancellation is first and first.args == (self._message,)
+        )
         # If another task returned a result, the owner that awaits it would never be cancelled.
-        if task is not None and task is self._owner and is_own and self._can_complete(call):
+        if (
+            task is not None
+            and task is self._owner
+            and is_from_seafoam
+            and self._can_complete(call)
+        ):
             postpone(task, cancellation)
             return thread.result()
         error = None if thread.cancelled() else thread.exception()
+        # The caller gets the cancellation, so nothing else would report this error.
         if error is not None and error is not lost:
             message = "a function of to_thread has failed after its caller was cancelled"
             thread.get_loop().call_exception_handler({"message": message, "exception": error})
@@ -110,6 +121,7 @@ class Threads:
         return self._run is not None and self._run.can_complete()
 
     def _start(self, call: _Call, function: Callable[[], T], lost: Exception) -> asyncio.Future[T]:
+        """Start the function in the default executor, and add its future to `running`."""
         run = self._run
 
         def in_thread() -> T:

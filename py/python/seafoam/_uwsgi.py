@@ -58,5 +58,6 @@ def _after_fork(hook: object) -> None:
 
 
 def _follow_forks(uwsgi: ModuleType) -> None:
+    """Run the fork handlers of this package in each new worker, whichever hook is set later."""
     uwsgi.__class__ = _ModuleWithHook
-    setattr(uwsgi, _HOOK, getattr(uwsgi, _HOOK, None))
+    setattr(uwsgi, _HOOK, getattr(uwsgi, _HOOK, None))  # wraps the present hook

@@ -46,7 +46,7 @@ _MAX_DEFERRED = 100
 """Maximum number of runs of a job that wait for the decision about an earlier one."""
 
 
-class _Won:
+class _WonJob:
     """A job whose run this process has won. It runs even if the decision took long."""
 
     misfire_grace_time = None
@@ -61,7 +61,7 @@ class _Won:
         return str(self._job)
 
 
-class _Rejected(_Won):
+class _RejectedJob(_WonJob):
     """A job that only reports why it cannot run, as an error of its own."""
 
     def __init__(self, job: Job, reason: str) -> None:
@@ -88,12 +88,12 @@ class _JobFailedError(Exception):
     """Makes the cluster record a failure that APScheduler has already reported."""
 
 
-def _check(events: list[Any]) -> None:
+def _raise_if_failed(events: list[Any]) -> None:
     if any(event.exception is not None for event in events):
         raise _JobFailedError
 
 
-class _Claiming(base.BaseExecutor):  # type: ignore[misc]
+class _ClaimingExecutor(base.BaseExecutor):  # type: ignore[misc]
     """What both executors share: the identity of runs, and the report of their results."""
 
     def _configure(self, lease: Duration | None, config: dict[str, Any]) -> None:
@@ -106,7 +106,7 @@ class _Claiming(base.BaseExecutor):  # type: ignore[misc]
         self._on_demand: dict[str, datetime] = {}
         """The time to which the application has moved the next run of a job."""
         self._at_startup: dict[str, datetime] = {}
-        """The same for the first move of each job during the startup."""
+        """The time to which the startup has first moved each job."""
         self._immediate: set[str] = set()
         """The ids of the jobs that were due when they were added."""
         self._undecided: dict[str, list[tuple[Job, datetime, _Submission]]] = {}
@@ -154,6 +154,7 @@ class _Claiming(base.BaseExecutor):  # type: ignore[misc]
     def _accept(
         self, job: Job, time: datetime, known: _Submission, events: list[object]
     ) -> Occurrence | None:
+        """Return the identity of a run, or None after adding its rejection to `events`."""
         if (rejection := self._rejection(job, time, known.ambiguity)) is not None:
             events += rejection
             return None
@@ -169,6 +170,7 @@ class _Claiming(base.BaseExecutor):  # type: ignore[misc]
             self._undecided.pop(job.id, None)
 
     def _on_change(self, event: Any) -> None:  # noqa: ANN401 - untyped
+        """Track the extra runs that the application requests by adding or modifying jobs."""
         job = None if event.code == EVENT_JOB_REMOVED else self._scheduler.get_job(event.job_id)
         if job is None:
             self._last_times.pop(event.job_id, None)
@@ -200,14 +202,15 @@ class _Claiming(base.BaseExecutor):  # type: ignore[misc]
         return cluster
 
     def _prepare(self, job: Job, run_times: list[datetime]) -> _Submission:
-        """Check a job that is due."""
+        """Check a job that is due, and return what identifies its runs. Raises ValueError."""
         runs.check_jitter(job)
         name = runs.names(job)[0]
         ambiguity = runs.ambiguity(job, is_immediate=job.id in self._immediate)
         is_generated = runs.GENERATED_ID.fullmatch(job.id) and ambiguity is None
         if is_generated and self._ids.get(name) != job.id:
-            known = {other.id for other in self._scheduler.get_jobs()}
-            self._ids = {each: id_ for each, id_ in self._ids.items() if id_ in known}
+            # The name of a removed job is free again.
+            live_ids = {other.id for other in self._scheduler.get_jobs()}
+            self._ids = {each: id_ for each, id_ in self._ids.items() if id_ in live_ids}
             if self._ids.setdefault(name, job.id) != job.id:
                 raise ValueError(
                     f"two jobs named {job.name!r} cannot be told apart in other processes: "
@@ -222,16 +225,22 @@ class _Claiming(base.BaseExecutor):  # type: ignore[misc]
         """Report a run that is too late or cannot be identified, and return its events."""
         grace = job.misfire_grace_time
         if grace is not None and (datetime.now(timezone.utc) - time).total_seconds() > grace:
+            # APScheduler finds the same delay, and reports a miss without calling the job.
             return list(base.run_job(*self._arguments(job, time)))
         if reason is not None:
-            return list(base.run_job(*self._arguments(_Rejected(job, reason), time)))
+            return list(base.run_job(*self._arguments(_RejectedJob(job, reason), time)))
         return None
 
     def _runner(self, job: Job, run: Occurrence) -> NativeRunner:
-        overlap = "allow" if job.max_instances > 1 else "wait" if run.is_deferred else "skip"
-        return NativeRunner.task(
-            self._cluster(), run.task, run.scheduled, (run.grace(), 0, overlap, self._lease)
-        )
+        if job.max_instances > 1:
+            overlap = "allow"  # `_instance_locks` limits the concurrent runs instead
+        elif run.is_deferred:
+            overlap = "wait"
+        else:
+            overlap = "skip"
+        cluster, retries = self._cluster(), 0
+        options = (run.grace(), retries, overlap, self._lease)
+        return NativeRunner.task(cluster, run.task, run.scheduled, options)
 
     def _instance_locks(self, job: Job, run: Occurrence) -> list[str]:
         """Return the locks of which a run needs one, if several can run at the same time."""
@@ -243,11 +252,13 @@ class _Claiming(base.BaseExecutor):  # type: ignore[misc]
         self._logger.warning(text, job, job.max_instances)
 
     def _fall_back(self, job: Job, error: SeafoamError) -> None:
+        """Raise the error of a task, unless the claims alone can decide the run."""
         if error.code not in _WITHOUT_TASK:
             raise error
         self._logger.warning('Runs of job "%s" can overlap across processes: %s', job, error)
 
     def _arguments(self, job: Job, time: datetime) -> tuple[object, ...]:
+        """Return the arguments of APScheduler's `run_job` for one run."""
         return (job, job._jobstore_alias, [time], self._logger.name)
 
     def _report(
@@ -261,7 +272,7 @@ class _Claiming(base.BaseExecutor):  # type: ignore[misc]
             self._run_job_success(job_id, events)
 
 
-class ThreadPoolExecutor(_Claiming, pool.ThreadPoolExecutor):  # type: ignore[misc]
+class ThreadPoolExecutor(_ClaimingExecutor, pool.ThreadPoolExecutor):  # type: ignore[misc]
     """Runs jobs on threads, each run in only one process.
 
     `lease` is that of `run_task`: the time for which a crash during a run blocks its job.
@@ -305,17 +316,18 @@ class ThreadPoolExecutor(_Claiming, pool.ThreadPoolExecutor):  # type: ignore[mi
                     self._on_claim_lost(job, name)
                     return
             self._stop_deferring(job)
-            events.extend(base.run_job(*self._arguments(_Won(job), time)))
+            events.extend(base.run_job(*self._arguments(_WonJob(job), time)))
 
         def as_task(_: object) -> None:
             with ExitStack() as stack:
                 locks = self._instance_locks(job, run)
                 attempts = (cluster.try_lock(name, lease=self._lease) for name in locks)
+                # `any` stops at the first lock that is acquired.
                 if locks and not any(map(stack.enter_context, attempts)):
                     self._warn_of_instances(job)
                     raise _JobFailedError
                 execute()
-            _check(events)
+            _raise_if_failed(events)
 
         if run.is_task:
             try:
@@ -329,7 +341,7 @@ class ThreadPoolExecutor(_Claiming, pool.ThreadPoolExecutor):  # type: ignore[mi
         return events
 
 
-class AsyncIOExecutor(_Claiming, asyncio_executors.AsyncIOExecutor):  # type: ignore[misc]
+class AsyncIOExecutor(_ClaimingExecutor, asyncio_executors.AsyncIOExecutor):  # type: ignore[misc]
     """Runs coroutines on the event loop and other jobs on threads, each run in only one process.
 
     `lease` is that of `run_task`: the time for which a crash during a run blocks its job.
@@ -366,7 +378,7 @@ class AsyncIOExecutor(_Claiming, asyncio_executors.AsyncIOExecutor):  # type: ig
                     self._on_claim_lost(job, name)
                     return
             self._stop_deferring(job)
-            arguments = self._arguments(_Won(job), time)
+            arguments = self._arguments(_WonJob(job), time)
             if iscoroutinefunction_partial(job.func):
                 events.extend(await base.run_coroutine_job(*arguments))
             elif task is not None:
@@ -387,7 +399,7 @@ class AsyncIOExecutor(_Claiming, asyncio_executors.AsyncIOExecutor):  # type: ig
                         self._warn_of_instances(job)
                         raise _JobFailedError
                 await execute(task)
-            _check(events)
+            _raise_if_failed(events)
 
         async def while_held(task: _runs_asyncio.Run) -> None:
             # With older defaults, a coroutine job continues after the loss of its lease.

@@ -42,7 +42,7 @@ from seafoam._native import (
 from seafoam._options import LiveSetters
 from seafoam._runs import Overlap, timestamp
 from seafoam._runs_blocking import Run, Worker
-from seafoam._tenure import Standing, role_of, wait_for_lease
+from seafoam._tenure import BaseTenure, role_of, wait_for_lease
 from seafoam._words import NodeStatus
 
 if TYPE_CHECKING:
@@ -775,7 +775,7 @@ class Cluster(OwnLogger, LiveSetters):
     # End of methods as for asyncio.
 
 
-class Tenure(Standing):
+class Tenure(BaseTenure):
     """A tenure: one period of leadership of this node, with one term. For threads."""
 
     def wait_lost(self, timeout: Duration | None = None) -> bool:
@@ -842,7 +842,8 @@ class Leadership:
             tenure._role._work_returned(tenure.term)
 
     def _skip_if_idle(self) -> None:
-        # The library knows the threads of the system, but not greenlets.
+        # `leave` must not wait for the block that calls it. The library recognises that for the
+        # threads of the system, but not for greenlets.
         tenure = self._tenure
         if tenure is not None and self._thread == threading.get_ident() and _exit.has_greenlets():
             tenure._role._work_returned(tenure.term)
@@ -863,7 +864,7 @@ class _Dispatcher:
 
     def install(self, subscription: Subscription, handle: CallbackHandle) -> None:
         """Start to deliver the events of a subscription to a callback."""
-        handle.begin(subscription, self._forget)
+        handle.begin(subscription, self._remove_handle)
         with self._changed:
             self._next += 1
             token = self._next
@@ -896,7 +897,8 @@ class _Dispatcher:
             for handle in late:
                 handle.detach()
 
-    def _forget(self, handle: CallbackHandle) -> None:
+    def _remove_handle(self, handle: CallbackHandle) -> None:
+        """Remove a callback. Wait up to 1 s for its running call, unless that is the caller."""
         with self._changed:
             for token in [token for token, other in self._handles.items() if other is handle]:
                 del self._handles[token]
@@ -927,12 +929,14 @@ class _Dispatcher:
         return sorted(self._waiting.union(tokens or self._hub.take()))
 
     def _is_needed(self) -> bool:
+        """Return whether callbacks are installed. If not, atomically mark the thread as ended."""
         with self._changed:
             if not self._handles:
                 self._thread = None  # the next callback starts another thread
             return bool(self._handles)
 
     def _turn(self, token: int) -> None:
+        """Call one callback for its waiting events, and arrange its next turn."""
         self._waiting.discard(token)
         with self._changed:
             self._running = handle = self._handles.get(token)

@@ -88,6 +88,7 @@ class Invalidator:
         return CacheLink.open(self.name, self._config, _apply)
 
     def _apply(self, key: str | None) -> None:
+        """Remove an entry from this cache, or all entries if the key is None."""
         self.version = next(self._versions)
         if key is None or self._evict is None:
             self._clear()
@@ -112,7 +113,7 @@ def _apply(name: str | None, key: str | None) -> None:
                 records.exception("cache %s: an invalidation failed", cache.name)
 
 
-def _join_again() -> None:
+def _rejoin_after_fork() -> None:
     """Make a forked child a member, because it has a copy of each cache."""
 
     def join() -> None:
@@ -128,4 +129,4 @@ def _join_again() -> None:
         threading.Thread(target=join, name="seafoam-caches", daemon=True).start()
 
 
-call_in_child(_join_again)
+call_in_child(_rejoin_after_fork)

@@ -89,7 +89,7 @@ class ChannelLayer(BaseChannelLayer):  # type: ignore[misc]  # Channels has no t
                 raise failure(
                     ErrorCode.INVALID_CONFIG, f"{key} is a setting of channels_redis: {advice}"
                 )
-        Cluster(**config)
+        Cluster(**config)  # raises for an unknown key or an invalid value
         self._group = group
         self._all_rooms = not checked_route_by_room(route_by_room)
         self._config = config
@@ -176,6 +176,7 @@ class ChannelLayer(BaseChannelLayer):  # type: ignore[misc]  # Channels has no t
         await router.set_membership(group, channel, seconds, self.get_capacity(channel))
 
     async def _ready(self) -> Router:
+        """Return the router of this process. Open a new one after a fork or a close."""
         router = self._router
         if router is None or not router.is_ready:
             router = self._router = Router.open(

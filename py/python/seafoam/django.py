@@ -246,12 +246,14 @@ class Cache(BaseCache):  # type: ignore[misc]  # Django has no types
         return fitted_ttl(float(seconds)) if float(seconds) > 0 else 0
 
     def _decode(self, signers: list[hmac.HMAC], entry: MapEntry | None) -> object:
+        """Return an entry's value, or `_MISSING` if there is none or its signature is invalid."""
         if entry is None:
             return _MISSING
         value = entry.value
         if _COUNTER.fullmatch(value):
             return int(value)
         header, pickled = value[:_HEADER_BYTES], value[_HEADER_BYTES:]
+        # Any member can write to the map, and unpickling runs code.
         for signer in signers:
             if hmac.compare_digest(header, _header(entry.key, pickled, signer)):
                 return pickle.loads(pickled)
@@ -263,6 +265,7 @@ class Cache(BaseCache):  # type: ignore[misc]  # Django has no types
 
 
 def _encode(key: str, value: object) -> bytes:
+    """Encode an integer as a counter, which `incr` can change, and all else as a signed pickle."""
     if type(value) is int and -(2**63) <= value < 2**63:
         return b"%d" % value
     pickled = pickle.dumps(value, _PICKLE_PROTOCOL)

@@ -70,7 +70,7 @@ class _Relay(Link):
     def _receive(self, sender: str, frame: bytes, woken: list[Waiter], is_request: bool) -> bytes:
         if is_request:
             raise ValueError("Socket.IO servers answer no requests")
-        if frame:
+        if frame:  # a greeting is empty
             for port in _listening.get(self.group.name, ()):
                 port.put(frame, woken)
         return b""
@@ -111,10 +111,13 @@ class _Port:
         """Return the link to the other processes, which may not be ready yet."""
         relay = self._relay
         if relay is None or not relay.is_ready:
-            readers = [it for it in list(_ports) if it._reads and it._channel == self._channel]
+            readers = [
+                port for port in list(_ports) if port._reads and port._channel == self._channel
+            ]
             all_rooms = not all(port.routes for port in readers)
             relay = _Relay.open(self._channel, self._config, bool(readers), all_rooms=all_rooms)
             with self._lock:
+                # A new link has none of the subscriptions of this manager.
                 if relay is not self._relay:
                     self._relay = relay
                     for name in self._rooms.values():
@@ -143,6 +146,8 @@ class _Port:
 
     def _set_listening(self, listens: bool) -> None:
         with _changing:
+            # The list is replaced, not modified, because other threads iterate over it without a
+            # lock.
             others = [port for port in _listening.get(self._channel, ()) if port is not self]
             _listening[self._channel] = [*others, self] if listens else others
 
@@ -153,6 +158,7 @@ class _Port:
             if not is_stored and not self._is_overloaded:
                 text = "group %s: the Socket.IO server does not keep up, and misses messages"
                 records.warning(text, self._channel)
+            # An overload lasts until the queue has drained, so that it is logged only once.
             self._is_overloaded = not is_stored or (self._is_overloaded and len(self.box) > 1)
 
     def encode(self, json: Any, message: dict[str, Any]) -> bytes:  # noqa: ANN401 - any module
@@ -183,7 +189,7 @@ class _Port:
             return None
         return message
 
-    def begin_again(self) -> None:
+    def reset_after_fork(self) -> None:
         """Give the manager its own identity in a forked child.
 
         Servers ignore messages with their own `host_id`, so workers with the same one would not
@@ -396,11 +402,11 @@ _listening: dict[str, list[_Port]] = {}
 _changing = threading.RLock()
 
 
-def _begin_again() -> None:
+def _reset_after_fork() -> None:
     global _changing
     _changing = threading.RLock()
     for port in list(_ports):
-        port.begin_again()
+        port.reset_after_fork()
 
 
-call_in_child(_begin_again)
+call_in_child(_reset_after_fork)
