@@ -90,7 +90,7 @@ class GroupAdapter extends Adapter {
     // timer reports the timeout.
     this.#asked = asked.then((answers) => {
       for (const answer of answers) answer.then(([count = 0]) => clientCountCallback(count)).catch(() => {})
-      return answers.length + 1
+      return answers.length + 1 // including this server
     })
     queueMicrotask(() => {
       this.#asked = null
@@ -133,10 +133,12 @@ class GroupAdapter extends Adapter {
       .then(report, (error) => ack(error, []))
   }
 
+  /** Sends a message to the other servers, unless the operation is local. */
   #tell({ flags }, ...message) {
     if (!flags?.local) this.#servers.tell([this.nsp.name, ...message])
   }
 
+  /** Resolves to a promise for the response of each other server, or to none if the operation is local. */
   #ask(opts, ...message) {
     if (opts.flags?.local) return Promise.resolve([])
     return this.#servers.ask([this.nsp.name, ...message], timeoutOf(opts))
@@ -144,7 +146,7 @@ class GroupAdapter extends Adapter {
 }
 
 /** By connection: the joins for which its packets wait, and since when. */
-const holds = new WeakMap()
+const packetHolds = new WeakMap()
 
 /**
  * Leaves the packets for a client in the write buffer of Engine.IO until a join is complete. Few applications await
@@ -152,17 +154,20 @@ const holds = new WeakMap()
  */
 function holdPackets(connection, joined) {
   if (typeof connection?.flush !== 'function') return
-  if (!holds.has(connection)) {
-    holds.set(connection, { joins: 0, since: performance.now(), flush: connection.flush })
+  if (!packetHolds.has(connection)) {
+    packetHolds.set(connection, { joins: 0, since: performance.now(), flush: connection.flush })
     connection.flush = () => {}
   }
-  const hold = holds.get(connection)
+  const hold = packetHolds.get(connection)
   hold.joins += 1
   joined.then(() => {
-    if (--hold.joins === 0) {
-      holds.delete(connection)
+    hold.joins -= 1
+    if (hold.joins === 0) {
+      packetHolds.delete(connection)
       connection.flush = hold.flush
-    } else if (performance.now() - hold.since < HOLD_MILLIS) return
+    } else if (performance.now() - hold.since < HOLD_MILLIS) {
+      return // the packets wait for the other joins too
+    }
     hold.since = performance.now()
     hold.flush.call(connection)
   })

@@ -51,17 +51,20 @@ function isMissing(cause, name) {
 
 /** Rejects an addon of another build, because its data would be decoded incorrectly. */
 function check(native, name) {
-  const of = (version, layout) => `version ${version}, layout ${layout}`
+  const describe = (version, layout) => `version ${version}, layout ${layout}`
   // Some bundlers replace the addon by the path of its file.
   if (typeof native === 'string' || native.default) fail(`${name} was not loaded as an addon. ${BUNDLES}`)
   const found = native.identity?.()
-  const wanted = of(version, LAYOUT)
-  if (found !== undefined && of(found.version, found.layout) === wanted) return
-  const is = found === undefined ? 'one from before layouts had numbers' : of(found.version, found.layout)
+  const wanted = describe(version, LAYOUT)
+  if (found !== undefined && describe(found.version, found.layout) === wanted) return
+  const actual =
+    found === undefined ? 'one from before layouts had numbers' : describe(found.version, found.layout)
   const advice = name.startsWith('.')
     ? 'Build it again with `npm run build`'
     : `Install ${name}@${version} beside seafoam@${version}`
-  fail(`the addon ${name} does not belong to this JavaScript: it is ${is}; needed is ${wanted}. ${advice}.`)
+  fail(
+    `the addon ${name} does not belong to this JavaScript: it is ${actual}; needed is ${wanted}. ${advice}.`,
+  )
 }
 
 module.exports = { load, packageOf }

@@ -9,23 +9,24 @@ const { Batch, Block } = require('./decode.js')
  * events, so only larger batches get one.
  */
 const SHARED_BYTES = 1 << 16
-/** Without this much left, new memory is allocated. */
-const LEAST_BYTES = 1 << 12
+/** A new block is allocated when fewer bytes than this are free. */
+const MIN_FREE_BYTES = 1 << 12
 
 let block
 /** The unused end of the block. */
-let room = Buffer.alloc(0)
+let free = Buffer.alloc(0)
 
 /** Takes up to `most` waiting events of a subscription. Returns null if there are none. */
 function takeBatch(events, most) {
-  if (room.length < LEAST_BYTES) {
-    room = Buffer.allocUnsafeSlow(SHARED_BYTES)
-    block = new Block(room)
+  if (free.length < MIN_FREE_BYTES) {
+    free = Buffer.allocUnsafeSlow(SHARED_BYTES)
+    block = new Block(free)
   }
-  const packed = events.drain(most, room)
+  const packed = events.drain(most, free)
+  // The addon returns null, a buffer of its own, or the number of bytes that it has written to `free`.
   if (typeof packed !== 'number') return packed && new Batch(new Block(packed))
-  const start = SHARED_BYTES - room.length
-  room = Buffer.from(block.memory, block.offset + start + packed, room.length - packed)
+  const start = SHARED_BYTES - free.length
+  free = Buffer.from(block.memory, block.offset + start + packed, free.length - packed)
   return new Batch(block, start)
 }
 

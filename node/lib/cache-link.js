@@ -37,6 +37,7 @@ class CacheLink {
     this.#handle.close()
   }
 
+  /** Waits for invalidations, applies them in order, and then waits again. */
   #listen() {
     watch(this.#handle.readable(), async (hasNewMember) => {
       if (hasNewMember) this.#receiver.member()

@@ -16,7 +16,7 @@ const { CallbackHandle, Listeners } = require('./listeners.js')
 const { KeptTenures, roleOf, tenures } = require('./leadership.js')
 const runs = require('./runs.js')
 const { LogReader, receiver } = require('./log.js')
-const { complete, loop, rest } = require('./loop.js')
+const { complete, loop, disconnectIfIdle } = require('./loop.js')
 const { SharedMap } = require('./map.js')
 const { OpenLoops } = require('./open-loops.js')
 const { passAll } = require('./outbox.js')
@@ -41,7 +41,7 @@ const RECEIPT_MILLIS = 5_000
 const NEVER = 'error'
 
 /** Returns one or several words as an array. */
-function listed(words) {
+function toArray(words) {
   return typeof words === 'string' ? [words] : Array.from(words)
 }
 
@@ -49,13 +49,13 @@ native.setLanguage(`node ${process.versions.node}`)
 
 class Cluster {
   #native
-  #kept = new KeptTenures()
+  #keptTenures = new KeptTenures()
   #loops = new OpenLoops()
   #listeners
   /** Reads the log of this cluster for its own logger, or null. */
   #log
   /** Subscription that `ref()` reads to keep the process alive, or null. */
-  #stay = null
+  #keepAlive = null
   #ending
 
   /** Only for `Cluster.start`. */
@@ -76,32 +76,33 @@ class Cluster {
 
   static async start(config = {}, options) {
     const signal = args.onlySignal(options)
-    const native_ = new native.Config()
+    const nativeConfig = new native.Config()
     const { on, initial, logger, onCallbackError, ...keys } = config ?? {}
-    apply(native_, typeof config === 'object' && config !== null ? keys : config)
-    native_.setEnvironment(environment())
-    if (config?.[FOR_WORKERS]) native_.forWorkers()
+    apply(nativeConfig, typeof config === 'object' && config !== null ? keys : config)
+    nativeConfig.setEnvironment(environment())
+    if (config?.[FOR_WORKERS]) nativeConfig.forWorkers()
     const withInitial = args.flag('initial', initial ?? false)
-    const prepared = run(Cluster.start, () => native_.prepare(loop))
+    const prepared = run(Cluster.start, () => nativeConfig.prepare(loop))
     const listeners = new Listeners(
       (kinds) => run(Cluster.start, () => prepared.events({ kinds, initial: withInitial })),
       onCallbackError == null ? null : args.callback(onCallbackError),
     )
     let log = null
     try {
-      log = reading(prepared, logger, Cluster.start)
+      log = openLogReader(prepared, logger, Cluster.start)
       for (const entry of entriesOf(on)) listeners.prepare(entry)
       return new Cluster(await complete(Cluster.start, () => prepared.start(), signal), listeners, log)
     } catch (error) {
       log?.close()
       listeners.abandon()
-      rest()
+      disconnectIfIdle()
       throw error
     }
   }
 
   async ready(minMembers, options) {
     const keys = ['minMembers', 'valid', 'timeoutMillis', 'signal']
+    // The options can also be the first argument.
     const given = typeof minMembers === 'object' ? minMembers : { ...args.options(options, keys), minMembers }
     const all = args.options(given, keys)
     const least = args.number('minMembers', all.minMembers ?? 1)
@@ -134,7 +135,7 @@ class Cluster {
     this.#log?.close()
     this.#log = null
     this.#ending.forget()
-    rest()
+    disconnectIfIdle()
   }
 
   async [Symbol.asyncDispose]() {
@@ -149,16 +150,16 @@ class Cluster {
   }
 
   ref() {
-    const stay = this.events({ kinds: ['closed'] })
+    const untilClosed = this.events({ kinds: ['closed'] })
     this.unref()
-    this.#stay = stay
-    stay.next()
+    this.#keepAlive = untilClosed
+    untilClosed.next() // a waiting reader keeps the process alive
     return this
   }
 
   unref() {
-    this.#stay?.return()
-    this.#stay = null
+    this.#keepAlive?.return()
+    this.#keepAlive = null
     this.#ending.isExpected = true
     return this
   }
@@ -256,10 +257,12 @@ class Cluster {
   updateNodeStatus(node, status, options) {
     const name = args.nodeName(node)
     const { rank, datacenter } = args.options(options, ['rank', 'datacenter'])
-    const status_ = args.word('status', status)
-    const rank_ = rank === undefined ? undefined : args.word('rank', rank)
-    const datacenter_ = args.optionalNumber('datacenter', datacenter)
-    this.#run(this.updateNodeStatus, (handle) => handle.updateNodeStatus(name, status_, rank_, datacenter_))
+    const statusWord = args.word('status', status)
+    const rankWord = rank === undefined ? undefined : args.word('rank', rank)
+    const datacenterNumber = args.optionalNumber('datacenter', datacenter)
+    this.#run(this.updateNodeStatus, (handle) =>
+      handle.updateNodeStatus(name, statusWord, rankWord, datacenterNumber),
+    )
   }
 
   broadcast(payload) {
@@ -295,7 +298,7 @@ class Cluster {
     const name = jobName(job)
     const role = roleOf(this.#native, name, this.leadership)
     const given = { job: name ?? null, signal: args.signal(signal), resigns }
-    return this.#loops.follow(role, (loop) => tenures(loop, this.#kept, given))
+    return this.#loops.follow(role, (loop) => tenures(loop, this.#keptTenures, given))
   }
 
   async claim(name, options) {
@@ -359,7 +362,7 @@ class Cluster {
     this.#log = null
     this.#listeners.ownLog = null
     before?.close() // the old logger receives the earlier lines
-    this.#log = reading(this.#native, logger, this.setLogger)
+    this.#log = openLogReader(this.#native, logger, this.setLogger)
     this.#listeners.ownLog = this.#log
   }
 
@@ -390,14 +393,14 @@ class Cluster {
       'initial',
       'signal',
     ])
-    const native_ = {}
-    if (kinds !== undefined) native_.kinds = listed(kinds).map((kind) => args.word('kinds', kind))
-    if (capacity !== undefined) native_.capacity = args.number('capacity', capacity)
-    if (initial !== undefined) native_.initial = args.flag('initial', initial)
-    const ended = args.signal(signal)
+    const nativeOptions = {}
+    if (kinds !== undefined) nativeOptions.kinds = toArray(kinds).map((kind) => args.word('kinds', kind))
+    if (capacity !== undefined) nativeOptions.capacity = args.number('capacity', capacity)
+    if (initial !== undefined) nativeOptions.initial = args.flag('initial', initial)
+    const checkedSignal = args.signal(signal)
     return new EventStream(
-      this.#run(this.events, (handle) => handle.events(native_)),
-      ended,
+      this.#run(this.events, (handle) => handle.events(nativeOptions)),
+      checkedSignal,
     )
   }
 
@@ -442,7 +445,7 @@ class Cluster {
 
   onEvent(callback, options) {
     const { kinds, initial } = args.options(options, ['kinds', 'initial'])
-    const selected = kinds === undefined ? null : listed(kinds).map(kindOf)
+    const selected = kinds === undefined ? null : toArray(kinds).map(kindOf)
     const wanted = selected && new Set([...selected, 'lagged', 'closed'])
     return this.#install(this.onEvent, { selected, kinds: wanted, initial, call: args.callback(callback) })
   }
@@ -500,8 +503,9 @@ class Cluster {
     return this
   }
 
+  /** Installs a callback and returns its handle. The stack trace of an error begins at `from`. */
   #install(from, { initial = false, ...fields }) {
-    const entry = completed(fields)
+    const entry = completeEntry(fields)
     const insert = (feed) => this.#native.insertInitial(feed, { kinds: entry.selected ?? undefined })
     const insertInitial = args.flag('initial', initial) ? insert : undefined
     return new CallbackHandle(
@@ -514,8 +518,10 @@ class Cluster {
     return run(from, () => call(this.#native))
   }
 
+  /** Starts a call of the addon, and returns a promise for its result. */
   #settle(from, call, signal) {
     const result = complete(from, () => call(this.#native), signal)
+    // These calls wait for the work of a tenure, which must not be the code that awaits them.
     const endsTenures = from === this.leave || from === this.resign || from === this.transferLeadership
     return endsTenures ? this.#loops.skipCallers(result) : result
   }
@@ -528,6 +534,7 @@ class Cluster {
 for (const [key, { name, live }] of configKeys) {
   const setter = camel(`set_${name}`)
   if (!live || setter in Cluster.prototype) continue
+  // The computed key gives the function its name in stack traces.
   const set = {
     [setter](value) {
       this.set(key, value)
@@ -537,7 +544,7 @@ for (const [key, { name, live }] of configKeys) {
 }
 
 /** Passes the log of a cluster to its logger, if it has one. `handle` is an object of the addon. */
-function reading(handle, logger, from) {
+function openLogReader(handle, logger, from) {
   if (logger === null || logger === undefined) return null
   const take = receiver(logger)
   return new LogReader(
@@ -546,8 +553,11 @@ function reading(handle, logger, from) {
   )
 }
 
-/** Adds the missing fields to an entry of `Listeners`. */
-function completed(entry) {
+/**
+ * Adds the missing fields to an entry of `Listeners`. A type that is a status, such as `dead`, selects the
+ * status events with that status.
+ */
+function completeEntry(entry) {
   const { type = null } = entry
   const status = statuses.includes(type) ? type : null
   const { selected = [status === null ? type : 'status'], kinds = new Set(selected) } = entry
@@ -564,7 +574,7 @@ function entriesOf(on) {
   return Object.entries(on)
     .filter(([, callback]) => callback !== undefined && callback !== null)
     .map(([type, callback]) =>
-      completed({ type: typeOf(type), callback: args.callback(callback), call: callback }),
+      completeEntry({ type: typeOf(type), callback: args.callback(callback), call: callback }),
     )
 }
 

@@ -8,6 +8,7 @@ const native = require('../native.js')
 const { SeafoamError, inJavaScript, refused, translate } = require('./errors.js')
 const { configKeys } = require('./tables.js')
 
+/** Returns the row of the configuration table for a JavaScript name. Throws if there is none. */
 function row(key) {
   const found = configKeys.get(key)
   if (found) return found
@@ -32,13 +33,13 @@ function toText(key, value) {
     case 'object':
       if (isMeta(key, value)) return Buffer.from(value).toString()
       if (Array.isArray(value)) {
-        return value.map((item, index) => part(`${key}[${index}]`, item, accepts)).join(',')
+        return value.map((item, index) => itemText(`${key}[${index}]`, item, accepts)).join(',')
       }
       if (isPlain(value)) {
         return Object.entries(value)
           .map(
             ([name, item]) =>
-              `${part(key, name, accepts, '=')}=${kept(part(`${key}.${name}`, item, accepts))}`,
+              `${itemText(key, name, accepts, '=')}=${quoteIfNeeded(itemText(`${key}.${name}`, item, accepts))}`,
           )
           .join(',')
       }
@@ -49,7 +50,8 @@ function toText(key, value) {
 const isMeta = (key, value) => key === 'meta' && isUint8Array(value)
 
 /** Puts a value in quotes if the core would otherwise remove quotes, white space or line ends. */
-const kept = (value) => (/^[\s\ufeff\u200b"']|[\s\ufeff\u200b"']$|[\r\n]/.test(value) ? `"${value}"` : value)
+const quoteIfNeeded = (value) =>
+  /^[\s\ufeff\u200b"']|[\s\ufeff\u200b"']$|[\r\n]/.test(value) ? `"${value}"` : value
 
 /** Returns whether a value is an object without a class, in any realm. */
 function isPlain(value) {
@@ -58,7 +60,8 @@ function isPlain(value) {
   return prototype === null || Object.getPrototypeOf(prototype) === null
 }
 
-function part(name, value, accepts, alsoForbidden = ',') {
+/** Converts an item of a list or map to text. Rejects one that is no scalar, or contains a separator. */
+function itemText(name, value, accepts, alsoForbidden = ',') {
   const scalar = ['string', 'number', 'bigint', 'boolean'].includes(typeof value)
   const item = String(value)
   if (!scalar || item.includes(',') || item.includes(alsoForbidden)) throw refused(name, value, accepts)
@@ -75,14 +78,14 @@ function fromText(key, value) {
     case 'list of integer':
       return items.map(Number)
     case 'map of text to text':
-      return Object.fromEntries(items.map((item) => split(item)))
+      return Object.fromEntries(items.map((item) => splitPair(item)))
   }
   if (value === '') return null
   if (shape === 'integer') return Number(value)
   return shape === 'bool' ? value === 'true' : value
 }
 
-function split(item) {
+function splitPair(item) {
   const at = item.indexOf('=')
   return [item.slice(0, at), item.slice(at + 1)]
 }

@@ -12,8 +12,8 @@ const { SocketAddress } = require('node:net')
 const { constants, eventKinds, words } = require('./tables.js')
 
 /** Whether this machine is little-endian. Batches use the byte order of the machine. */
-const LITTLE = new Uint8Array(new Uint16Array([1]).buffer)[0] === 1
-const [LOW, HIGH] = LITTLE ? [0, 4] : [4, 0]
+const IS_LITTLE_ENDIAN = new Uint8Array(new Uint16Array([1]).buffer)[0] === 1
+const [LOW, HIGH] = IS_LITTLE_ENDIAN ? [0, 4] : [4, 0]
 
 const { BROADCAST, MESSAGE, PRESENCE, REQUEST, SUBJECT_MESSAGE } = constants.EventKind
 const statuses = words('NodeStatus')
@@ -51,6 +51,7 @@ class Batch {
     this.block = block
     this.start = start
     this.view = block.view
+    /** Number of events that have not been read. */
     this.left = this.u32(4)
     /** Offset of the record of the next event. */
     this.at = this.u32(8)
@@ -68,15 +69,15 @@ class Batch {
   }
 
   u16(at) {
-    return this.view.getUint16(this.start + at, LITTLE)
+    return this.view.getUint16(this.start + at, IS_LITTLE_ENDIAN)
   }
 
   u32(at) {
-    return this.view.getUint32(this.start + at, LITTLE)
+    return this.view.getUint32(this.start + at, IS_LITTLE_ENDIAN)
   }
 
   i32(at) {
-    return this.view.getInt32(this.start + at, LITTLE)
+    return this.view.getInt32(this.start + at, IS_LITTLE_ENDIAN)
   }
 
   /** Reads a number that is exact below 2^53. The protocol has no higher numbers. */
@@ -85,9 +86,10 @@ class Batch {
   }
 
   f64(at) {
-    return this.view.getFloat64(this.start + at, LITTLE)
+    return this.view.getFloat64(this.start + at, IS_LITTLE_ENDIAN)
   }
 
+  /** Returns the bytes whose offset and length are stored at `at`. */
   bytes(at) {
     return this.slice(this.u32(at), this.u32(at + 4))
   }
@@ -97,6 +99,7 @@ class Batch {
     return Buffer.from(this.block.memory, this.block.offset + this.start + from, length)
   }
 
+  /** Returns the text whose offset and length are stored at `at`. */
   text(at) {
     const start = this.u32(at)
     return this.utf8(start, start + this.u32(at + 4))
@@ -116,6 +119,7 @@ class Batch {
     const known = this.nodes[index]
     if (known !== undefined) return known
     const at = this.nodesAt + index * this.nodeBytes
+    // The first batch of a block has no earlier node to reuse.
     const node = this.start === 0 ? readNode(this, at) : reuseOrReadNode(this, at)
     this.nodes[index] = node
     return node
@@ -140,6 +144,7 @@ class Batch {
     const { at } = this
     this.skip()
     const kind = this.i32(at)
+    // Frequent kinds have their own code, which is faster than `readEvent`.
     if (kind === BROADCAST) return readBroadcast(this, at)
     if (kind === MESSAGE) return { type: 'message', sender: this.node(at + 4), bytes: this.bytes(at + 32) }
     if (kind === SUBJECT_MESSAGE) {
@@ -179,7 +184,7 @@ function readPresence(batch, at) {
 /**
  * Decodes an event with the fields that the core lists for its kind.
  *
- * A record has room for one node (at 4), one number (8), two words (16, 20), a text (24) and a
+ * A record has fields for one node (at 4), one number (8), two words (16, 20), a text (24) and a
  * payload (32). Two lists of names use the places of the text and the payload.
  */
 function readEvent(batch, at, { word: type, fields }) {
@@ -242,7 +247,8 @@ function reuseOrReadNode(batch, at) {
   const last = batch.block.decoded.get(hash)
   if (last !== undefined && isSameNode(batch, at, last)) return last.node
   const node = readNode(batch, at)
-  if (node.meta === NO_META) batch.block.decoded.set(hash, { batch, at, node }) // a buffer cannot be frozen
+  // Only immutable nodes can be shared, and a buffer with metadata cannot be frozen.
+  if (node.meta === NO_META) batch.block.decoded.set(hash, { batch, at, node })
   return node
 }
 
@@ -296,18 +302,19 @@ function readIp(batch, at, length) {
   return new SocketAddress({ address: groups.join(':'), family: 'ipv6' }).address
 }
 
+/** Decodes tags. Each has the lengths of its name and value, 4 bytes each, and then both texts. */
 function readTags(batch, at) {
   const tags = {}
   let next = batch.u32(at)
   const end = next + batch.u32(at + 4)
   while (next < end) {
-    const middle = next + 8 + batch.u32(next)
-    const after = middle + batch.u32(next + 4)
-    const name = batch.utf8(next + 8, middle)
-    const value = batch.utf8(middle, after)
+    const valueAt = next + 8 + batch.u32(next)
+    const valueEnd = valueAt + batch.u32(next + 4)
+    const name = batch.utf8(next + 8, valueAt)
+    const value = batch.utf8(valueAt, valueEnd)
     // A tag can have the name `__proto__`.
     Object.defineProperty(tags, name, { value, enumerable: true })
-    next = after
+    next = valueEnd
   }
   return Object.freeze(tags)
 }

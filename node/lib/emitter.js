@@ -87,6 +87,7 @@ class Emitter {
   }
 }
 
+/** Returns the name and arguments of an event. Rejects a reserved name, and an acknowledgement. */
 function checked(event) {
   const [name, last] = [event[0], event.at(-1)]
   if (!['string', 'number'].includes(typeof name) || RESERVED.includes(name))

@@ -16,7 +16,9 @@ const HEAD_BYTES = 5
 const LONG_TEXT = 1024
 
 function encode(value, keepsDates = false) {
-  const [found, dates] = [[], []]
+  const found = []
+  const dates = []
+  // The wrapping array lets the value itself be an attachment.
   const [bare] = detach([value], [], found, dates)
   const parts = found.map(({ path, length, part }) => [path, length, isText(part)])
   const json = JSON.stringify(keepsDates && dates.length > 0 ? [bare, parts, dates] : [bare, parts])
@@ -31,7 +33,10 @@ function encode(value, keepsDates = false) {
 
 const isText = (value) => typeof value === 'string'
 
-/** Returns the value with null in place of its attachments, and adds these to `found`. Does not change it. */
+/**
+ * Returns the value with null in place of its attachments, and adds these to `found`, and its dates to
+ * `dates`. Only objects that contain an attachment are copied, and the value is not modified.
+ */
 function detach(value, path, found, dates) {
   const part = attachment(value)
   if (part !== null) {
@@ -40,8 +45,10 @@ function detach(value, path, found, dates) {
   }
   if (typeof value !== 'object' || value === null) return value
   if (typeof value.toJSON === 'function') {
+    // A date with its own `toJSON` keeps the form that this gives it.
     if (isDate(value) && value.toJSON() === new Date(+value).toJSON()) dates.push([[...path], +value])
-    const [json, before] = [value.toJSON(String(path.at(-1))), found.length]
+    const json = value.toJSON(String(path.at(-1)))
+    const before = found.length
     // As in JSON, the result's own `toJSON` does not count.
     if (typeof json?.toJSON === 'function' && attachment(json) === null) return value
     const bare = detach(json, path, found, [])
@@ -49,7 +56,8 @@ function detach(value, path, found, dates) {
   }
   let copy = value
   for (const key of Array.isArray(value) ? value.keys() : Object.keys(value)) {
-    const [item, before] = [value[key], found.length]
+    const item = value[key]
+    const before = found.length
     path.push(key)
     const bare = detach(item, path, found, dates)
     path.pop()
@@ -60,6 +68,7 @@ function detach(value, path, found, dates) {
   return copy
 }
 
+/** Returns the bytes or the long text to attach for a value, or null if it stays in the JSON. */
 function attachment(value) {
   if (isText(value)) return value.length >= LONG_TEXT && value.isWellFormed() ? value : null
   if (typeof value !== 'object') return null
@@ -84,7 +93,7 @@ function decode(bytes) {
   return top[0]
 }
 
-/** Follows only own properties, so that no path leads to a prototype. */
+/** Stores a value at a path. Follows only own properties, so that no path leads to a prototype. */
 function attach(top, path, part) {
   let holder = top
   for (const [index, key] of path.entries()) {

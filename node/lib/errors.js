@@ -2,7 +2,7 @@
 
 const { camel, configKeys, constants } = require('./tables.js')
 
-const known = new Set(Object.keys(constants.ErrorCode).map((name) => name.toLowerCase()))
+const errorCodes = new Set(Object.keys(constants.ErrorCode).map((name) => name.toLowerCase()))
 
 /** Error of a failed call. `code` is for programs, `message` for people. */
 class SeafoamError extends Error {
@@ -17,19 +17,21 @@ Object.defineProperty(SeafoamError.prototype, 'name', {
   writable: true,
 })
 
-/** Names in messages of the core that JavaScript spells differently. Quoted text is not changed. */
+/** Names in messages of the core that JavaScript may spell differently. */
 const renamed = [...configKeys.values()].map(({ name }) => name).concat('generate_key')
-const names = new RegExp(
+/** Matches these names, and also quoted text, so that names within quotes are not replaced. */
+const namesOrQuoted = new RegExp(
   `"(?:[^"\\\\]|\\\\.)*"|\\b(?:${renamed.filter((name) => name.includes('_')).join('|')})\\b`,
   'g',
 )
 
 /** Replaces the names of configuration keys in a message of the core by their JavaScript names. */
-const inJavaScript = (text) => text.replace(names, (found) => (found.startsWith('"') ? found : camel(found)))
+const inJavaScript = (text) =>
+  text.replace(namesOrQuoted, (found) => (found.startsWith('"') ? found : camel(found)))
 
 /** Converts an error of the addon to a SeafoamError. Returns any other error unchanged. */
 function translate(error, from) {
-  if (error instanceof SeafoamError || !known.has(error?.code)) return error
+  if (error instanceof SeafoamError || !errorCodes.has(error?.code)) return error
   const translated = new SeafoamError(error.code, inJavaScript(error.message))
   if (from) Error.captureStackTrace(translated, from)
   return translated

@@ -18,22 +18,22 @@ const EARLY_END =
 /** Open clusters. This also prevents the garbage collector from closing a cluster without references. */
 const open = new Map()
 
-/** The end of one open cluster. */
+/** Handles the exit of the process for one open cluster: it warns, or leaves. */
 class Ending {
-  /** Whether the program has shown that it knows that the process can end. */
+  /** Whether an exit needs no warning: the application has called `leave` or `unref`, or was warned. */
   isExpected = false
   #cluster
   #native
   #listeners
   /** Weak references, because the program leaves a group without presence entries by dropping it. */
   #groups = []
-  #leaves = false
+  #leavesAtExit = false
 
   constructor(cluster, handle, listeners) {
     this.#cluster = cluster
     this.#native = handle
     this.#listeners = listeners
-    if (open.size === 0) process.on('beforeExit', Ending.#warn).on('exit', Ending.#leaveAll)
+    if (open.size === 0) process.on('beforeExit', Ending.#warnOfEarlyExit).on('exit', Ending.#leaveAll)
     open.set(cluster, this)
   }
 
@@ -43,7 +43,7 @@ class Ending {
   }
 
   leaveAtExit() {
-    this.#leaves = true
+    this.#leavesAtExit = true
   }
 
   addGroup(group) {
@@ -62,10 +62,10 @@ class Ending {
   /** Drops the cluster, which has closed. */
   forget() {
     open.delete(this.#cluster)
-    if (open.size === 0) process.off('beforeExit', Ending.#warn).off('exit', Ending.#leaveAll)
+    if (open.size === 0) process.off('beforeExit', Ending.#warnOfEarlyExit).off('exit', Ending.#leaveAll)
   }
 
-  static #warn() {
+  static #warnOfEarlyExit() {
     for (const ending of open.values()) {
       if (ending.isExpected || !ending.#listeners.hasCallbacks || ending.#native.isClosed()) continue
       ending.isExpected = true
@@ -76,13 +76,14 @@ class Ending {
 
   static #leaveAll() {
     passAll()
-    for (const ending of open.values()) if (ending.#leaves) ending.#leave()
+    for (const ending of open.values()) if (ending.#leavesAtExit) ending.#leave()
   }
 
   /** Leaves without the event loop, which does not run again. The engine has its own thread. */
   #leave() {
     const groups = this.#liveGroups()
     try {
+      // The leave waits for replies to work events, and no handler can run any more.
       block(this.#native.leaveAtExit(LEAVE_MILLIS), () => groups.forEach(Group.discard))
     } catch (error) {
       if (this.#native.isClosed()) return // it has logged the reason

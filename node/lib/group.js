@@ -32,9 +32,9 @@ class Group {
   #outbox
   #events
   /** The promise of the last `serve`. */
-  #served
+  #serving
   /** Number of loops over the events that are running. */
-  #loops = 0
+  #runningLoops = 0
   #wasIterated = false
   /** Whether the application has finished with the group, apart from loops that are still running. */
   #isEnding = false
@@ -52,6 +52,7 @@ class Group {
   }
 
   async ready(minMembers, options) {
+    // The options can also be the first argument.
     const [count, given] = typeof minMembers === 'object' ? [undefined, minMembers] : [minMembers, options]
     const least = count === undefined ? undefined : args.number('minMembers', count)
     const { timeout, signal } = args.wait(given, READY_MILLIS)
@@ -203,7 +204,7 @@ class Group {
 
   async *[Symbol.asyncIterator]() {
     // Leaving the loop must not end the events, because senders wait until they are read.
-    this.#loops += 1
+    this.#runningLoops += 1
     this.#wasIterated = true
     try {
       for (;;) {
@@ -212,7 +213,7 @@ class Group {
         yield value
       }
     } finally {
-      this.#loops -= 1
+      this.#runningLoops -= 1
       if (this.#isEnding) Group.skipIfIdle(this)
     }
   }
@@ -224,7 +225,7 @@ class Group {
     const expired = new Promise((resolve) => {
       timer = setTimeout(resolve, END_MILLIS)
     })
-    await Promise.race([this.#served, expired]).catch(() => {}) // `serve` reports the error
+    await Promise.race([this.#serving, expired]).catch(() => {}) // `serve` reports the error
     clearTimeout(timer)
   }
 
@@ -240,8 +241,8 @@ class Group {
     const stops = args.flag('stopOnError', stopOnError)
     const server = new Server(this.#native, functions)
     const forgetAbort = given && onAbort(given, () => server.cancel())
-    this.#served = server.run(this.#events, stops).finally(forgetAbort)
-    await this.#served
+    this.#serving = server.run(this.#events, stops).finally(forgetAbort)
+    await this.#serving
     given?.throwIfAborted()
   }
 
@@ -258,12 +259,13 @@ class Group {
   /** Declares that the work on exclusive keys has stopped as soon as no loop reads the events any more. */
   static skipIfIdle(group) {
     group.#isEnding = true
-    if (!group.#wasIterated || group.#loops > 0 || group.#served !== undefined) return
+    // Without an ended loop, nothing shows that the work has stopped. `serve` confirms by itself.
+    if (!group.#wasIterated || group.#runningLoops > 0 || group.#serving !== undefined) return
     group.#outbox.pass()
     group.#native.leaveUnconfirmed(true)
   }
 
-  /** Discards what has arrived, and answers for a program that cannot handle events any more. */
+  /** Drops the queued events at exit. Confirms the removal of keys, and rejects new keys and all requests. */
   static discard(group) {
     for (let event = group.#events.take(); event !== undefined; event = group.#events.take()) {
       if (event.type === 'work' && event.added.length === 0) group.reply(event.id, '')

@@ -42,19 +42,20 @@ class Tenure {
   }
 }
 
-const holdOf = (native, term, signal) =>
+const watchTenure = (native, term, signal) =>
   new Hold(native.deposed(term), `the lead of term ${term} was lost`, signal)
 
 /** The tenures that outlast their loops. Those of one term share a wait, because waits are limited. */
 class KeptTenures {
   #holds = new Map()
 
+  /** Keeps watching a tenure after its loop, so that its signal still aborts when it ends. */
   add(native, { job, term }, hold) {
     hold.detach()
     const key = `${term} ${job ?? ''}`
     if (!this.#holds.has(key)) {
       this.#holds.set(key, [])
-      holdOf(native, term).signal.addEventListener('abort', () => {
+      watchTenure(native, term).signal.addEventListener('abort', () => {
         for (const kept of this.#holds.get(key)) kept.end()
         this.#holds.delete(key)
       })
@@ -79,15 +80,16 @@ function roleOf(cluster, job, from) {
   }
 }
 
+/** Yields each tenure. After the body of the loop, resigns, or keeps the lead if `resigns` is false. */
 async function* tenures(loop, kept, { job, signal, resigns }) {
   const native = loop.role
   if (native === null) return
-  let after = 0
+  let lastTerm = 0
   for (;;) {
-    const lease = await next(native, after, signal)
+    const lease = await nextLease(native, lastTerm, signal)
     if (lease === null) return
-    after = lease.term
-    const hold = holdOf(native, after, signal)
+    lastTerm = lease.term
+    const hold = watchTenure(native, lastTerm, signal)
     const tenure = new Tenure(native, job, lease, hold)
     try {
       loop.tenure = tenure
@@ -99,18 +101,18 @@ async function* tenures(loop, kept, { job, signal, resigns }) {
         await tenure.resign()
       } else {
         kept.add(native, tenure, hold)
-        native.workReturned(after)
+        native.workReturned(lastTerm)
       }
     }
   }
 }
 
 /** Waits for the next tenure and returns its lease, or null if the cluster was closed. */
-async function next(native, after, signal) {
+async function nextLease(native, lastTerm, signal) {
   for (;;) {
     if (signal?.aborted) throw signal.reason
     try {
-      return await complete(next, () => native.elected(after), signal)
+      return await complete(nextLease, () => native.elected(lastTerm), signal)
     } catch (error) {
       if (error?.code === 'closed') return null
       // After `timeout`, the node has given up a tenure that a blocked event loop did not take.

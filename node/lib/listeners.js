@@ -26,14 +26,14 @@ class Listeners {
   #open
   #native = null
   /** The latest subscription, even after its end. It writes to the log of the cluster. */
-  #log = null
+  #logSource = null
   /**
    * The installed callbacks. This array is replaced and never modified, because a batch keeps the
    * array that was current when the batch was taken.
    */
   #entries = []
   /** Batches with events that have not been delivered yet. */
-  #runs = []
+  #batches = []
   #pumping = false
   #scheduled = false
   #onEnd = null
@@ -97,13 +97,13 @@ class Listeners {
   }
 
   /**
-   * The engine keeps messages and broadcasts that arrive before the first callback for them. This call
-   * delivers them.
+   * Replaces the callbacks, and selects their kinds in the subscription. That also delivers the messages and
+   * broadcasts that the engine has kept because they arrived before the first callback for them.
    */
   #setEntries(entries) {
     this.#entries = entries
     const wantsAll = entries.some((entry) => entry.selected === null)
-    this.#log = this.#native ?? this.#log
+    this.#logSource = this.#native ?? this.#logSource
     this.#native?.feedCallbacks(wantsAll ? undefined : entries.flatMap((entry) => entry.selected))
   }
 
@@ -151,7 +151,7 @@ class Listeners {
   }
 
   #stop() {
-    this.#runs = []
+    this.#batches = []
     if (this.#native === null) return
     forget(this.#native.token)
     this.#native.close()
@@ -163,7 +163,7 @@ class Listeners {
    */
   #pull(most, entries = this.#entries) {
     const batch = takeBatch(this.#native, most)
-    if (batch !== null) this.#runs.push({ batch, entries })
+    if (batch !== null) this.#batches.push({ batch, entries })
     return batch !== null
   }
 
@@ -176,6 +176,7 @@ class Listeners {
     })
   }
 
+  /** Delivers events for one time slice, and schedules another slice if events remain. */
   #pump() {
     if (this.#pumping || this.#native === null) return
     this.#pumping = true
@@ -183,8 +184,8 @@ class Listeners {
     // The addon notifies again only after a call has found the queue empty.
     let empty = false
     do {
-      empty = this.#runs.length === 0 && !this.#pull(BATCH)
-      if (!empty) this.#handOver(until)
+      empty = this.#batches.length === 0 && !this.#pull(BATCH)
+      if (!empty) this.#deliverOldest(until)
     } while (!empty && this.#native !== null && performance.now() < until)
     this.#pumping = false
     if (this.#native === null) return
@@ -193,20 +194,21 @@ class Listeners {
   }
 
   /** Delivers events of the oldest batch until the time `until`. */
-  #handOver(until) {
-    const run = this.#runs[0]
-    while (run.batch.left > 0) {
-      const kind = kinds[run.batch.peek()]
-      const entries = run.entries.filter((entry) => wants(entry, kind))
+  #deliverOldest(until) {
+    const oldest = this.#batches[0]
+    while (oldest.batch.left > 0) {
+      const kind = kinds[oldest.batch.peek()]
+      const entries = oldest.entries.filter((entry) => wants(entry, kind))
       if (entries.length === 0) {
-        run.batch.skip()
+        oldest.batch.skip()
         continue
       }
-      const event = run.batch.next()
+      const event = oldest.batch.next()
       for (const entry of entries) this.#call(entry, event)
       if (performance.now() >= until) break
     }
-    if (run.batch.left === 0 && this.#runs[0] === run) this.#runs.shift()
+    // A callback can have stopped the delivery, which replaces the list.
+    if (oldest.batch.left === 0 && this.#batches[0] === oldest) this.#batches.shift()
   }
 
   #call(entry, event) {
@@ -215,14 +217,14 @@ class Listeners {
     try {
       const result = entry.call(event)
       if (typeof result?.then === 'function')
-        result.then(undefined, (error) => this.#failed(entry, event, error))
+        result.then(undefined, (error) => this.#reportError(entry, event, error))
     } catch (error) {
-      this.#failed(entry, event, error)
+      this.#reportError(entry, event, error)
     }
   }
 
   /** Reports the error of a callback. The callback stays installed. */
-  #failed(entry, event, error) {
+  #reportError(entry, event, error) {
     // `onEvent` passes `closed` on even if it is not selected, and that event lacks the fields of the others.
     const isUnexpected = event.type === 'closed' && entry.selected?.includes('closed') === false
     if (isUnexpected && error instanceof TypeError && error.message.includes('undefined')) return
@@ -236,11 +238,11 @@ class Listeners {
 
   #logError(text) {
     if (this.ownLog === null) {
-      this.#log.logError(text)
+      this.#logSource.logError(text)
       return
     }
     // The log in the addon ends when the cluster closes, but callbacks can fail later.
-    const line = this.#log.errorLine(text)
+    const line = this.#logSource.errorLine(text)
     if (line) this.ownLog.write(line)
   }
 

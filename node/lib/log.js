@@ -3,7 +3,7 @@
 const native = require('../native.js')
 const { callback, text, word } = require('./args.js')
 const { refused, run } = require('./errors.js')
-const { SLICE_MILLIS, loop, listen, forget, rest, soon } = require('./loop.js')
+const { SLICE_MILLIS, loop, listen, forget, disconnectIfIdle, soon } = require('./loop.js')
 
 /** Maximum number of lines that one call of the addon returns. No more lines can wait. */
 const BATCH = 1024
@@ -34,26 +34,27 @@ class LogReader {
   constructor(lines, take) {
     this.#lines = lines
     this.#take = take
-    listen(lines.token, () => this.#slice())
+    listen(lines.token, () => this.#deliverSlice())
     if (readers.size === 0) process.on('exit', deliverAll)
     readers.add(this)
   }
 
-  /** Delivers the lines so far, and leaves later ones to others. */
+  /** Delivers the queued lines, and stops reading. Later lines go to the logger that is next in line. */
   close() {
     this.deliver()
     forget(this.#lines.token)
     this.#lines.close()
     readers.delete(this)
     if (readers.size === 0) process.off('exit', deliverAll)
-    rest()
+    disconnectIfIdle()
   }
 
-  #slice() {
+  /** Delivers lines for one time slice, and schedules another slice if lines may remain. */
+  #deliverSlice() {
     const until = performance.now() + SLICE_MILLIS
     while (this.deliver()) {
       if (performance.now() < until) continue
-      soon(() => this.#slice())
+      soon(() => this.#deliverSlice())
       return
     }
   }
@@ -94,10 +95,10 @@ function receiver(logger) {
   }
   // Loggers such as pino add the fields of a child to each of its lines.
   let child
-  let named
+  let childNode
   return ({ level, text, cluster, node }) => {
-    if (node !== named) child = logger.child({ cluster, node })
-    named = node
+    if (node !== childNode) child = logger.child({ cluster, node })
+    childNode = node
     child[METHODS[level]](text)
   }
 }

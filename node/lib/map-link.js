@@ -22,7 +22,7 @@ const LONGEST_TTL_MILLIS = 3650 * 86_400_000
 /** Opens a map in the background, so that the process has a copy before its first call. */
 class MapLink {
   #name
-  #given
+  #clusterOption
   #options
   /** Resolves to the cluster and the map. After a failure it is null, and the next call tries again. */
   #opened = null
@@ -33,7 +33,7 @@ class MapLink {
 
   constructor(defaultName, { name = defaultName, cluster, ...options }) {
     this.#name = name
-    this.#given = clusterOption(cluster)
+    this.#clusterOption = clusterOption(cluster)
     this.#options = options
     this.call(() => {}).catch(() => {}) // `call` has logged the error
   }
@@ -79,7 +79,10 @@ class MapLink {
     })
   }
 
-  /** An oversized value removes the old one. That is an error, unless the map may evict any entry anyway. */
+  /**
+   * Stores a value. An oversized one removes the old value, which is an error unless the map may evict any
+   * entry anyway.
+   */
   set(key, value, ttlMillis) {
     return this.call(async (map) => {
       try {
@@ -95,7 +98,10 @@ class MapLink {
     })
   }
 
-  /** The copy of a new process can take longer than one call may. */
+  /**
+   * Returns the entries with a prefix. Retries while the copy loads, which can outlast the timeout of one
+   * call.
+   */
   scan(prefix) {
     return this.call(async (map, cluster) => {
       for (const deadline = performance.now() + LONGEST_LOAD_MILLIS; ; ) {
@@ -113,6 +119,7 @@ class MapLink {
     await inBatches(await this.scan(prefix), ({ key }) => this.call((map) => map.delete(key)))
   }
 
+  /** Returns whether the map is available, but this process has no complete copy yet. */
   #isLoading(cluster) {
     const { problem, hasCopy } = cluster.maps().find(({ name }) => name === this.#name)
     return !problem && !hasCopy
@@ -120,7 +127,7 @@ class MapLink {
 
   async #open() {
     try {
-      const cluster = await started(this.#given)
+      const cluster = await started(this.#clusterOption)
       markProject(cluster)
       const map = cluster.map(this.#name, this.#options)
       serveAsCache(map)

@@ -10,7 +10,7 @@ const READY_MILLIS = 30_000
 /** A stack trace costs as much as the rest of a call, so `outcome` captures one only after a failure. */
 const NO_SITE = { stack: '\n' }
 
-/** For the adapters: a map that evicts then takes the entry that was not used for longest. */
+/** For the adapters: makes a map that evicts choose the least recently used entry. */
 let serveAsCache
 /** For the adapters: returns whether a running process may have a map. */
 let mayBeHeld
@@ -130,6 +130,7 @@ async function outcome(start, givenSignal) {
   try {
     return (await settle(start(), NO_SITE, signal)) || null
   } catch (thrown) {
+    // The reason belongs to the application, so its stack trace stays.
     if (signal?.aborted && thrown === signal.reason) throw thrown
     const error = translate(thrown)
     Error.captureStackTrace(error, outcome)
@@ -137,7 +138,10 @@ async function outcome(start, givenSignal) {
   }
 }
 
-/** Rejects lone surrogates, with which different keys would have the same UTF-8. A key can be a secret. */
+/**
+ * Rejects lone surrogates, with which different keys would have the same UTF-8. The error omits the key,
+ * which can be a secret.
+ */
 function wellFormed(name, value) {
   if (args.text(name, value).isWellFormed()) return value
   throw new SeafoamError('invalid_config', `the ${name} is rejected: it takes a well-formed string`)

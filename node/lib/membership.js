@@ -63,8 +63,10 @@ class Membership {
 
   /** Removes a user. The last one leaves the group, and handles what arrives until then. */
   async leave(handlers) {
-    if (this.#users.has(handlers) && this.#users.size === 1 && !this.#isKept) {
+    const isLastUser = this.#users.has(handlers) && this.#users.size === 1
+    if (isLastUser && !this.#isKept) {
       const byName = memberships.get(this.cluster)
+      // A later `join` can have replaced this membership.
       if (byName.get(this.group.name) === this) byName.delete(this.group.name)
       await this.group[Symbol.asyncDispose]()
       await this.#served

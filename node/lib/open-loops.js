@@ -65,8 +65,10 @@ class OpenLoops {
 
   /** Returns the generator that `generate` makes for a loop. It sets `loop.tenure` during the body. */
   follow(role, generate) {
+    // `owner` identifies the function that contains the loop, and `line` its position there.
     const loop = { role, tenure: null, owner: null, line: 0, isByName: false, isAmbiguous: false }
     const generator = this.#whileOpen(loop, generate(loop))
+    // `for await` calls this method, so its caller is the function with the loop.
     generator[Symbol.asyncIterator] = function iterate() {
       const [site] = callSites(iterate)
       if (site === undefined) return generator
@@ -78,6 +80,7 @@ class OpenLoops {
     return generator
   }
 
+  /** Yields the tenures, and lists the loop as open meanwhile. */
   async *#whileOpen(loop, tenures) {
     // A stack trace does not distinguish two calls of one function.
     for (const other of this.#loops) {
@@ -91,21 +94,25 @@ class OpenLoops {
     }
   }
 
-  /** Returns `result`. The ended tenures of the loops that await it count as stopped. */
+  /**
+   * Returns `result`, the promise of a call that waits for the work of tenures. If loops await that call and
+   * their tenure has ended, reports their work as stopped.
+   */
   async skipCallers(result) {
     const startedBy = bodies.getStore() ?? new Set()
     await null // until the callers await this function
     const working = [...this.#loops].filter((loop) => loop.tenure !== null)
     const sites = working.length > 0 ? callSites(callSites) : []
     if (working.some((loop) => loop.owner === null && startedBy.has(loop))) log('warn', UNNAMED)
+    // When in doubt, a loop is no caller. A mistake would let a successor start while the loop still works.
     const isCaller = (loop) =>
       loop.owner !== null &&
       !loop.isAmbiguous &&
       (!loop.isByName || startedBy.has(loop)) &&
       sites.some((site) => functionOf(site) === loop.owner && site.getLineNumber() >= loop.line)
     for (const { role, tenure } of working) {
-      const sharers = working.filter((other) => other.tenure.job === tenure.job)
-      if (sharers.every(isCaller) && !tenure.isHeld()) role.workReturned(tenure.term)
+      const loopsOfJob = working.filter((other) => other.tenure.job === tenure.job)
+      if (loopsOfJob.every(isCaller) && !tenure.isHeld()) role.workReturned(tenure.term)
     }
     return result
   }

@@ -5,11 +5,11 @@
 
 const { decodeNodes } = require('./decode.js')
 const { run } = require('./errors.js')
-const { callSite, at, keeping, settle } = require('./loop.js')
+const { callSite, keeping, settle, withStackOf } = require('./loop.js')
 
 /** Least and greatest size of the memory for collected messages, each of which follows its length. */
-const MEMORY_BYTES = 1 << 14
-const MOST_BYTES = 1 << 20
+const MIN_MEMORY_BYTES = 1 << 14
+const MAX_MEMORY_BYTES = 1 << 20
 const LENGTH_BYTES = 4
 /** Longer messages are not copied here, but passed on by themselves. */
 const LONG_BYTES = 1 << 13
@@ -32,8 +32,8 @@ class Outbox {
   /** Publishes a message and returns the promise of its receipt. An error has the stack trace of `from`. */
   publish(bytes, from) {
     if (bytes.length > LONG_BYTES) return this.publishNow(bytes, from)
-    this.#makeRoom(LENGTH_BYTES + bytes.length)
-    this.#batch ??= this.#begin(from)
+    this.#reserve(LENGTH_BYTES + bytes.length)
+    this.#batch ??= this.#beginBatch(from)
     this.#end = this.#memory.writeUInt32LE(bytes.length, this.#end)
     this.#memory.set(bytes, this.#end)
     this.#end += bytes.length
@@ -53,9 +53,10 @@ class Outbox {
     return receiptOf(await this.#send(call, callSite(from), signal), 0)
   }
 
-  #makeRoom(length) {
-    if (this.#end + length > MOST_BYTES) this.pass()
-    let size = Math.max(this.#memory.length, MEMORY_BYTES)
+  /** Grows the memory for `length` more bytes. At its limit, first passes the collected messages on. */
+  #reserve(length) {
+    if (this.#end + length > MAX_MEMORY_BYTES) this.pass()
+    let size = Math.max(this.#memory.length, MIN_MEMORY_BYTES)
     while (this.#end + length > size) size *= 2
     if (size === this.#memory.length) return
     const memory = Buffer.allocUnsafeSlow(size)
@@ -63,7 +64,8 @@ class Outbox {
     this.#memory = memory
   }
 
-  #begin(from) {
+  /** Returns a new batch, which a microtask passes on. */
+  #beginBatch(from) {
     filled.add(this)
     queueMicrotask(() => this.pass())
     const batch = { count: 0, site: callSite(from) }
@@ -84,12 +86,16 @@ class Outbox {
     batch.resolve(this.#send(() => this.#native.publishAll(packed), batch.site))
   }
 
+  /**
+   * Makes a call of the addon, and resolves to its receipt. `last` is the index in the label of its last
+   * message.
+   */
   async #send(call, site, signal) {
     let pending
     try {
       pending = keeping(this, run(null, call))
     } catch (error) {
-      throw at(site, error)
+      throw withStackOf(site, error)
     }
     const { label, confirmed, missing } = await settle(pending, site, signal)
     const end = label.lastIndexOf(':') + 1
@@ -102,7 +108,10 @@ class Outbox {
   }
 }
 
-/** Returns the receipt of the message that was followed by `later` others. */
+/**
+ * Returns the receipt of one message of a batch, in which `later` messages follow it. Indexes wrap at 32
+ * bits.
+ */
 function receiptOf({ address, last, confirmed, missing }, later) {
   return {
     label: `${address}${(last - later) >>> 0}`,

@@ -43,12 +43,15 @@ function markProject(cluster) {
 function checkProject(cluster) {
   const marker = markers.get(cluster)
   if (!marker?.group || marker.hasWarned || cluster.isClosed()) return
-  const other = [...groupsOf(cluster)].find(([name]) => name.startsWith(PREFIX) && name !== marker.group.name)
-  if (other === undefined) return
+  const otherProject = [...groupsOf(cluster)].find(
+    ([name]) => name.startsWith(PREFIX) && name !== marker.group.name,
+  )
+  if (otherProject === undefined) return
+  const [, [member]] = otherProject
   marker.hasWarned = true
   log(
     'warn',
-    `member ${other[1][0]} seems to belong to another project: it has another working directory. Both use the ` +
+    `member ${member} seems to belong to another project: it has another working directory. Both use the ` +
       `default clusterName "${DEFAULT_NAME}", so they share messages, caches and scheduled jobs. Give each ` +
       'project its own clusterName, for example with SEAFOAM_CLUSTER_NAME',
   )

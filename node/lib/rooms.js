@@ -6,10 +6,11 @@ const { log } = require('./log.js')
 
 /** Maximum time that a join waits until all processes have its subscription. */
 const JOIN_MILLIS = 500
-/** The same while an earlier subscription is overdue, because a process may be stopped. */
-const HURRIED_MILLIS = 20
+/** Replaces `JOIN_MILLIS` while an earlier subscription is overdue, because a process may be stopped. */
+const SHORT_JOIN_MILLIS = 20
 /** Time that another process has to subscribe after it was told to add clients to a room. */
 const REMOTE_JOIN_MILLIS = 10_000
+/** Bounds the table of expected joins. Rooms that share a slot only cause extra traffic. */
 const SLOTS = 4096
 
 /** Each socket has a room with its id. Subscribing to these would make every connection cost all processes. */
@@ -20,7 +21,8 @@ const SOCKET_ID = /^[\w-]{20}$/
  * each message names its room.
  */
 function hashOf(namespace, room) {
-  if (typeof room === 'string' ? SOCKET_ID.test(room) : !Number.isFinite(room)) return undefined
+  const isRouted = typeof room === 'string' ? !SOCKET_ID.test(room) : Number.isFinite(room)
+  if (!isRouted) return undefined
   const name = `${namespace} ${room}`
   let hash = 0x811c9dc5
   for (let at = 0; at < name.length; at += 1) hash = Math.imul(hash ^ name.charCodeAt(at), 0x01000193)
@@ -35,7 +37,7 @@ class Rooms {
   #subscriptions = new Map()
   /** The subscription to all rooms, which replaces the others. */
   #all = null
-  #overdue = 0
+  #overdueCount = 0
   #unroutedUntil = new Map()
 
   constructor(group) {
@@ -85,20 +87,24 @@ class Rooms {
     return until !== undefined && until > performance.now() ? undefined : subjectOf(hash)
   }
 
+  /**
+   * Starts a subscription. Its `pending` resolves when all processes have it or the wait has timed out, and
+   * is undefined afterwards.
+   */
   #subscribe(subject) {
     const subscription = { count: 0 }
     subscription.pending = new Promise((resolve) => {
-      const millis = this.#overdue > 0 ? HURRIED_MILLIS : JOIN_MILLIS
+      const millis = this.#overdueCount > 0 ? SHORT_JOIN_MILLIS : JOIN_MILLIS
       let isOverdue = false
       const timer = setTimeout(() => {
         isOverdue = millis === JOIN_MILLIS
-        if (isOverdue) this.#overdue += 1
+        if (isOverdue) this.#overdueCount += 1
         resolve()
       }, millis)
       const subscribed = this.#group.subscribe(subject).catch((error) => this.#report(error))
       subscribed.then(() => {
         clearTimeout(timer)
-        if (isOverdue) this.#overdue -= 1
+        if (isOverdue) this.#overdueCount -= 1
         resolve()
       })
     }).then(() => {

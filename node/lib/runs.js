@@ -12,7 +12,7 @@ const asyncDispose = Symbol.asyncDispose ?? Symbol.for('nodejs.asyncDispose')
 const LOCK_OPTIONS = ['atLeastMillis', 'atMostMillis', 'leaseMillis', 'timeoutMillis']
 
 /** Returns the options for the addon, and the signal. */
-function parse(options, numbers, texts = []) {
+function parseOptions(options, numbers, texts = []) {
   const given = args.options(options, [...numbers, ...texts, 'signal'])
   const parsed = {}
   for (const key of numbers) if (given[key] !== undefined) parsed[key] = args.number(key, given[key])
@@ -26,11 +26,11 @@ function checkFunction(value) {
   if (typeof value !== 'function') throw new TypeError(`the function is ${inspect(value)}`)
 }
 
-/** Returns the next run of the addon, or null. */
-async function next(runner, from) {
+/** Waits for the next run and starts it. Resolves to null if none follows. */
+async function nextRun(runner, from) {
   while (await settle(runner.ready(), from)) {
     const native = call(from, () => runner.start())
-    if (native !== null) return native
+    if (native !== null) return native // otherwise the offer has expired meanwhile
   }
   return null
 }
@@ -52,7 +52,8 @@ function expose(native, outer) {
   }
   const end = () => {
     hold.detach()
-    // The function can watch the caller's signal directly, but the loss of its run only through `run`.
+    // A function that could see an abort may have returned early. It can watch the caller's signal directly,
+    // but the loss of its run only through `run.signal`.
     if (outer?.aborted || (isWatched && hold.signal.aborted)) native.noteStop()
   }
   return { run, stopSignal: hold.signal, end }
@@ -62,22 +63,25 @@ function expose(native, outer) {
  * Calls `work`, and keeps the process alive until it settles or `stopSignal` aborts, because it may wait for
  * nothing but that signal.
  */
-function callAlive(work, run, stopSignal) {
+function callKeepingAlive(work, run, stopSignal) {
   keepAlive()
   const result = (async () => work(run))()
   Promise.race([result, new Promise((end) => onAbort(stopSignal, end))]).then(allowExit, allowExit)
   return result
 }
 
-/** Calls `work` for each run. Returns null if there was none, and otherwise the last outcome. */
+/**
+ * Calls `work` for each run. Returns null if there was none, `{ error }` if the last one has failed, and
+ * otherwise `{}`.
+ */
 async function drive(runner, work, signal, from) {
   const forget = signal && onAbort(signal, () => runner.cancel())
   let last = null
   try {
-    for (let native = await next(runner, from); native !== null; native = await next(runner, from)) {
+    for (let native = await nextRun(runner, from); native !== null; native = await nextRun(runner, from)) {
       const { run, stopSignal, end } = expose(native, signal)
       try {
-        await callAlive(work, run, stopSignal)
+        await callKeepingAlive(work, run, stopSignal)
         last = {}
       } catch (error) {
         last = { error }
@@ -100,7 +104,7 @@ async function runTask(cluster, name, scheduled, work, options) {
   const text = args.text('name', name)
   const millis = scheduled instanceof Date ? scheduled.getTime() : scheduled
   const at = millis === null ? undefined : args.number('scheduled', millis)
-  const [parsed, signal] = parse(options, ['graceMillis', 'retries', 'leaseMillis'], ['overlap'])
+  const [parsed, signal] = parseOptions(options, ['graceMillis', 'retries', 'leaseMillis'], ['overlap'])
   const runner = call(runTask, () => cluster.taskRunner(text, at, parsed))
   const last = await drive(runner, work, signal, runTask)
   if (last === null) signal?.throwIfAborted()
@@ -112,7 +116,7 @@ async function runTask(cluster, name, scheduled, work, options) {
 async function acquire(runner, signal, from) {
   const forget = signal && onAbort(signal, () => runner.cancel())
   try {
-    return await next(runner, from)
+    return await nextRun(runner, from)
   } catch (error) {
     runner.close()
     throw error
@@ -142,7 +146,7 @@ function heldLock(runner, run) {
 async function lock(cluster, name, work, options) {
   checkFunction(work)
   const text = args.text('name', name)
-  const [parsed, signal] = parse(options, LOCK_OPTIONS)
+  const [parsed, signal] = parseOptions(options, LOCK_OPTIONS)
   const runner = call(lock, () => cluster.waitingLockRunner(text, parsed))
   const native = await acquire(runner, signal, lock)
   if (signal?.aborted) {
@@ -152,7 +156,7 @@ async function lock(cluster, name, work, options) {
   const { run, stopSignal, end } = expose(native, signal)
   let failure
   try {
-    return await callAlive(work, heldLock(runner, run), stopSignal)
+    return await callKeepingAlive(work, heldLock(runner, run), stopSignal)
   } catch (error) {
     failure = error
     throw error
@@ -176,7 +180,7 @@ async function unlock(runner, failure) {
 
 async function tryLock(cluster, name, options) {
   const text = args.text('name', name)
-  const [parsed, signal] = parse(options, LOCK_OPTIONS)
+  const [parsed, signal] = parseOptions(options, LOCK_OPTIONS)
   const runner = call(tryLock, () => cluster.lockRunner(text, parsed))
   const native = await acquire(runner, signal, tryLock)
   const release = async () => {
@@ -195,14 +199,16 @@ async function tryLock(cluster, name, options) {
 
 function runAsLeader(cluster, work, options) {
   checkFunction(work)
-  const [{ job, ...parsed }, signal] = parse(options, ['progressTimeoutMillis'], ['job'])
+  const [{ job, ...parsed }, signal] = parseOptions(options, ['progressTimeoutMillis'], ['job'])
   const runner = call(runAsLeader, () => cluster.leaderRunner(job, parsed))
   const untilAborted = async (run) => {
     try {
       await work(run)
     } catch (error) {
       const { aborted, reason } = run.signal
-      if (!aborted || (error !== reason && error?.name !== 'AbortError')) throw error
+      // Stopping at the end of the tenure is no failure.
+      const isStop = aborted && (error === reason || error?.name === 'AbortError')
+      if (!isStop) throw error
     }
   }
   return drive(runner, untilAborted, signal, runAsLeader).then(() => undefined)

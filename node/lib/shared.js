@@ -19,8 +19,8 @@ async function shared(config) {
   const given = Object.fromEntries(Object.entries(config ?? {}).filter(([, value]) => value != null))
   const state = globalThis[STATE]
   if (state === undefined || state.hasFailed || state.cluster?.isClosed()) {
-    const repeats = Object.keys(given).length === 0 && state !== undefined
-    return start(repeats ? state.config : given)
+    const reusesConfig = Object.keys(given).length === 0 && state !== undefined
+    return start(reusesConfig ? state.config : given)
   }
   const cluster = await state.started
   state.check?.(given)
@@ -46,6 +46,7 @@ function start(config) {
   return state.started
 }
 
+/** Throws if the given options contradict those with which the cluster has started. */
 function check({ config, cluster }, given) {
   const wanted = new native.Config()
   apply(wanted, Object.fromEntries(Object.entries(given).filter(([key]) => !OBJECTS.includes(key))))

@@ -1,4 +1,5 @@
-//! The facade's calls, one by one.
+//! The configuration and the cluster. Each method converts its arguments, calls [`Cluster`] and
+//! converts the result.
 
 use std::collections::BTreeMap;
 use std::mem;
@@ -23,7 +24,7 @@ use crate::runner::{NativeRunner, RunOptions};
 use crate::snapshot::{NativeLease, NativeValidity, NativeWhy, node};
 use crate::wake::{Bell, NativeLoop};
 
-/// What a cluster is started with: texts by the names of the configuration table.
+/// The configuration of a cluster. Values are set as text, by the names of the configuration table.
 #[napi(js_name = "Config")]
 #[derive(Default)]
 pub struct NativeConfig {
@@ -61,7 +62,8 @@ impl NativeConfig {
         self.config = mem::take(&mut self.config).for_workers();
     }
 
-    /// A cluster to start later, whose subscriptions and results ring the bell of `host`.
+    /// Returns a cluster that has not started yet. Its subscriptions and results wake the event
+    /// loop `host`.
     #[napi]
     pub fn prepare(&self, host: &NativeLoop) -> Result<NativePrepared> {
         let bell = host.bell();
@@ -69,7 +71,7 @@ impl NativeConfig {
     }
 }
 
-/// A cluster that has not started yet: its subscriptions miss nothing.
+/// A cluster that has not started yet. Subscriptions that are opened on it miss no event.
 #[napi(js_name = "Prepared")]
 pub struct NativePrepared {
     prepared: Prepared,
@@ -94,7 +96,7 @@ impl NativePrepared {
     }
 }
 
-/// One membership. Nodes cross as packed batches, see `pack`.
+/// A started cluster. JavaScript receives nodes as packed batches: see `pack`.
 #[napi(js_name = "Cluster")]
 pub struct NativeCluster {
     pub(crate) cluster: Cluster,
@@ -291,7 +293,7 @@ impl NativeCluster {
         guard(|| Ok(self.cluster.lease()?.map(NativeLease::from)))
     }
 
-    /// The lease of the next tenure in a term above `after_term`.
+    /// Waits until this node leads in a term above `after_term`. The result is the lease.
     #[napi]
     pub fn elected(&self, after_term: f64) -> Result<NativePending> {
         guard(|| {
@@ -392,7 +394,7 @@ impl NativeCluster {
         guard(|| NativeCache::new(&self.cluster, name, &self.bell))
     }
 
-    /// For each group of the cluster: its name, followed by the names of its members.
+    /// Returns a row for each group: its name, followed by the names of its members.
     #[napi]
     pub fn groups(&self) -> Result<Vec<Vec<String>>> {
         let row = |(group, names): (String, Vec<Arc<str>>)| {
@@ -431,7 +433,8 @@ impl NativeCluster {
         guard(|| Ok(NativeEvents::new(self.cluster.events(arguments.options()?)?, &self.bell)))
     }
 
-    /// Puts the present state behind the events that `feed` has queued. Returns the numbers of both.
+    /// Appends events for the present state to the queue of `feed`. Returns the number of events
+    /// that were queued before, and the number of appended ones.
     #[napi]
     pub fn insert_initial(
         &self,
@@ -446,7 +449,7 @@ impl NativeCluster {
         })
     }
 
-    /// The values in the order of the statistics table.
+    /// Returns the values in the order of `stat_names`.
     #[napi]
     pub fn stats(&self) -> Result<Vec<f64>> {
         guard(|| {

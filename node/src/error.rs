@@ -1,4 +1,5 @@
-//! How a failure reaches JavaScript: an `Error` whose `code` is the word of the [`ErrorCode`].
+//! Converts errors for JavaScript, which gets an `Error` whose `code` is the word of the
+//! [`ErrorCode`].
 
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
@@ -10,7 +11,8 @@ type Failure = napi::Error<&'static str>;
 /// The result of a function that JavaScript calls.
 pub type Result<T> = std::result::Result<T, Failure>;
 
-/// Runs one call of the facade. A panic becomes an `internal` error: it never crosses into Node.
+/// Runs a call of the library and converts its error. A panic becomes the error `internal`, because
+/// it must not unwind into Node.
 pub fn guard<T>(call: impl FnOnce() -> seafoam::Result<T>) -> Result<T> {
     match catch_unwind(AssertUnwindSafe(call)) {
         Ok(result) => result.map_err(|error| failure(&error)),
@@ -18,17 +20,17 @@ pub fn guard<T>(call: impl FnOnce() -> seafoam::Result<T>) -> Result<T> {
     }
 }
 
-/// Translates an error of the facade.
+/// Converts an error of the library.
 fn failure(error: &Error) -> Failure {
     Failure::new(error.code().word(), error.message())
 }
 
-/// Translates an error of Node's own interface; none is expected outside of its shutdown.
+/// Converts an error of Node-API. These are expected only while Node shuts down.
 pub fn of_napi(error: &napi::Error) -> Failure {
     Failure::new(ErrorCode::Internal.word(), error.reason.clone())
 }
 
-/// A refused argument, in the form of the configuration's own refusals.
+/// Returns the error for a rejected argument, in the form of that for a rejected setting.
 pub fn refused(name: &str, value: &str, accepts: &str) -> Error {
     let short: String = value.chars().take(80).collect();
     let dots = if short.len() < value.len() { "..." } else { "" };

@@ -1,4 +1,5 @@
-//! Subscriptions: JavaScript drains batches and waits for the bell when there is nothing.
+//! Subscriptions. JavaScript drains batches of events, and waits for the [`Bell`] if there are
+//! none.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -12,7 +13,7 @@ use crate::log::NativeLogRecord;
 use crate::wake::{Bell, Source};
 use crate::{pack, parse};
 
-/// What `cluster.events()` was called with.
+/// The options of `cluster.events()`.
 #[napi(object)]
 pub struct EventArguments {
     pub kinds: Option<Vec<String>>,
@@ -71,19 +72,21 @@ impl NativeEvents {
 
 #[napi]
 impl NativeEvents {
-    /// By what the bell names it.
+    /// The token under which `Loop.take` reports this source as ready.
     #[napi(getter)]
     pub fn token(&self) -> u32 {
         self.source.token()
     }
 
-    /// Up to `most` waiting events in one packed batch, or null where there are none. The batch is
-    /// written to `room`, and its length returned, if there is enough of it.
+    /// Takes up to `most` waiting events as one packed batch, or returns null if there are none.
+    ///
+    /// If the batch fits into `memory`, it is written there and its length is returned. Otherwise
+    /// the result is a new buffer.
     #[napi]
     pub fn drain(
         &mut self,
         most: u32,
-        mut room: BufferSlice<'_>,
+        mut memory: BufferSlice<'_>,
     ) -> Result<Option<Either<u32, Buffer>>> {
         guard(|| {
             let Some(events) = &self.events else {
@@ -94,7 +97,7 @@ impl NativeEvents {
             {
                 return Ok(None);
             }
-            let packed = pack::events(&self.batch, &mut room);
+            let packed = pack::events(&self.batch, &mut memory);
             events.recycle(&mut self.batch);
             Ok(Some(packed))
         })
@@ -119,7 +122,9 @@ impl NativeEvents {
     #[napi]
     pub fn log_error(&self, text: String) -> Result<()> {
         guard(|| {
-            self.errors.iter().for_each(|(log, _)| log(&text));
+            if let Some((log, _)) = &self.errors {
+                log(&text);
+            }
             Ok(())
         })
     }
@@ -130,13 +135,13 @@ impl NativeEvents {
         guard(|| Ok(self.errors.as_ref().and_then(|(_, line)| line(&text)).map(Into::into)))
     }
 
-    /// Whether nothing will follow.
+    /// Returns whether no event will follow.
     #[napi(getter)]
     pub fn ended(&self) -> bool {
         self.events.as_ref().is_none_or(|events| events.is_ended())
     }
 
-    /// Ends the subscription; what waits is dropped.
+    /// Ends the subscription and drops its queued events.
     #[napi]
     pub fn close(&mut self) {
         self.events = None;

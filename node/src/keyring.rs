@@ -1,4 +1,4 @@
-//! The keys of a running cluster, call by call.
+//! The encryption keys of a running cluster.
 
 use std::sync::Arc;
 

@@ -1,8 +1,9 @@
-//! The native half of the Node package: arguments in, one call of the facade, plain data out.
+//! The native addon of the Node package. Each function converts its arguments, calls the library
+//! and returns plain data.
 //!
-//! Nothing here is public API: `lib/*.js` wraps it. The engine's threads never run JavaScript; they
-//! mark what is ready and ring one weak bell per environment ([`wake`]), and the JavaScript side
-//! comes and takes it. Events and nodes cross in packed batches ([`pack`]).
+//! Nothing here is public API: `lib/*.js` wraps it. The engine's threads never run JavaScript. They
+//! mark a result or a subscription as ready and wake the event loop ([`wake`]), and JavaScript then
+//! fetches it. Events and nodes are passed in packed batches ([`pack`]).
 
 // `cargo test --workspace --lib` cannot link this crate without its interpreter.
 #![cfg(not(test))]

@@ -1,5 +1,6 @@
-//! The log. That of the process belongs to the last environment that takes it, and that of a cluster to
-//! the environment of the cluster.
+//! Passes log lines to JavaScript. The log of the process goes to the environment (the main thread
+//! or a worker) that last set a logger. The log of a cluster goes to the environment of that
+//! cluster.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -12,10 +13,10 @@ use crate::error::{Result, guard};
 use crate::parse;
 use crate::wake::{Bell, NativeLoop, Source};
 
-/// Who has the log now; its lines go to the default logger where nobody has.
-static HOLDER: Mutex<Option<(Arc<LogLines>, Arc<Source>)>> = Mutex::new(None);
+/// The present reader of the log of the process. Without one, lines go to the default logger.
+static PROCESS_READER: Mutex<Option<(Arc<LogLines>, Arc<Source>)>> = Mutex::new(None);
 
-/// The log's lines, pulled by `lib/log.js` after the bell rang.
+/// Reads the log of the process, for `lib/log.js`.
 #[napi(js_name = "LogLines")]
 pub struct NativeLogLines {
     source: Arc<Source>,
@@ -30,31 +31,32 @@ pub struct NativeLogLine {
 
 #[napi]
 impl NativeLogLines {
-    /// Takes the log over from whoever has it.
+    /// Replaces the present reader of the log.
     #[napi(constructor)]
     pub fn new(host: &NativeLoop) -> Self {
         let bell = host.bell();
         let source = bell.source();
         let marked = Arc::clone(&source);
-        let mut holder = HOLDER.lock();
-        *holder = None; // closes the old one first: closing takes the wake away
+        let mut holder = PROCESS_READER.lock();
+        // Close the old reader first, because closing removes the wake function.
+        *holder = None;
         let lines = LogLines::open();
         lines.set_wake(Some(Box::new(move || bell.mark(&marked))));
         *holder = Some((lines, Arc::clone(&source)));
         Self { source }
     }
 
-    /// By what the bell names it.
+    /// The token under which `Loop.take` reports this source as ready.
     #[napi(getter)]
     pub fn token(&self) -> u32 {
         self.source.token()
     }
 
-    /// Up to `most` lines that wait now; none where another environment has the log.
+    /// Returns up to `most` queued lines, or none if another reader has replaced this one.
     #[napi]
     pub fn drain(&self, most: u32) -> Vec<NativeLogLine> {
-        let holder = HOLDER.lock();
-        let Some((lines, _)) = holder.as_ref().filter(|(_, source)| self.is(source)) else {
+        let holder = PROCESS_READER.lock();
+        let Some((lines, _)) = holder.as_ref().filter(|(_, source)| self.owns(source)) else {
             return Vec::new();
         };
         let lines = lines.drain(most as usize, Duration::ZERO);
@@ -67,20 +69,20 @@ impl NativeLogLines {
     /// Gives the log back to the default logger.
     #[napi]
     pub fn close(&self) {
-        let mut holder = HOLDER.lock();
-        if holder.as_ref().is_some_and(|(_, source)| self.is(source)) {
+        let mut holder = PROCESS_READER.lock();
+        if holder.as_ref().is_some_and(|(_, source)| self.owns(source)) {
             *holder = None;
         }
     }
 }
 
 impl NativeLogLines {
-    fn is(&self, source: &Arc<Source>) -> bool {
+    fn owns(&self, source: &Arc<Source>) -> bool {
         Arc::ptr_eq(source, &self.source)
     }
 }
 
-/// The environment ends: its lines must not wait for a reader that is gone.
+/// Closes the reader when its environment ends. Otherwise lines would queue up unread.
 impl Drop for NativeLogLines {
     fn drop(&mut self) {
         self.close();
@@ -126,13 +128,13 @@ impl NativeClusterLogLines {
 
 #[napi]
 impl NativeClusterLogLines {
-    /// By what the bell names it.
+    /// The token under which `Loop.take` reports this source as ready.
     #[napi(getter)]
     pub fn token(&self) -> u32 {
         self.source.token()
     }
 
-    /// Up to `most` lines that wait now.
+    /// Returns up to `most` queued lines.
     #[napi]
     pub fn drain(&self, most: u32) -> Vec<NativeLogRecord> {
         let lines = self.lines.drain_records(most as usize, Duration::ZERO);

@@ -8,18 +8,19 @@ use napi::bindgen_prelude::{Buffer, Either};
 use seafoam::Node;
 use seafoam::batch::{self, Flat, Size};
 
-/// A batch of these events, in `room` if it fits. Then its length is returned.
-pub fn events(events: &[impl Flat], room: &mut [u8]) -> Either<u32, Buffer> {
+/// Packs events into a batch. Returns its length if it fits into `target`, and otherwise a new
+/// buffer.
+pub fn events(events: &[impl Flat], target: &mut [u8]) -> Either<u32, Buffer> {
     let size = events.iter().fold(Size::default(), |size, event| size.with_event(event));
-    if size.bytes() > room.len() {
+    if size.bytes() > target.len() {
         return Either::B(buffer(size, |memory| batch::write_events(events, memory)));
     }
     // SAFETY: `write_events` writes nothing but initialised bytes.
-    let memory = unsafe { &mut *(ptr::from_mut(room) as *mut [MaybeUninit<u8>]) };
+    let memory = unsafe { &mut *(ptr::from_mut(target) as *mut [MaybeUninit<u8>]) };
     Either::A(batch::write_events(events, memory) as u32)
 }
 
-/// A batch of these nodes, without events.
+/// Packs nodes into a batch without events.
 pub fn nodes(nodes: &[Arc<Node>]) -> Buffer {
     let size = nodes.iter().fold(Size::default(), Size::with_node);
     buffer(size, |memory| batch::write_nodes(nodes, memory))
@@ -30,6 +31,6 @@ fn buffer(size: Size, write: impl FnOnce(&mut [MaybeUninit<u8>]) -> usize) -> Bu
     let length = write(bytes.spare_capacity_mut());
     // SAFETY: `write` returns the length of a batch, all of whose bytes are initialised.
     unsafe { bytes.set_len(length) };
-    bytes.shrink_to_fit(); // payloads that JavaScript keeps keep all of it
+    bytes.shrink_to_fit(); // one payload that JavaScript keeps holds the whole allocation
     bytes.into()
 }

@@ -1,4 +1,4 @@
-//! Arguments of JavaScript as the facade takes them.
+//! Converts and checks the arguments from JavaScript.
 
 use std::time::Duration;
 
@@ -6,7 +6,7 @@ use seafoam::{Result, limits};
 
 use crate::error::refused;
 
-/// A value of a vocabulary by its word or its number.
+/// Returns the value of an enumeration that has this word or number.
 pub fn word<T: Copy + std::fmt::Display>(
     name: &str,
     text: &str,
@@ -22,7 +22,7 @@ pub fn word<T: Copy + std::fmt::Display>(
     })
 }
 
-/// A whole number in these bounds; JavaScript's numbers can be anything.
+/// Converts a number that must be an integer from `low` to `high`.
 pub fn whole(name: &str, value: f64, low: u32, high: u32) -> Result<u32> {
     let fits = value.fract() == 0.0 && value >= f64::from(low) && value <= f64::from(high);
     if !fits {
@@ -32,7 +32,8 @@ pub fn whole(name: &str, value: f64, low: u32, high: u32) -> Result<u32> {
     Ok(value as u32)
 }
 
-/// A time span in milliseconds; infinity is cut to the longest one that there is.
+/// Converts milliseconds. A longer time than `limits::WAIT`, such as infinity, is shortened to
+/// that.
 pub fn millis(name: &str, value: f64) -> Result<Duration> {
     if value.is_nan() || value < 0.0 {
         return Err(refused(name, &value.to_string(), "milliseconds from 0 up"));

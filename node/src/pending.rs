@@ -1,4 +1,5 @@
-//! Results that come later: JavaScript takes them when the bell rang, and makes promises of them.
+//! Results that arrive later. `lib/loop.js` takes each when the [`Bell`] reports it, and settles
+//! its promise.
 
 use std::sync::Arc;
 
@@ -34,7 +35,7 @@ pub type Taken = Either13<
 /// Owns a call, and returns its result if that has arrived.
 type TryTake = Box<dyn Fn() -> seafoam::Result<Option<Taken>>>;
 
-/// A call that the engine has not answered yet.
+/// A call of the engine that may not have completed yet.
 #[napi(js_name = "Pending")]
 pub struct NativePending {
     source: Arc<Source>,
@@ -101,7 +102,7 @@ impl NativePending {
 
 #[napi]
 impl NativePending {
-    /// By what the bell names it.
+    /// The token under which `Loop.take` reports this source as ready.
     #[napi(getter)]
     pub fn token(&self) -> u32 {
         self.source.token()
@@ -113,8 +114,7 @@ impl NativePending {
         guard(|| self.try_take.as_ref().map_or(Ok(None), |try_take| try_take()))
     }
 
-    /// Nobody waits for the result any more: the call is given up where that is possible, and a
-    /// cluster that is there already, or comes later, is closed.
+    /// Cancels the call if that is still possible. If it starts a cluster, that cluster is closed.
     #[napi]
     pub fn give_up(&mut self) {
         self.try_take = None;

@@ -1,11 +1,11 @@
-//! Calls of the process, and the names that must be those of this build.
+//! Functions that need no cluster, and tables that must match this build of the library.
 
 use napi_derive::napi;
 use seafoam::{AllStats, EventKind, batch};
 
 use crate::error::{Result, guard};
 
-/// Which package this addon belongs to; `native.js` compares it before it calls anything else.
+/// The build of this addon. `lib/addon.js` checks it before any other call.
 #[napi(object)]
 pub struct Identity {
     pub version: String,
@@ -30,7 +30,7 @@ pub fn stat_names() -> Vec<&'static str> {
     AllStats::ROWS.iter().map(|(name, ..)| *name).collect()
 }
 
-/// What to say of a key that does not exist: the key that was probably meant, or all of them.
+/// Returns the advice for an unknown setting: the one that was probably meant, or a list of all.
 #[napi]
 pub fn suggest_key(name: String) -> String {
     seafoam::api::config::suggest(&name)

@@ -1,4 +1,4 @@
-//! Small answers as plain objects.
+//! Small results as plain objects.
 
 use std::sync::Arc;
 
@@ -8,7 +8,7 @@ use seafoam::{JoinFailure, Joined, Lease, Node, Receipt, Validity, Why};
 
 use crate::pack;
 
-/// One node, packed, or none.
+/// Packs an optional node.
 pub fn node(node: Option<Arc<Node>>) -> Option<Buffer> {
     node.map(|node| pack::nodes(&[node]))
 }

@@ -1,8 +1,9 @@
-//! The bell: how the engine's threads tell the JavaScript thread that something is ready.
+//! Wakes the JavaScript thread from the engine's threads.
 //!
-//! One per environment (the main thread and each worker have their own). Any number of sources set
-//! their flag and leave their token; the bell rings once for each time that the list of tokens stops
-//! being empty. It is weak: it never keeps the process alive, `lib/loop.js` does while someone waits.
+//! Each environment (the main thread and each worker) has one [`Bell`]. Each subscription, pending
+//! result or log is a [`Source`] with a token. A ready source adds itself to the bell's list, and
+//! the event loop is woken whenever that list stops being empty. The bell never keeps the process
+//! alive; `lib/loop.js` does so while the application waits.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU32, Ordering};
@@ -14,10 +15,11 @@ use parking_lot::Mutex;
 
 use crate::error::{Result, of_napi};
 
-/// A function of JavaScript that is rung from any thread, without arguments, and weakly.
+/// A JavaScript function without arguments that any thread can call. It does not keep the process
+/// alive.
 type Ring = ThreadsafeFunction<(), (), (), napi::Status, false, true>;
 
-/// What all sources of one environment share.
+/// The ready sources of one environment, and the function that wakes its event loop.
 #[derive(Default)]
 pub struct Bell {
     ring: Mutex<Option<Ring>>,
@@ -25,9 +27,10 @@ pub struct Bell {
     tokens: AtomicU32,
 }
 
-/// Something that JavaScript waits for, known to it by its token.
+/// Something that JavaScript waits for, identified by its token.
 pub struct Source {
     token: u32,
+    /// Whether the source is in the bell's list, so that it is added only once.
     queued: AtomicBool,
 }
 
@@ -38,7 +41,7 @@ impl Source {
 }
 
 impl Bell {
-    /// A source with a token of its own.
+    /// Creates a source with a new token.
     pub fn source(&self) -> Arc<Source> {
         Arc::new(Source {
             token: self.tokens.fetch_add(1, Ordering::Relaxed),
@@ -46,8 +49,8 @@ impl Bell {
         })
     }
 
-    /// Marks a source as ready. Called on the engine's thread, under its locks: it takes a short
-    /// lock of its own and wakes the event loop, nothing else.
+    /// Marks a source as ready. The engine calls this under its locks, so it must not block or run
+    /// JavaScript.
     pub fn mark(self: &Arc<Self>, source: &Arc<Source>) {
         if source.queued.swap(true, Ordering::AcqRel) {
             return;
@@ -63,7 +66,7 @@ impl Bell {
 
     fn ring(&self) {
         if let Some(ring) = &*self.ring.lock() {
-            // It fails only while the environment shuts down, where nobody listens any more.
+            // It fails only while the environment shuts down, when no reader is left.
             let _ = ring.call((), ThreadsafeFunctionCallMode::NonBlocking);
         }
     }
@@ -75,7 +78,7 @@ impl std::task::Wake for Bell {
     }
 }
 
-/// The environment's bell as `lib/loop.js` holds it.
+/// The [`Bell`] of one environment, for `lib/loop.js`.
 #[napi(js_name = "Loop")]
 #[derive(Default)]
 pub struct NativeLoop {
@@ -111,7 +114,7 @@ impl NativeLoop {
         *self.bell.ring.lock() = None;
     }
 
-    /// The tokens of the sources that became ready since the last call.
+    /// Returns the tokens of the sources that became ready since the last call.
     #[napi]
     pub fn take(&self) -> Vec<u32> {
         let ready = std::mem::take(&mut *self.bell.ready.lock());
@@ -124,8 +127,8 @@ impl NativeLoop {
             .collect()
     }
 
-    /// Rings the bell, for work that JavaScript itself put off: unlike an immediate or a timer it
-    /// wakes the event loop without keeping it alive.
+    /// Wakes the event loop for work that JavaScript has deferred. Unlike an immediate or a timer,
+    /// this does not keep the process alive.
     #[napi]
     pub fn poke(&self) {
         self.bell.ring();
