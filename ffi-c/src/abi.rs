@@ -109,11 +109,14 @@ pub(crate) unsafe fn run_fallible<T: Outcome>(
     let error = unsafe { Out::new(error) };
     outcome.unwrap_or_else(|failure| {
         let code = code_of(failure.code());
-        error.give_some(error.is_wanted().then(|| seafoam_error::new(failure)));
+        if error.is_wanted() {
+            error.give(seafoam_error::new(failure));
+        }
         code
     })
 }
 
+/// Converts a caught panic to the error `internal`.
 fn panicked(payload: Box<dyn Any + Send>) -> Error {
     let what = payload
         .downcast_ref::<&str>()
@@ -134,6 +137,8 @@ pub(crate) fn bad_argument(name: &str, what: &str) -> Error {
     Error::invalid(format!("argument {name} {what}"))
 }
 
+/// Takes back a handle that [`Out::give`] has given to C.
+///
 /// # Safety
 /// `pointer` is NULL, or came from a `Box` and was not reclaimed yet.
 pub(crate) unsafe fn reclaim<T>(pointer: *mut T) -> Option<Box<T>> {
@@ -177,7 +182,7 @@ pub(crate) unsafe fn read_optional_text<'call>(
     Ok(Some(unsafe { read_text(pointer, name) }?).filter(|text| !text.is_empty()))
 }
 
-/// NULL is only accepted with length 0.
+/// Borrows bytes from C. NULL is accepted only with length 0.
 ///
 /// # Safety
 /// `pointer` is NULL, or `length` bytes that stay valid during the call.
@@ -200,6 +205,8 @@ pub(crate) unsafe fn read_bytes<'call>(
     Ok(unsafe { std::slice::from_raw_parts(pointer.cast(), length) })
 }
 
+/// Reads tags from an array of names and an array of values.
+///
 /// # Safety
 /// `names` and `values` are NULL, or arrays of `count` strings.
 pub(crate) unsafe fn read_pairs(
@@ -282,6 +289,7 @@ impl<T: Answer> Out<T> {
         Self(pointer)
     }
 
+    /// Rejects NULL.
     pub(crate) fn required(self, name: &str) -> Result<Self> {
         if !self.is_wanted() {
             return Err(bad_argument(name, "is NULL, and the result must go somewhere"));
@@ -293,6 +301,7 @@ impl<T: Answer> Out<T> {
         !self.0.is_null()
     }
 
+    /// Stores the result, unless the caller has passed NULL.
     pub(crate) fn put(self, value: T) {
         if self.is_wanted() {
             // SAFETY: the contract of `new`.

@@ -35,6 +35,7 @@ struct State {
 
 /// Something that completes later. Dropping it cancels it, as far as that is possible.
 pub(crate) trait Operation: Send {
+    /// Waits up to `timeout` for the result, without taking it.
     fn poll(&mut self, timeout: Duration) -> Progress;
     fn set_wake(&self, wake: WakeOnce);
     /// Returns the [`Pending`] that has the result, once `poll` has reported it.
@@ -63,37 +64,42 @@ impl<T: Send + 'static> Operation for Pending<T> {
 }
 
 /// An operation of the core whose truth value means nothing to C.
-pub(crate) struct WithoutValue(Pending<bool>, Pending<()>);
+pub(crate) struct WithoutValue {
+    inner: Pending<bool>,
+    /// Success, until `poll` finds that `inner` has failed.
+    result: Pending<()>,
+}
 
 impl WithoutValue {
     pub(crate) fn new(pending: Pending<bool>) -> Self {
-        Self(pending, Pending::ready(Ok(())))
+        Self { inner: pending, result: Pending::ready(Ok(())) }
     }
 
     pub(crate) const fn inner(&self) -> &Pending<bool> {
-        &self.0
+        &self.inner
     }
 }
 
 impl Operation for WithoutValue {
     fn poll(&mut self, timeout: Duration) -> Progress {
-        let progress = Operation::poll(&mut self.0, timeout);
-        if let Some(Err(error)) = self.0.try_take() {
-            self.1 = Pending::ready(Err(error));
+        let progress = Operation::poll(&mut self.inner, timeout);
+        if let Some(Err(error)) = self.inner.try_take() {
+            self.result = Pending::ready(Err(error));
         }
         progress
     }
 
     fn set_wake(&self, wake: WakeOnce) {
-        self.0.set_wake(wake);
+        self.inner.set_wake(wake);
     }
 
     fn result(&self) -> &dyn Any {
-        &self.1
+        &self.result
     }
 }
 
 impl State {
+    /// Makes the operation queue its tag when it completes, if the call has a completion queue.
     fn arm(&self) -> Result<()> {
         if let (Some(operation), Some(registration)) = (&self.operation, &self.registration) {
             operation.set_wake(registration.arm()?);
@@ -101,11 +107,14 @@ impl State {
         Ok(())
     }
 
+    /// Returns whether the call completes within `timeout`, or is finished already.
     fn poll(&mut self, timeout: Duration) -> bool {
         let begun = Instant::now();
         while let Some(operation) = &mut self.operation {
             match operation.poll(timeout.saturating_sub(begun.elapsed())) {
-                Progress::Restarted => drop(self.arm()), // fails only after a fork
+                Progress::Restarted => {
+                    let _ = self.arm(); // fails only after a fork
+                }
                 Progress::Waiting => return false,
                 Progress::Done => break,
             }
@@ -119,6 +128,7 @@ impl seafoam_call {
         Self(Mutex::new(State { operation: Some(Box::new(operation)), registration: None }))
     }
 
+    /// Waits for the result and takes it. If `T` is the wrong type, the result stays available.
     pub(crate) fn finish<T: 'static>(&self) -> Result<T> {
         let mut state = lock(&self.0);
         state.poll(limits::WAIT);
@@ -162,7 +172,9 @@ pub(crate) fn seafoam_call_notify(
 ) -> Result<()> {
     let registration = Registration::new(completions, tag)?;
     let mut state = lock(&call.0);
-    state.operation.as_ref().ok_or_else(finished)?;
+    if state.operation.is_none() {
+        return Err(finished());
+    }
     state.registration = Some(registration);
     state.arm()
 }

@@ -16,6 +16,7 @@ use crate::error::seafoam_code;
 pub struct seafoam_completions(Arc<Queue>);
 
 struct Queue {
+    /// Number of forks when the queue was created. It differs in a forked child.
     forks: u32,
     state: Mutex<State>,
     arrived: Condvar,
@@ -25,6 +26,7 @@ struct Queue {
 struct State {
     /// The tags of calls in progress, by the serial number of their registration.
     waiting: BTreeMap<u64, u64>,
+    /// The tags of completed calls that the reader has not taken, by the same number.
     completed: BTreeMap<u64, u64>,
     serial: u64,
     /// Raised exactly while `is_readable`. Created on first use.
@@ -39,7 +41,7 @@ impl State {
 }
 
 impl Queue {
-    /// In a forked child, a thread that does not exist may hold the lock.
+    /// Locks the state. Fails in a forked child, where a thread of the parent may hold the lock.
     fn lock(&self) -> Result<MutexGuard<'_, State>> {
         if self.forks == forks() { Ok(lock(&self.state)) } else { Err(Error::forked()) }
     }
@@ -48,6 +50,7 @@ impl Queue {
         Ok(self.change_locked(self.lock()?, change))
     }
 
+    /// Changes the state, and keeps the descriptor and the waiting readers in step with it.
     fn change_locked<T>(
         &self,
         mut state: MutexGuard<'_, State>,
@@ -85,7 +88,12 @@ impl Registration {
         let (queue, serial) = (Arc::clone(&self.queue), self.serial);
         queue.lock()?.waiting.insert(serial, self.tag);
         Ok(Box::new(move || {
-            let _forked = queue.change(|it| it.completed.extend(it.waiting.remove_entry(&serial)));
+            let _forked = queue.change(|state| {
+                // The entry is gone if the registration was dropped meanwhile.
+                if let Some(tag) = state.waiting.remove(&serial) {
+                    state.completed.insert(serial, tag);
+                }
+            });
         }))
     }
 }
@@ -161,13 +169,13 @@ pub(crate) fn seafoam_completions_fd(
 ///
 /// Threads: any.
 pub(crate) fn seafoam_completions_close(completions: &seafoam_completions) {
-    let _forked = completions.0.change(|it| it.is_closed = true);
+    let _forked = completions.0.change(|state| state.is_closed = true);
 }
 
 /// Frees a queue and closes its descriptor. Its calls stay valid. Does nothing for NULL.
 ///
 /// Threads: any, but not while another function uses this handle.
 pub(crate) fn seafoam_completions_free(completions: Box<seafoam_completions>) {
-    let _forked = completions.0.change(|it| it.signal = None);
+    let _forked = completions.0.change(|state| state.signal = None);
     drop(completions);
 }

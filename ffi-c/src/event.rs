@@ -46,9 +46,9 @@ enum Held {
     Lent(&'static Event),
 }
 
-/// An event that is read.
+/// A borrowed event of the cluster or of a group, however the handle holds it.
 #[derive(Clone, Copy)]
-enum Read<'event> {
+enum EventRef<'event> {
     Cluster(&'event Event),
     Group(&'event GroupEvent),
 }
@@ -79,23 +79,23 @@ impl seafoam_event {
         }
     }
 
-    fn read(&self) -> Read<'_> {
+    fn read(&self) -> EventRef<'_> {
         match &self.event {
-            Held::Shared(AnyEvent::Cluster(event)) => Read::Cluster(event),
-            Held::Shared(AnyEvent::Group(event)) => Read::Group(event),
-            Held::Lent(event) => Read::Cluster(event),
+            Held::Shared(AnyEvent::Cluster(event)) => EventRef::Cluster(event),
+            Held::Shared(AnyEvent::Group(event)) => EventRef::Group(event),
+            Held::Lent(event) => EventRef::Cluster(event),
         }
     }
 
     /// Returns the event if it is one of the cluster.
     fn cluster(&self) -> Option<&Event> {
-        let Read::Cluster(event) = self.read() else { return None };
+        let EventRef::Cluster(event) = self.read() else { return None };
         Some(event)
     }
 
     /// Returns the event if it is one of a group.
     fn group(&self) -> Option<&GroupEvent> {
-        let Read::Group(event) = self.read() else { return None };
+        let EventRef::Group(event) = self.read() else { return None };
         Some(event)
     }
 
@@ -106,7 +106,7 @@ impl seafoam_event {
     /// Returns the node that `pick` selects from the event.
     fn node(
         &self,
-        pick: for<'event> fn(Read<'event>) -> Option<&'event Arc<Node>>,
+        pick: for<'event> fn(EventRef<'event>) -> Option<&'event Arc<Node>>,
     ) -> Option<&seafoam_node> {
         let picked = pick(self.read())?;
         // SAFETY: the views are dropped before the event.
@@ -121,8 +121,8 @@ impl seafoam_event {
     /// Returns the keys if this is a work event.
     fn keys(&self) -> Option<&Keys> {
         let GroupEvent::Work { added, removed, .. } = self.group()? else { return None };
-        let made = || Keys { added: c_strings(added), removed: c_strings(removed) };
-        Some(self.views().keys.get_or_init(made))
+        let convert = || Keys { added: c_strings(added), removed: c_strings(removed) };
+        Some(self.views().keys.get_or_init(convert))
     }
 }
 
@@ -132,8 +132,8 @@ impl seafoam_event {
 /// Threads: any.
 pub(crate) fn seafoam_event_kind(event: &seafoam_event) -> seafoam_kind {
     match event.read() {
-        Read::Cluster(event) => event.kind_number().into(),
-        Read::Group(event) => event.kind_number().into(),
+        EventRef::Cluster(event) => event.kind_number().into(),
+        EventRef::Group(event) => event.kind_number().into(),
     }
 }
 
@@ -144,19 +144,19 @@ pub(crate) fn seafoam_event_kind(event: &seafoam_event) -> seafoam_kind {
 /// Threads: any.
 pub(crate) fn seafoam_event_node(event: &seafoam_event) -> Option<&seafoam_node> {
     event.node(|event| match event {
-        Read::Cluster(
+        EventRef::Cluster(
             Event::Status { node, .. }
             | Event::Node { node }
             | Event::Conflict { node, .. }
             | Event::Link { node, .. },
         )
-        | Read::Group(
+        | EventRef::Group(
             GroupEvent::Member { node, .. }
             | GroupEvent::Answer { node, .. }
             | GroupEvent::Presence { node, .. },
         ) => Some(node),
-        Read::Group(GroupEvent::State { node, .. }) => node.as_ref(),
-        Read::Cluster(_) | Read::Group(_) => None,
+        EventRef::Group(GroupEvent::State { node, .. }) => node.as_ref(),
+        EventRef::Cluster(_) | EventRef::Group(_) => None,
     })
 }
 
@@ -192,7 +192,7 @@ pub(crate) fn seafoam_event_source(event: &seafoam_event) -> Option<&CStr> {
 /// Threads: any.
 pub(crate) fn seafoam_event_origin(event: &seafoam_event) -> Option<&seafoam_node> {
     event.node(|event| {
-        let Read::Cluster(Event::Broadcast { origin, .. }) = event else { return None };
+        let EventRef::Cluster(Event::Broadcast { origin, .. }) = event else { return None };
         Some(origin)
     })
 }
@@ -227,8 +227,8 @@ pub(crate) fn seafoam_event_bytes(
     length: MaybeOut<usize>,
 ) -> Option<*const u8> {
     match event.read() {
-        Read::Cluster(Event::Broadcast { bytes, .. } | Event::Message { bytes, .. })
-        | Read::Group(
+        EventRef::Cluster(Event::Broadcast { bytes, .. } | Event::Message { bytes, .. })
+        | EventRef::Group(
             GroupEvent::Message { bytes, .. }
             | GroupEvent::Request { bytes, .. }
             | GroupEvent::SubjectMessage { bytes, .. }
@@ -236,7 +236,7 @@ pub(crate) fn seafoam_event_bytes(
             | GroupEvent::Answer { bytes, .. }
             | GroupEvent::State { bytes, .. },
         ) => Some(lend_bytes(bytes, length)),
-        Read::Cluster(_) | Read::Group(_) => None,
+        EventRef::Cluster(_) | EventRef::Group(_) => None,
     }
 }
 
@@ -247,14 +247,14 @@ pub(crate) fn seafoam_event_bytes(
 /// Threads: any.
 pub(crate) fn seafoam_event_sender(event: &seafoam_event) -> Option<&seafoam_node> {
     event.node(|event| match event {
-        Read::Cluster(Event::Message { sender, .. })
-        | Read::Group(
+        EventRef::Cluster(Event::Message { sender, .. })
+        | EventRef::Group(
             GroupEvent::Message { sender, .. }
             | GroupEvent::Request { sender, .. }
             | GroupEvent::SubjectMessage { sender, .. }
             | GroupEvent::SubjectRequest { sender, .. },
         ) => Some(sender),
-        Read::Cluster(_) | Read::Group(_) => None,
+        EventRef::Cluster(_) | EventRef::Group(_) => None,
     })
 }
 
@@ -301,7 +301,7 @@ pub(crate) fn seafoam_event_value(
 /// Threads: any.
 pub(crate) fn seafoam_event_leader(event: &seafoam_event) -> Option<&seafoam_node> {
     event.node(|event| {
-        let Read::Cluster(Event::Leader { leader, .. }) = event else { return None };
+        let EventRef::Cluster(Event::Leader { leader, .. }) = event else { return None };
         leader.as_ref()
     })
 }
@@ -381,10 +381,9 @@ pub(crate) fn seafoam_event_lost(event: &seafoam_event) -> bool {
 /// Threads: any.
 pub(crate) fn seafoam_event_missed(event: &seafoam_event) -> u64 {
     match event.read() {
-        Read::Cluster(Event::Lagged { missed }) | Read::Group(GroupEvent::Lagged { missed }) => {
-            *missed
-        }
-        Read::Cluster(_) | Read::Group(_) => 0,
+        EventRef::Cluster(Event::Lagged { missed })
+        | EventRef::Group(GroupEvent::Lagged { missed }) => *missed,
+        EventRef::Cluster(_) | EventRef::Group(_) => 0,
     }
 }
 
@@ -394,8 +393,9 @@ pub(crate) fn seafoam_event_missed(event: &seafoam_event) -> u64 {
 /// Ownership: borrowed, valid as long as `event`.
 /// Threads: any.
 pub(crate) fn seafoam_event_error(event: &seafoam_event) -> Option<&seafoam_error> {
-    let (Read::Cluster(Event::Closed { error })
-    | Read::Group(GroupEvent::Closed { error } | GroupEvent::Answer { error, .. })) = event.read()
+    let (EventRef::Cluster(Event::Closed { error })
+    | EventRef::Group(GroupEvent::Closed { error } | GroupEvent::Answer { error, .. })) =
+        event.read()
     else {
         return None;
     };

@@ -29,10 +29,10 @@ pub struct seafoam_events {
     /// The file descriptor. Created on first use.
     signal: OnceLock<Arc<Readiness>>,
     /// Serializes the changes that readers make to the signal after they have checked the queue.
-    settling: Mutex<()>,
+    signal_lock: Mutex<()>,
 }
 
-/// A signal that makes no system call to be cleared again.
+/// A signal that remembers whether it is raised, so that clearing it again needs no system call.
 struct Readiness {
     signal: Signal,
     is_raised: AtomicBool,
@@ -93,8 +93,8 @@ impl Drop for seafoam_events {
 
 impl seafoam_events {
     pub(crate) fn new(events: impl Into<AnyEvents>) -> Self {
-        let (borrowed, signal, settling) = (Mutex::default(), OnceLock::new(), Mutex::default());
-        Self { events: events.into(), borrowed, signal, settling }
+        let (borrowed, signal, signal_lock) = (Mutex::default(), OnceLock::new(), Mutex::default());
+        Self { events: events.into(), borrowed, signal, signal_lock }
     }
 
     /// Reads up to `most` events, after waiting for the first one, and passes their pointers to
@@ -115,12 +115,14 @@ impl seafoam_events {
                 reader
             }
         };
-        let outcome = self.read_as(&mut reader, most, timeout, give);
+        let outcome = self.read_with(&mut reader, most, timeout, give);
         let _gone = READER.try_with(|kept| kept.set(Some(reader)));
         outcome
     }
 
-    fn read_as(
+    /// Does the work of `read`. The events of this reader's previous call return to the engine, and
+    /// the new ones stay borrowed until its next call.
+    fn read_with(
         &self,
         Reader { thread, drained, spent }: &mut Reader,
         most: usize,
@@ -131,7 +133,7 @@ impl seafoam_events {
         // This must run before any lock is taken: it returns `forked` in a forked child, where the
         // locks may be held by threads that do not exist.
         let count = self.events.drain(drained, most, timeout)?;
-        self.settle();
+        self.update_signal();
         let mut all = lock(&self.borrowed);
         let place = all.iter().position(|(owner, _)| owner.as_ptr() == Arc::as_ptr(thread));
         let place = place.unwrap_or_else(|| {
@@ -141,11 +143,11 @@ impl seafoam_events {
         });
         // The events are in the heap memory of their own list. The pointers that C received
         // therefore stay valid when the outer list grows.
-        let mine = &mut all[place].1;
-        spent.extend(mine.drain(..).filter_map(seafoam_event::into_shared));
+        let lent = &mut all[place].1;
+        spent.extend(lent.drain(..).filter_map(seafoam_event::into_shared));
         self.events.recycle(spent);
-        mine.extend(drained.drain(..).map(seafoam_event::shared));
-        give(mine);
+        lent.extend(drained.drain(..).map(seafoam_event::shared));
+        give(lent);
         Ok(if count == 0 { code_of(ErrorCode::Timeout) } else { OK })
     }
 
@@ -154,9 +156,9 @@ impl seafoam_events {
     /// The engine makes it readable, under the lock of the queue, when an event arrives in an empty
     /// queue. Only this function makes it unreadable, and it checks the queue again afterwards. If
     /// events are waiting, the descriptor is therefore readable, or is about to become readable.
-    pub(crate) fn settle(&self) {
+    pub(crate) fn update_signal(&self) {
         let Some(signal) = self.signal.get() else { return };
-        let _order = lock(&self.settling);
+        let _order = lock(&self.signal_lock);
         if self.events.has_events() {
             return;
         }
@@ -166,13 +168,15 @@ impl seafoam_events {
         }
     }
 
-    /// The engine makes the descriptor readable through the `wake` of the first call.
+    /// Returns the file descriptor, and creates it at the first call. The engine raises it through
+    /// the `wake` of that call.
     pub(crate) fn descriptor(&self, wake: fn(Waker)) -> Result<c_int> {
+        // This takes no event. It detects a forked child before the lock is taken.
         match self.events.drain(&mut Vec::new(), 0, Duration::ZERO) {
             Err(error) if error.code() == ErrorCode::Forked => return Err(error),
             Ok(_) | Err(_) => {} // an ended subscription keeps its descriptor
         }
-        let _order = lock(&self.settling);
+        let _order = lock(&self.signal_lock);
         if let Some(readiness) = self.signal.get() {
             return Ok(readiness.signal.descriptor());
         }
@@ -300,7 +304,9 @@ pub(crate) fn seafoam_events_fd(events: &NonConst<seafoam_events>, fd: Out<c_int
 ///
 /// Threads: any.
 pub(crate) fn seafoam_events_feed_callback(events: &NonConst<seafoam_events>) {
-    events.events.of_cluster().into_iter().for_each(|events| events.feed_callbacks(true));
+    if let Some(events) = events.events.of_cluster() {
+        events.feed_callbacks(true);
+    }
 }
 
 /// Writes the error of a callback to the log of its cluster. It is for the bindings of other languages.

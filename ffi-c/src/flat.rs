@@ -150,16 +150,19 @@ pub(crate) fn take_fitting<E: EventType>(
         return Err(bad_argument("most", "= 0 asks for no event"));
     }
     let mut size = Size::default();
-    let mut refused = None;
+    // The size that the batch would have had with the first event that did not fit.
+    let mut excess_size = None;
     let mut batch = Vec::with_capacity(most.min(BATCH));
     events.drain_fitting(&mut batch, most.min(BATCH), timeout, |event| {
         let Some(next) = grow(size, event) else { return false };
         size = next;
-        refused = Some(size.bytes()).filter(|needed| *needed > capacity);
-        refused.is_none()
+        let fits = size.bytes() <= capacity;
+        excess_size = (!fits).then_some(size.bytes());
+        fits
     })?;
-    stream.settle();
-    match refused {
+    stream.update_signal();
+    match excess_size {
+        // An empty batch would look like a timeout, and the caller would never get this event.
         Some(needed) if batch.is_empty() => {
             let what = format!("= {capacity} is too small: the next event takes {needed} bytes");
             Err(bad_argument("capacity", &what))

@@ -74,7 +74,7 @@ pub(crate) fn seafoam_flat_command_succeed(
     values: &Texts<'_, { usize::MAX }>,
 ) -> Result<()> {
     if let Some(handle) = command {
-        let to_row = |row: &[&str]| Vec::from_iter(row.iter().copied().map(str::to_owned));
+        let to_row = |row: &[&str]| row.iter().copied().map(str::to_owned).collect::<Vec<_>>();
         handle.command.succeed(values.chunks(columns.max(1)).map(to_row).collect());
     }
     Ok(())

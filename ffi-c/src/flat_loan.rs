@@ -14,9 +14,9 @@ use crate::events::seafoam_events;
 use crate::flat::take_fitting;
 
 /// Minimum size of a payload that is lent. For a shorter one, an allocation of its own costs more than a second copy.
-const LENT_BYTES: usize = 2048;
+const MIN_LENT_BYTES: usize = 2048;
 /// A batch ends when it has lent this number of bytes.
-const LOAN_BYTES: usize = 1 << 20;
+const MAX_LOAN_BYTES: usize = 1 << 20;
 /// Value of `previous` in an event whose `bytes` are the address and the length of its payload, 8 bytes each.
 const IS_LENT: i32 = -1;
 
@@ -32,17 +32,18 @@ struct Lending<'event, E> {
     event: &'event E,
     /// Size of the payload if it is lent, otherwise 0.
     lent_bytes: usize,
+    /// Address and length of the lent payload, as they are written to the batch.
     place: [[u8; 8]; 2],
 }
 
 impl<'event, E: Flat> Lending<'event, E> {
     fn new(event: &'event E) -> Self {
         let lent = match event.flat().bytes {
-            Some(FlatText::Bytes(bytes)) if bytes.len() >= LENT_BYTES => bytes,
+            Some(FlatText::Bytes(bytes)) if bytes.len() >= MIN_LENT_BYTES => bytes,
             _ => &[],
         };
         let place = [lent.as_ptr().expose_provenance(), lent.len()];
-        Self { event, lent_bytes: lent.len(), place: place.map(|it| (it as u64).to_ne_bytes()) }
+        Self { event, lent_bytes: lent.len(), place: place.map(|word| (word as u64).to_ne_bytes()) }
     }
 }
 
@@ -62,6 +63,8 @@ impl<E: Flat> Flat for Lending<'_, E> {
     }
 }
 
+/// Writes a batch of the queued events to `memory`, without waiting. If the batch points to
+/// payloads, `loan` receives the handle that keeps them alive.
 fn lend<E: EventType + Flat>(
     source: (&Events<E>, &seafoam_events),
     most: usize,
@@ -71,7 +74,7 @@ fn lend<E: EventType + Flat>(
     let mut lent_bytes = 0;
     let mut events =
         take_fitting(source, Duration::ZERO, most, memory.len(), |size: Size, event| {
-            (lent_bytes < LOAN_BYTES).then(|| {
+            (lent_bytes < MAX_LOAN_BYTES).then(|| {
                 let event = Lending::new(event);
                 lent_bytes += event.lent_bytes;
                 size.with_event(&event)

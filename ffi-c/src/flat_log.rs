@@ -45,14 +45,14 @@ impl Relay {
         (Arc::clone(&relay), Closing(relay))
     }
 
-    /// Returns when the reader is done with the line.
+    /// Hands a line to the reader, and waits until the reader is done with it.
     fn pass(&self, line: Line) {
         let mut state = lock(&self.state);
         if !matches!(*state, State::Closed) {
             *state = State::Waiting(line);
             self.changed.notify_all();
             let is_pending = |state: &mut State| !matches!(state, State::Idle | State::Closed);
-            drop(self.changed.wait_while(state, is_pending));
+            let _state = self.changed.wait_while(state, is_pending);
         }
     }
 

@@ -9,7 +9,7 @@ use seafoam_core::{Cluster, Node};
 use crate::abi::Buffer;
 use crate::node::{seafoam_node, seafoam_nodes};
 
-/// Writes a batch of these nodes if there is room for it, and returns the bytes that it needs.
+/// Writes a batch of these nodes if it fits. Returns its size in either case.
 fn write(nodes: &[Arc<Node>], buffer: &mut Buffer) -> usize {
     let needed = nodes.iter().fold(Size::default(), Size::with_node).bytes();
     if needed <= buffer.len() {

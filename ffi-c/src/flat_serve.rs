@@ -17,6 +17,7 @@ pub(crate) fn seafoam_flat_serve_begin(
     overdue: Out<*mut seafoam_events>,
 ) -> Result<()> {
     let mut limits = Concurrency::TASKS;
+    // 0 selects the default for both limits.
     if requests != 0 {
         (limits.requests, limits.bytes) = (requests as usize, bytes as usize);
     }

@@ -3,7 +3,7 @@
 
 use std::time::Duration;
 
-use seafoam_core::{Cluster, Group, Result, Run};
+use seafoam_core::{Cluster, Group, Result};
 
 use crate::call::{WithoutValue, seafoam_call};
 use crate::run::seafoam_run;
@@ -44,5 +44,7 @@ pub(crate) fn seafoam_flat_run_watch(run: &seafoam_run) -> Result<()> {
 
 /// Declares that the function of the run in progress could see that it must stop.
 pub(crate) fn seafoam_flat_run_note_stop(run: &seafoam_run) {
-    run.last().iter().for_each(Run::note_stop);
+    if let Some(run) = run.last() {
+        run.note_stop();
+    }
 }

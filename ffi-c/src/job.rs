@@ -138,9 +138,13 @@ pub(crate) fn seafoam_cluster_job_lease(
     Ok(())
 }
 
+/// Waits until this node no longer leads the job in `term`. Completes immediately if the cluster is
+/// closed.
 pub(crate) fn job_deposed(cluster: &Cluster, name: &str, term: u64) -> Result<Pending<()>> {
-    Ok(unless_closed(cluster, name)?
-        .map_or_else(|| Pending::ready(Ok(())), |job| job.deposed(term)))
+    match unless_closed(cluster, name)? {
+        Some(job) => Ok(job.deposed(term)),
+        None => Ok(Pending::ready(Ok(()))),
+    }
 }
 
 /// Returns the job, or `None` if the cluster is closed, which has ended all tenures.

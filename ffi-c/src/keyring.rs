@@ -21,6 +21,7 @@ impl seafoam_keys {
         Self(keys.iter().map(|key| Key { id: c_string(&key.id), seals: key.seals }).collect())
     }
 
+    /// Lists the keys of a member, which encrypts with the first one.
     fn of_member(ids: &[String]) -> Self {
         let keys = ids.iter().enumerate();
         Self(keys.map(|(place, id)| Key { id: c_string(id), seals: place == 0 }).collect())

@@ -16,12 +16,15 @@ pub(crate) struct Locked {
 }
 
 impl Locked {
+    /// Returns the operation that waits for the decision. Dropping it or its result releases the
+    /// lock.
     pub(crate) fn acquire(runner: Runner) -> Next<Self> {
         let run = seafoam_run::new(runner);
         let locked = Self { run: run.clone(), is_kept: false };
         Next::new(run, move |_| locked)
     }
 
+    /// Passes the lock to the application, which must then release it.
     pub(crate) fn keep(mut self) -> seafoam_run {
         self.is_kept = true;
         self.run.clone()

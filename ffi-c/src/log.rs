@@ -33,8 +33,8 @@ thread_local! {
     static IN_LOGGER: Cell<bool> = const { Cell::new(false) };
 }
 
-/// Refuses a change of a logger that would wait for the call that makes it.
-fn check_thread() -> Result<()> {
+/// Fails inside a logger. Replacing a logger waits for its running call, which would deadlock.
+fn check_not_in_logger() -> Result<()> {
     if IN_LOGGER.get() {
         return Err(Error::busy(
             "a logger cannot replace itself while it is called; nothing was changed",
@@ -57,7 +57,7 @@ fn check_thread() -> Result<()> {
 /// again, and even if this call fails. `drop` can be NULL.
 /// Threads: any, but not from inside the logger.
 pub(crate) fn seafoam_set_logger(logger: seafoam_logger, user_data: UserData) -> Result<()> {
-    check_thread()?;
+    check_not_in_logger()?;
     let forward = logger.map(|function| -> seafoam_core::Logger {
         Box::new(move |level: LogLevel, line: &str| {
             let line = c_string(line);
@@ -92,14 +92,16 @@ pub(crate) fn seafoam_cluster_set_logger(
     logger: seafoam_cluster_logger,
     user_data: UserData,
 ) -> Result<()> {
-    check_thread()?;
+    check_not_in_logger()?;
     cluster.set_logger(logger.map(|function| -> ClusterLogger {
         Box::new(move |record: &LogRecord| {
-            let [of, node, line] = [&*record.cluster, &*record.node, &record.text].map(c_string);
-            let (of, node, line) = (of.as_ptr(), node.as_ptr(), line.as_ptr());
+            let [name, node, line] = [&*record.cluster, &*record.node, &record.text].map(c_string);
+            let (name, node, line) = (name.as_ptr(), node.as_ptr(), line.as_ptr());
             IN_LOGGER.set(true);
             // SAFETY: the caller provided the function and its data for this call.
-            unsafe { function(user_data.pointer(), record.level.number().into(), of, node, line) };
+            unsafe {
+                function(user_data.pointer(), record.level.number().into(), name, node, line);
+            }
             IN_LOGGER.set(false);
         })
     }))
@@ -146,6 +148,7 @@ pub(crate) fn seafoam_log(level: c_int, line: &str) -> Result<()> {
 ///
 /// Threads: any.
 pub(crate) fn seafoam_flush_log(timeout: Duration) {
+    // A logger would wait for itself.
     if !IN_LOGGER.get() {
         seafoam_core::flush_log(timeout);
     }

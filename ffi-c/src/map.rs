@@ -15,6 +15,7 @@ pub const SEAFOAM_ANY_VERSION: u64 = u64::MAX;
 /// was freed.
 pub struct seafoam_map(pub(crate) Map);
 
+/// Returns the version that an entry must have, or `None` if any version is accepted.
 pub(crate) fn condition(if_version: u64) -> Option<u64> {
     (if_version != SEAFOAM_ANY_VERSION).then_some(if_version)
 }

@@ -34,7 +34,9 @@ pub(crate) fn give_receipt(
     call: Pending<Receipt>,
 ) -> Result<()> {
     let receipt = call.wait()?;
-    out.give_some(out.is_wanted().then(|| seafoam_receipt::new(receipt)));
+    if out.is_wanted() {
+        out.give(seafoam_receipt::new(receipt));
+    }
     Ok(())
 }
 

@@ -30,6 +30,7 @@ impl seafoam_run {
         Next::new(self.clone(), |has_started| has_started)
     }
 
+    /// Waits until the last run is no longer held. Completes immediately if none has started.
     pub(crate) fn lost(&self) -> Pending<bool> {
         self.last().map_or_else(|| Pending::ready(Ok(true)), |run| run.lost())
     }
@@ -43,10 +44,12 @@ impl seafoam_run {
     }
 }
 
-/// Waits until a run starts, or none follows. It starts on the thread that polls.
+/// An operation that waits for the next offer of a runner, and starts the run on the thread that
+/// polls. It also completes if no run follows.
 pub(crate) struct Next<T> {
     run: seafoam_run,
     offer: Pending<bool>,
+    /// Creates the result from whether a run has started. `None` after that.
     conclude: Option<Box<dyn FnOnce(bool) -> T + Send>>,
     result: Option<Pending<T>>,
 }
@@ -63,15 +66,20 @@ impl<T: Send + 'static> Operation for Next<T> {
             return Progress::Waiting;
         }
         let has_started = match self.offer.try_take().filter(|_| self.result.is_none()) {
-            None => return Progress::Done,
-            Some(Ok(true)) => {
-                let Some(started) = self.run.runner.start().transpose() else {
+            None => return Progress::Done, // an earlier poll has stored the result
+            Some(Ok(true)) => match self.run.runner.start() {
+                Ok(Some(run)) => {
+                    *lock(&self.run.run) = Some(run);
+                    Ok(true)
+                }
+                Ok(None) => {
+                    // The offer has expired meanwhile.
                     self.offer = self.run.runner.ready();
                     return Progress::Restarted;
-                };
-                started.map(|run| *lock(&self.run.run) = Some(run)).map(|()| true)
-            }
-            Some(other) => other,
+                }
+                Err(error) => Err(error),
+            },
+            Some(no_offer) => no_offer,
         };
         self.result =
             self.conclude.take().map(|conclude| Pending::ready(has_started.map(conclude)));
@@ -264,7 +272,9 @@ pub(crate) fn seafoam_run_lost(run: &seafoam_run, timeout: Duration) -> Result<(
 ///
 /// Threads: any.
 pub(crate) fn seafoam_run_progress(run: &seafoam_run) {
-    run.last().iter().for_each(Run::progress);
+    if let Some(run) = run.last() {
+        run.progress();
+    }
 }
 
 /// Returns whether a wrapper for another language should treat a panic of the work like any failure, and continue

@@ -69,7 +69,8 @@ pub(crate) unsafe fn seafoam_outcome_respond(
 ) {
     // SAFETY: the caller guarantees NULL, or `length` bytes.
     let response = unsafe { read_bytes(bytes, length, "bytes") };
-    *lock(&outcome.0) = response.map(|it| Some(it.to_vec())).map_err(|error| error.to_string());
+    *lock(&outcome.0) =
+        response.map(|bytes| Some(bytes.to_vec())).map_err(|error| error.to_string());
 }
 
 /// Reports that the handler has failed. The library logs and counts that, and rejects the event as

@@ -36,11 +36,11 @@ pub(crate) fn seafoam_cluster_stats(
 pub(crate) fn seafoam_stats_get(stats: &seafoam_stats, name: &str, value: Out<u64>) -> Result<()> {
     let place = AllStats::ROWS.iter().position(|(row, ..)| *row == name);
     let found = place.and_then(|place| stats.values.get(place));
-    value.put(*found.ok_or_else(|| no_row(name))?);
+    value.put(*found.ok_or_else(|| unknown_statistic(name))?);
     Ok(())
 }
 
-fn no_row(name: &str) -> Error {
+fn unknown_statistic(name: &str) -> Error {
     let short: String = name.chars().take(80).collect();
     let rows: Vec<_> = AllStats::ROWS.iter().map(|(row, ..)| *row).collect();
     let rows = rows.join(", ");

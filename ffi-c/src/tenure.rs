@@ -137,6 +137,7 @@ pub(crate) fn callbacks(
     Ok((elected, lost))
 }
 
+/// Waits for a result. After `timeout`, fails with a message that begins with `what`.
 pub(crate) fn wait<T>(pending: &Pending<T>, timeout: Duration, what: &str) -> Result<T> {
     pending.wait_for(timeout).unwrap_or_else(|| {
         let text = format!("{what}, after {} ms", timeout.as_millis());

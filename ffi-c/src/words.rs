@@ -65,6 +65,7 @@ pub(crate) fn static_text(word: &str) -> &'static CStr {
     WORDS.get(word).map_or(UNLISTED, CString::as_c_str)
 }
 
+/// Returns the name of the value with this number, or [`UNLISTED`].
 fn word<T: Copy>(
     number: c_int,
     from: fn(u8) -> Option<T>,

@@ -33,6 +33,7 @@ impl Env {
         // SAFETY: the caller passes a class, and a function that matches its signature.
         unsafe {
             if call!(self.RegisterNatives(class, &raw const method, 1)) != JNI_OK {
+                // An older jar lacks this method, which is no error.
                 call!(self.ExceptionClear());
             }
         }
@@ -57,7 +58,10 @@ impl Env {
         };
         // SAFETY: the new array has the length of the bytes.
         unsafe {
-            let array = Some(call!(self.NewByteArray(length))).filter(|it| !it.is_null())?;
+            let array = call!(self.NewByteArray(length));
+            if array.is_null() {
+                return None;
+            }
             call!(self.SetByteArrayRegion(array, 0, length, bytes.as_ptr().cast()));
             Some(array)
         }
@@ -74,7 +78,8 @@ impl Env {
     /// Returns a direct `ByteBuffer` for memory that the caller keeps valid.
     pub(super) unsafe fn wrap(self, start: *mut c_void, length: jlong) -> Option<jobject> {
         // SAFETY: the caller passes that many bytes.
-        Some(unsafe { call!(self.NewDirectByteBuffer(start, length)) }).filter(|it| !it.is_null())
+        let buffer = unsafe { call!(self.NewDirectByteBuffer(start, length)) };
+        (!buffer.is_null()).then_some(buffer)
     }
 
     /// Returns the start and the capacity of a direct `ByteBuffer`.
@@ -92,10 +97,13 @@ impl Env {
     /// Returns an empty vector with a capacity. Java throws an error where Rust would abort.
     pub(super) fn allocate<T>(self, capacity: usize) -> Option<Vec<T>> {
         let mut vector = Vec::new();
-        vector.try_reserve_exact(capacity).ok().or_else(|| self.out_of_memory())?;
+        if vector.try_reserve_exact(capacity).is_err() {
+            return self.out_of_memory();
+        }
         Some(vector)
     }
 
+    /// Throws `OutOfMemoryError`, and returns `None`.
     fn out_of_memory<T>(self) -> Option<T> {
         // SAFETY: both strings end in NUL. If the class is not found, that error is pending.
         unsafe {

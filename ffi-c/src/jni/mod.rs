@@ -75,7 +75,7 @@ unsafe extern "system" fn Java_seafoam_Jni_register(env: Env, class: jclass) -> 
     jboolean::from(true)
 }
 
-/// The same for a class `Jni` that was relocated to another package.
+/// Binds the native methods of a class `Jni` that was relocated to another package.
 #[unsafe(no_mangle)]
 unsafe extern "system" fn Java_seafoam_Anchor_register(
     env: Env,
