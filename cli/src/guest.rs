@@ -22,7 +22,9 @@ pub async fn run(
     let config = configure(command, source.load()?.config)?;
     let mut signals = Signals::open(&[HUP, INT, TERM])?;
     let starting = async { Ok((member::start(config).await?, ())) };
-    let Ok((cluster, ())) = member::unless(starting, signals.next()).await? else { return Ok(0) };
+    let Ok((cluster, ())) = member::start_unless(starting, signals.next()).await? else {
+        return Ok(0);
+    };
     let outcome = tokio::select! {
         outcome = work(&cluster) => outcome,
         _ = signals.next() => Ok(0),
@@ -35,6 +37,7 @@ pub async fn run(
 fn configure(command: &str, config: Config) -> Outcome<Config> {
     let (settings, has_arbiter) = (config.resolve()?, config.resolve_all()?.arbiter.is_some());
     let mut config = member::with_any_port(command, config, &settings)?;
+    // `with_any_port` has added the configured node as a seed, but the arbiter lists the members.
     if has_arbiter {
         config = config.initial_hosts(settings.initial_hosts);
     }

@@ -227,7 +227,8 @@ fn with_target_last(mut words: Vec<OsString>) -> Vec<OsString> {
         if !["--admin", "--token-file"].contains(&option) {
             break;
         }
-        end += if option == word { 2 } else { 1 };
+        let has_separate_value = option == word;
+        end += if has_separate_value { 2 } else { 1 };
     }
     let last = words.iter().position(|word| word == "--").unwrap_or(words.len());
     if end < last {

@@ -185,7 +185,7 @@ mod tests {
         let program = help::program();
         let texts = program
             .get_subcommands()
-            .flat_map(|it| [it.get_after_help(), it.get_after_long_help()]);
+            .flat_map(|command| [command.get_after_help(), command.get_after_long_help()]);
         for help in texts.flatten() {
             for paragraph in help.to_string().split("\n\n") {
                 let is_table_row = |line: &str| line.starts_with("  ");

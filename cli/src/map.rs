@@ -110,6 +110,7 @@ impl MapCommand {
         let options = MapOptions::default()
             .timeout(timeout)
             .copy(matches!(call, Call::List(_) | Call::Watch(_)));
+        // A signal is the regular end of a watch, but interrupts every other call.
         let mut has_finished = matches!(call, Call::Watch(_));
         let outcome = guest::run("map", &source, async |cluster| {
             let map = cluster.map_for_observing(&map, options)?;
@@ -122,6 +123,8 @@ impl MapCommand {
             Ok(_) if !has_finished => {
                 Err(Failure::new(REFUSED, "interrupted; a write may have happened"))
             }
+            // Scripts take 1 for a missing entry or a failed condition, so a timeout must not use
+            // it.
             Err(failure) if failure.exit == NO => Err(Failure { exit: REFUSED, ..failure }),
             outcome => outcome,
         }
@@ -175,7 +178,7 @@ fn printable_value(value: &[u8]) -> String {
     printable_payload(str::from_utf8(value).ok(), &Base64::encode_string(value))
 }
 
-/// A pipe gets the exact bytes.
+/// Prints the value of an entry. A pipe or file gets the exact bytes.
 fn print_value(entry: &MapEntry, as_json: bool) -> Outcome<()> {
     match (as_json, stdout().is_terminal()) {
         (true, _) => print_line(None, Some(entry), true),
@@ -189,9 +192,8 @@ fn print_line(kind: Option<MapEventKind>, entry: Option<&MapEntry>, as_json: boo
         let entry = entry
             .into_iter()
             .flat_map(|entry| [printable(&entry.key), printable_value(&entry.value)]);
-        return print(
-            &Vec::from_iter(kind.map(|kind| kind.to_string()).into_iter().chain(entry)).join("\t"),
-        );
+        let columns: Vec<_> = kind.map(|kind| kind.to_string()).into_iter().chain(entry).collect();
+        return print(&columns.join("\t"));
     }
     let entry = entry.map(|MapEntry { key, value, version, ttl, .. }| {
         json!({

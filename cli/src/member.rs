@@ -50,10 +50,12 @@ pub async fn start_beside<T>(
     }
 }
 
-/// Returns the configuration of a member that does not collide with the configured one, and joins
-/// it. Its name begins with that of the command.
+/// Returns the configuration of a member that can run beside the configured node: it has another
+/// name and any port, does not vote, and has that node among its seeds. Its name begins with that
+/// of the command.
 pub fn with_any_port(command: &str, mut config: Config, settings: &Settings) -> Outcome<Config> {
     let name = format!("{command}-{}-{}", std::process::id(), seafoam::now_millis());
+    // The advertised port is that of the configured node, so only the host is kept.
     if let Some((host, _)) = settings.advertise_address.as_deref().and_then(split_host) {
         let host = if host.contains(':') { format!("[{host}]") } else { host.to_owned() };
         config.set("advertise_address", &host)?;
@@ -74,7 +76,7 @@ pub fn with_any_port(command: &str, mut config: Config, settings: &Settings) -> 
 
 /// Waits for a start, which can hang on a disk or a name server. If `interrupted` completes first,
 /// returns its result instead.
-pub async fn unless<T, E>(
+pub async fn start_unless<T, E>(
     starting: impl Future<Output = Outcome<(Cluster, T)>>,
     interrupted: impl Future<Output = E>,
 ) -> Outcome<Result<(Cluster, T), E>> {

@@ -26,7 +26,7 @@ pub struct Sql {
 
 impl Sql {
     pub fn run(self) -> Outcome {
-        let roles = Vec::from_iter(self.roles.iter().map(String::as_str));
+        let roles: Vec<_> = self.roles.iter().map(String::as_str).collect();
         let table = if self.rows { Table::Names } else { Table::Records };
         show::print(&migration(table, self.schema.as_deref(), &roles)).map(|()| 0)
     }

@@ -21,7 +21,7 @@ pub fn is_ignored(signal: i32) -> bool {
 
 /// Ignores these signals from now on. Returns those that were not ignored before.
 pub fn ignore(signals: &[i32]) -> Vec<i32> {
-    let signals: Vec<i32> = signals.iter().copied().filter(|it| !is_ignored(*it)).collect();
+    let signals: Vec<i32> = signals.iter().copied().filter(|signal| !is_ignored(*signal)).collect();
     for signal in &signals {
         set_handler(*signal, libc::SIG_IGN);
     }

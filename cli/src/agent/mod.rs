@@ -56,27 +56,29 @@ impl Agent {
         let settings = config.resolve_all()?;
         let mut applied = Applied::new(&settings);
         // All kinds, because a reload can add reactions. A whole table can arrive at once.
-        let capacity = Some(reactions::WAITING.max(settings.event_capacity as usize));
+        let capacity = Some(reactions::MAX_WAITING.max(settings.event_capacity as usize));
         let subscribe =
             |prepared: &Prepared| prepared.events(EventOptions { capacity, ..Default::default() });
         let starting = member::start_beside(config, spare_endpoint, subscribe);
-        let Ok((cluster, mut events)) = member::unless(starting, signals.next()).await? else {
+        let Ok((cluster, mut events)) = member::start_unless(starting, signals.next()).await?
+        else {
             return Ok(0);
         };
         service::ready(&cluster);
         let outcome = loop {
             tokio::select! {
-                event = next(&mut events), if reactions.has_room() => match event {
+                event = next_event(&mut events), if reactions.has_capacity() => match event {
                     Ok(event) => reactions.on_event(&event),
                     Err(failure) => break Err(failure),
                 },
-                () = reactions.tend() => {}
+                () = reactions.reap_and_start() => {}
                 _ = reloads.next() => self.reload(&cluster, &mut applied, &mut reactions),
                 _ = signals.next() => break Ok(0),
             }
         };
         service::stopping();
-        while reactions.has_room()
+        // Events that have already arrived still get their programs.
+        while reactions.has_capacity()
             && let Ok(Some(event)) = events.try_next()
         {
             reactions.on_event(&event);
@@ -107,16 +109,19 @@ impl Agent {
     fn load(&self) -> Outcome<Loaded> {
         let mut loaded = self.source.load()?;
         let Loaded { config, spare_endpoint, .. } = &mut loaded;
-        let lacks_spare = spare_endpoint.as_ref().is_some_and(String::is_empty);
-        let lacks_own = !config.is_given(ENDPOINT_KEY)
-            || (lacks_spare && config.resolve()?.admin_address.is_none());
-        if lacks_own {
+        // The environment names the endpoint, which another node may have, and the file has no
+        // other.
+        let needs_spare = spare_endpoint.as_ref().is_some_and(String::is_empty);
+        let uses_default = !config.is_given(ENDPOINT_KEY)
+            || (needs_spare && config.resolve()?.admin_address.is_none());
+        if uses_default {
             config.set(ENDPOINT_KEY, client::DEFAULT)?;
         }
         if !config.is_given("program") {
             config.set("program", PROGRAM)?;
         }
-        if lacks_own || lacks_spare {
+        // An address that was not chosen for this agent must not keep it from starting.
+        if uses_default || needs_spare {
             *spare_endpoint = Some(ANY_PORT.to_owned());
         }
         Ok(loaded)
@@ -135,12 +140,10 @@ impl Agent {
 }
 
 /// Returns the next event. Fails if the member has closed.
-async fn next(events: &mut Events) -> Outcome<Arc<Event>> {
+async fn next_event(events: &mut Events) -> Outcome<Arc<Event>> {
     let event = std::future::poll_fn(|context| Pin::new(&mut *events).poll_next(context)).await;
-    match event.as_deref() {
-        Some(Event::Closed { error: Some(error) }) => Err(Failure::new(REFUSED, error.message())),
-        _ => event
-            .filter(|event| !matches!(**event, Event::Closed { .. }))
-            .ok_or_else(|| Failure::new(REFUSED, "the member has closed")),
-    }
+    let closed = || Failure::new(REFUSED, "the member has closed");
+    let event = event.ok_or_else(closed)?;
+    let Event::Closed { error } = &*event else { return Ok(event) };
+    Err(error.as_ref().map_or_else(closed, |error| Failure::new(REFUSED, error.message())))
 }

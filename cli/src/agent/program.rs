@@ -57,18 +57,18 @@ impl Program {
         };
         tokio::select! {
             status = work => {
-                tripwire.release(); // a program may start a service
-                status.map_err(|error| error.to_string()).and_then(judge)
+                tripwire.release(); // a service that the program has started may outlive the agent
+                status.map_err(|error| error.to_string()).and_then(check_status)
             }
             why = cancelled => {
-                end(&mut child).await;
+                terminate(&mut child).await;
                 Err(format!("was ended, because {why}"))
             }
         }
     }
 }
 
-fn judge(status: ExitStatus) -> Result<(), String> {
+fn check_status(status: ExitStatus) -> Result<(), String> {
     match status.code() {
         Some(0) => Ok(()),
         Some(code) => Err(format!("failed with exit code {code}")),
@@ -76,8 +76,8 @@ fn judge(status: ExitStatus) -> Result<(), String> {
     }
 }
 
-/// Ends a program and its process group.
-async fn end(child: &mut Child) {
+/// Asks the process group of a program to exit, and kills it after [`GRACE`].
+async fn terminate(child: &mut Child) {
     let Some(group) = child.id() else { return };
     if seafoam_os::end_group(group, false) {
         let _ = tokio::time::timeout(GRACE, child.wait()).await;

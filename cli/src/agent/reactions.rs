@@ -15,13 +15,13 @@ use crate::outcome::Outcome;
 use crate::show::count;
 
 /// Maximum number of programs that run at the same time.
-const RUNNING: usize = 4;
+const MAX_RUNNING: usize = 4;
 /// Maximum number of waiting runs: four for each member of the largest cluster.
-pub const WAITING: usize = 65_536;
+pub const MAX_WAITING: usize = 65_536;
 /// Maximum size of the payloads of their events.
-const WAITING_BYTES: usize = 64 << 20;
+const MAX_WAITING_BYTES: usize = 64 << 20;
 /// Time for the remaining runs when the agent ends.
-const LAST_RUNS: Duration = Duration::from_secs(3);
+const DRAIN_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// The programs that run on events. They start in the order of the events, but a run about a member
 /// waits until the earlier runs about that member have ended.
@@ -59,8 +59,8 @@ impl Reactions {
 
     /// Returns whether the queue takes another event. Until it does, events wait in the subscription,
     /// which always keeps the last status of each member.
-    pub fn has_room(&self) -> bool {
-        self.waiting.len() < WAITING && self.waiting_bytes < WAITING_BYTES
+    pub fn has_capacity(&self) -> bool {
+        self.waiting.len() < MAX_WAITING && self.waiting_bytes < MAX_WAITING_BYTES
     }
 
     pub fn on_event(&mut self, event: &Arc<Event>) {
@@ -75,7 +75,7 @@ impl Reactions {
     }
 
     /// Waits until a child has ended, and starts the next programs. It can be cancelled.
-    pub async fn tend(&mut self) {
+    pub async fn reap_and_start(&mut self) {
         tokio::select! {
             Some(Ok(pid)) = self.running.join_next() => self.programs.retain(|(other, _)| *other != pid),
             () = self.orphans.changed() => {}
@@ -84,15 +84,16 @@ impl Reactions {
         self.start_waiting();
     }
 
-    /// Gives the remaining runs a moment, unless `interrupted` completes, and then ends all programs.
+    /// Lets the remaining runs continue for [`DRAIN_TIMEOUT`], or until `interrupted` completes,
+    /// and then terminates all programs.
     pub async fn finish(mut self, interrupted: impl Future) {
         let drained = async {
             while !self.running.is_empty() {
-                self.tend().await;
+                self.reap_and_start().await;
             }
         };
         tokio::select! {
-            _ = tokio::time::timeout(LAST_RUNS, drained) => {}
+            _ = tokio::time::timeout(DRAIN_TIMEOUT, drained) => {}
             _ = interrupted => {}
         }
         if !self.waiting.is_empty() {
@@ -111,8 +112,9 @@ impl Reactions {
         running.all(|other| Arc::ptr_eq(other, event) || member_of(other) != Some(name))
     }
 
+    /// Starts the oldest waiting runs that may start, up to [`MAX_RUNNING`].
     fn start_waiting(&mut self) {
-        while self.running.len() < RUNNING
+        while self.running.len() < MAX_RUNNING
             && let Some(next) = self.waiting.iter().position(|(_, event)| self.may_start(event))
             && let Some((reaction, event)) = self.waiting.remove(next)
         {
@@ -126,8 +128,8 @@ impl Reactions {
                     continue;
                 }
             };
-            let (pid, cancelled) =
-                (program.id(), cancelled(self.timeout, self.is_ending.subscribe()));
+            let pid = program.id();
+            let cancelled = cancelled(self.timeout, self.is_ending.subscribe());
             self.programs.push((pid, event));
             self.running.spawn(async move {
                 if let Err(why) = program.finish(cancelled).await {

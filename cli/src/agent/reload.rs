@@ -53,9 +53,11 @@ impl Applied {
 fn value(settings: &AllSettings, key: &ConfigKey) -> String {
     if key.name == "lighthouses" {
         let entries = settings.lighthouse_entries();
-        return Vec::from_iter(entries.iter().map(LighthouseEntry::render)).join(",");
+        return entries.iter().map(LighthouseEntry::render).collect::<Vec<_>>().join(",");
     }
-    if let Some(arbiter) = settings.arbiter.as_ref().filter(|_| key.name == "arbiter") {
+    if key.name == "arbiter"
+        && let Some(arbiter) = &settings.arbiter
+    {
         return arbiter.secret_text().to_owned(); // only compared: it cannot change at run time
     }
     settings.get(key.name).unwrap_or_default()
@@ -69,8 +71,8 @@ fn apply(cluster: &Cluster, key: &ConfigKey, text: &str) -> bool {
         return true;
     }
     if !key.live {
-        let cure = if name == "keys" { " (keys in a keys_file can be reloaded)" } else { "" };
-        log(LogLevel::Warn, &format!("reload: {name} has changed, but needs a restart{cure}"));
+        let advice = if name == "keys" { " (keys in a keys_file can be reloaded)" } else { "" };
+        log(LogLevel::Warn, &format!("reload: {name} has changed, but needs a restart{advice}"));
         return false;
     }
     match cluster.set(name, text) {
@@ -85,8 +87,8 @@ fn apply(cluster: &Cluster, key: &ConfigKey, text: &str) -> bool {
         }
         Err(error) => {
             let is_follower = error.code() == ErrorCode::NotLeader;
-            let cure = if is_follower { "; `seafoam voters` works on any member" } else { "" };
-            log(LogLevel::Warn, &format!("reload: {name} is unchanged: {error}{cure}"));
+            let advice = if is_follower { "; `seafoam voters` works on any member" } else { "" };
+            log(LogLevel::Warn, &format!("reload: {name} is unchanged: {error}{advice}"));
             false
         }
     }

@@ -7,31 +7,32 @@ use std::os::unix::net::{SocketAddr, UnixDatagram};
 use sd_notify::NotifyState;
 use seafoam::{Cluster, LogLevel, log};
 
-/// The member takes part in the cluster, with the present configuration.
+/// Reports that the member runs with the present configuration.
 pub fn ready(cluster: &Cluster) {
     let address = cluster.local_node().map(|node| node.address.to_string()).unwrap_or_default();
-    tell(&[NotifyState::Ready, NotifyState::Status(&format!("member at {address}"))]);
+    notify_or_warn(&[NotifyState::Ready, NotifyState::Status(&format!("member at {address}"))]);
 }
 
-/// The configuration is read again.
+/// Reports that the configuration is being read again.
 pub fn reloading() {
     let now = NotifyState::monotonic_usec_now().ok();
-    tell(&now.into_iter().chain([NotifyState::Reloading]).collect::<Vec<_>>());
+    notify_or_warn(&now.into_iter().chain([NotifyState::Reloading]).collect::<Vec<_>>());
 }
 
-/// The member leaves the cluster.
+/// Reports that the member leaves the cluster.
 pub fn stopping() {
-    tell(&[NotifyState::Stopping]);
+    notify_or_warn(&[NotifyState::Stopping]);
 }
 
 /// Does nothing without systemd.
-fn tell(states: &[NotifyState<'_>]) {
+fn notify_or_warn(states: &[NotifyState<'_>]) {
     if let Err(error) = send(states) {
         log(LogLevel::Warn, &format!("cannot notify systemd: {error}"));
     }
 }
 
-/// The crate does not know the abstract sockets that sd_notify(3) allows, which begin with `@`.
+/// Sends the states. This function handles abstract sockets, whose names begin with `@`, because
+/// sd_notify(3) allows them and the crate does not.
 fn send(states: &[NotifyState<'_>]) -> io::Result<()> {
     let socket = std::env::var_os("NOTIFY_SOCKET").unwrap_or_default();
     match socket.as_encoded_bytes() {

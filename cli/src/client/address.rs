@@ -61,6 +61,7 @@ impl FromStr for Endpoints {
     }
 }
 
+/// Parses `host`, `host:port` or `host:first-last`.
 fn host_and_ports(text: &str) -> Option<(&str, RangeInclusive<u16>)> {
     if let Some((host, port)) = split_host(text) {
         let port = port.unwrap_or(DEFAULT_PORT);
@@ -118,7 +119,10 @@ mod tests {
             ("http://node.example:7400/", "node.example:7400"),
             ("unix:/run/seafoam.sock", "unix:/run/seafoam.sock"),
         ] {
-            assert_eq!(text.parse::<Endpoints>().map(|it| it.to_string()), Ok(meant.to_owned()));
+            assert_eq!(
+                text.parse::<Endpoints>().map(|parsed| parsed.to_string()),
+                Ok(meant.to_owned())
+            );
         }
         for refused in
             ["", "unix:", "127.0.0.1:0", "a b", "host:port", "host:70000", "a:8-7", "a:1-99"]

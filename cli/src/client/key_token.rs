@@ -10,7 +10,7 @@ use seafoam::Settings;
 use seafoam::unstable::{KeySource, Realm};
 use serde::de::DeserializeOwned;
 
-use super::{Address, Client, Key, PATIENCE, Request, variable};
+use super::{Address, Client, Key, RESPONSE_TIMEOUT, Request, variable};
 use crate::outcome::{Failure, NO, Outcome, REFUSED};
 
 /// Variable with the keys of the cluster.
@@ -46,10 +46,13 @@ impl Client {
     async fn prove_key(&self) -> Outcome<Option<Self>> {
         let anonymous = Self { token: None, ..self.clone() };
         let proved = async {
+            // Reading payloads needs a key, so this request gets the challenge.
             let response = anonymous.send(&Request::get("/events?kinds=broadcast")).await?;
             anonymous.with_key_token(&response).await
         };
-        tokio::time::timeout(PATIENCE, proved).await.map_err(|_| self.silent(PATIENCE))?
+        tokio::time::timeout(RESPONSE_TIMEOUT, proved)
+            .await
+            .map_err(|_| self.timed_out(RESPONSE_TIMEOUT))?
     }
 
     /// Returns the client with which to retry a request, if its response asks for a key.
@@ -57,7 +60,8 @@ impl Client {
         &self,
         response: &Response<Incoming>,
     ) -> Outcome<Option<Self>> {
-        let challenge = response.headers().get(WWW_AUTHENTICATE).and_then(|it| it.to_str().ok());
+        let challenge =
+            response.headers().get(WWW_AUTHENTICATE).and_then(|value| value.to_str().ok());
         let realm = challenge.and_then(Realm::of_challenge);
         let Some(realm) = realm.filter(|_| response.status() == StatusCode::UNAUTHORIZED) else {
             return Ok(None);
@@ -68,6 +72,8 @@ impl Client {
             Failure::new(REFUSED, text)
         };
         let node = realm.address();
+        // The token is valid for the address in the challenge. Another process could relay the
+        // challenge of a node to obtain its token, so only that address may get it.
         if response.extensions().get::<SocketAddr>() != Some(&node) {
             return Err(rejected(&format!(
                 "the node listens on {node}. Through a tunnel or a proxy, run `seafoam keys token` \
@@ -99,6 +105,7 @@ impl Client {
         }
         let mut config: BTreeMap<String, String> = self.read_open("/config").await?;
         let path = config.remove("keys_file").filter(|path| !path.is_empty());
+        // The path is one on the node's machine.
         Ok(path.filter(|_| self.address.is_here()).map(KeySource::File))
     }
 

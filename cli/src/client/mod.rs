@@ -27,11 +27,11 @@ use serde::de::DeserializeOwned;
 use crate::outcome::{Failure, Outcome, REFUSED, UNREACHABLE, exit_of};
 use crate::show::print_json;
 
-/// Time for an answer, besides the time that the node itself may take for the request.
-const PATIENCE: Duration = Duration::from_secs(10);
+/// Timeout of a request, in addition to the time that the node itself may take for it.
+const RESPONSE_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Maximum size of an answer. A full table of members with the longest tags takes about half of it.
-const MAX_ANSWER_BYTES: usize = 64 << 20;
+const MAX_RESPONSE_BYTES: usize = 64 << 20;
 
 /// Bytes of a path segment or a query value that stand for themselves (RFC 3986, 2.3).
 const PLAIN: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'.').remove(b'_').remove(b'~');
@@ -50,7 +50,7 @@ pub struct Request {
     method: Method,
     path: String,
     body: Bytes,
-    patience: Duration,
+    time_limit: Duration,
 }
 
 impl Request {
@@ -72,7 +72,7 @@ impl Request {
     }
 
     pub fn new(method: Method, path: impl Into<String>) -> Self {
-        Self { method, path: path.into(), body: Bytes::new(), patience: PATIENCE }
+        Self { method, path: path.into(), body: Bytes::new(), time_limit: RESPONSE_TIMEOUT }
     }
 
     pub fn body(mut self, body: impl Into<Vec<u8>>) -> Self {
@@ -89,14 +89,14 @@ impl Request {
         self
     }
 
-    /// Gives the node this time for the request.
+    /// Sends this timeout to the node, and waits that much longer for the response.
     pub fn timeout(self, time: Duration) -> Self {
         self.query("timeout", [time.as_secs_f64()]).takes(time)
     }
 
     /// Waits longer for the answer, because the node itself may take this time.
     pub fn takes(mut self, time: Duration) -> Self {
-        self.patience = PATIENCE.saturating_add(time);
+        self.time_limit = RESPONSE_TIMEOUT.saturating_add(time);
         self
     }
 }
@@ -112,9 +112,9 @@ impl Client {
     /// # Errors
     /// `UNREACHABLE` without an answer; otherwise by the code of the error in the answer.
     pub async fn ask(&self, request: Request) -> Outcome<Bytes> {
-        let patience = request.patience;
+        let time_limit = request.time_limit;
         let answer = async { self.body(self.respond(request).await?).await };
-        tokio::time::timeout(patience, answer).await.map_err(|_| self.silent(patience))?
+        tokio::time::timeout(time_limit, answer).await.map_err(|_| self.timed_out(time_limit))?
     }
 
     /// Sends a request and reads the answer as JSON.
@@ -145,10 +145,15 @@ impl Client {
     ) -> Outcome<T> {
         let json = self.ask(request).await?;
         let response = self.parse(&json)?;
-        if as_json { print_json(&json) } else { for_people(&response) }.map(|()| response)
+        if as_json {
+            print_json(&json)?;
+        } else {
+            for_people(&response)?;
+        }
+        Ok(response)
     }
 
-    /// Does the same, but prints JSON without parsing it.
+    /// Sends a request, and prints the response unparsed as JSON, or with `for_people`.
     pub async fn print<T: DeserializeOwned>(
         &self,
         request: Request,
@@ -169,13 +174,14 @@ impl Client {
 
     /// Opens a stream of events.
     pub async fn events(&self, request: Request) -> Outcome<EventStream> {
-        match tokio::time::timeout(PATIENCE, self.respond(request)).await {
+        match tokio::time::timeout(RESPONSE_TIMEOUT, self.respond(request)).await {
             Ok(response) => Ok(EventStream::new(response?.into_body())),
-            Err(_) => Err(self.silent(PATIENCE)),
+            Err(_) => Err(self.timed_out(RESPONSE_TIMEOUT)),
         }
     }
 
-    /// Sends a request and returns a successful answer whose body may still be arriving.
+    /// Sends a request, and again with a token if the node asks for a key. Returns a successful
+    /// response, whose body may still be arriving.
     async fn respond(&self, request: Request) -> Outcome<Response<Incoming>> {
         let mut response = self.send(&request).await?;
         if let Some(proved) = self.with_key_token(&response).await? {
@@ -189,6 +195,7 @@ impl Client {
         sent.await.map_err(|error| unreachable(&self.address, &error))
     }
 
+    /// Converts a response with an error status to a failure.
     async fn successful(&self, response: Response<Incoming>) -> Outcome<Response<Incoming>> {
         let status = response.status();
         if status.is_success() {
@@ -198,12 +205,12 @@ impl Client {
     }
 
     async fn body(&self, response: Response<Incoming>) -> Outcome<Bytes> {
-        let body = Limited::new(response.into_body(), MAX_ANSWER_BYTES).collect().await;
+        let body = Limited::new(response.into_body(), MAX_RESPONSE_BYTES).collect().await;
         body.map(|body| body.to_bytes()).map_err(|error| {
             let what = if error.is::<LengthLimitError>() {
                 format!(
                     "answers with more than {} MiB: is it a seafoam node?",
-                    MAX_ANSWER_BYTES >> 20
+                    MAX_RESPONSE_BYTES >> 20
                 )
             } else {
                 format!("broke the connection: {error}")
@@ -212,22 +219,23 @@ impl Client {
         })
     }
 
+    /// Returns the failure for an error response, with advice if the cause is known.
     fn refused(&self, status: StatusCode, body: &[u8]) -> Failure {
         let Ok(Refusal { error }) = serde_json::from_slice(body) else {
             let text = format!("{} answers {status}: is it a seafoam node?", self.address);
             return Failure::new(REFUSED, text);
         };
-        let cure = match (status, &self.token) {
+        let advice = match (status, &self.token) {
             (StatusCode::UNAUTHORIZED, None) => "; name the file with its token in --token-file",
             (StatusCode::UNAUTHORIZED, Some(_)) => "; the token in --token-file is not the node's",
             _ if error.code == "not_found" => "; the node may be older than this command",
             _ => "",
         };
-        Failure::new(exit_of(&error.code), format!("{}{cure}", error.message))
+        Failure::new(exit_of(&error.code), format!("{}{advice}", error.message))
     }
 
-    fn silent(&self, patience: Duration) -> Failure {
-        let text = format!("{} did not answer within {} s", self.address, patience.as_secs());
+    fn timed_out(&self, time_limit: Duration) -> Failure {
+        let text = format!("{} did not answer within {} s", self.address, time_limit.as_secs());
         Failure::new(UNREACHABLE, text)
     }
 }

@@ -105,7 +105,7 @@ pub struct Problem {
     pub state: String,
     pub title: String,
     pub detail: String,
-    /// `None` if it passes by itself.
+    /// `None` if the problem resolves by itself.
     pub fix: Option<String>,
     /// Whether it explains why nobody leads.
     pub blocks_election: bool,
@@ -117,6 +117,7 @@ impl Members {
         self.stuck_groups.get(&node.name).map_or(&[], Vec::as_slice)
     }
 
+    /// Returns whether a member is silent, has a one-way link, or does not read from a group.
     pub fn is_troubled(&self, node: &Node) -> bool {
         node.is_silent()
             || self.links.contains_key(&node.name)
@@ -155,7 +156,8 @@ pub struct Member {
 }
 
 impl Member {
-    /// Returns the difference of keys, unless the process or its host is known to be down.
+    /// Returns the mismatch of keys that explains the silence of the member, unless its process or
+    /// host is known to be down.
     pub fn blocking_key(&self) -> Option<&str> {
         let is_down =
             self.why.as_ref().is_some_and(|why| ["gone", "silent"].contains(&why.verdict()));
@@ -188,6 +190,7 @@ impl Why {
         let hints = || self.witness_hints.iter().chain([&self.own_hint]);
         let votes = |hint: &&str| hints().filter(|each| each == hint).count();
         let found = ["silent", "hung", "gone"].into_iter().filter(|hint| votes(hint) > 0);
+        // `max_by_key` returns the last of equal elements.
         found.max_by_key(votes).unwrap_or("none")
     }
 }
@@ -245,7 +248,7 @@ pub struct Reply {
     /// In base64.
     #[serde(default)]
     pub bytes: String,
-    /// The same, if it is UTF-8.
+    /// The payload as text, if it is UTF-8.
     #[serde(default)]
     pub text: Option<String>,
     #[serde(default)]

@@ -9,7 +9,7 @@ use hyper::body::Incoming;
 use crate::outcome::{Failure, Outcome, UNREACHABLE};
 
 /// Longest silence of a living endpoint, which sends a comment every 10 s.
-const SILENCE: Duration = Duration::from_secs(30);
+const IDLE_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// Maximum size of an event. The largest one is a message of 64 KiB in base64 and as text.
 const MAX_EVENT_BYTES: usize = 1 << 20;
@@ -35,7 +35,7 @@ impl EventStream {
                 return Ok(data);
             }
             let ended = |why: String| Failure::new(UNREACHABLE, format!("no more events: {why}"));
-            let frame = tokio::time::timeout(SILENCE, self.body.frame()).await;
+            let frame = tokio::time::timeout(IDLE_TIMEOUT, self.body.frame()).await;
             match frame.map_err(|_| ended("the node has fallen silent".to_owned()))? {
                 Some(Ok(frame)) => {
                     self.lines.buffer.extend_from_slice(frame.data_ref().map_or(&[], |data| data));
@@ -47,7 +47,7 @@ impl EventStream {
     }
 }
 
-/// Bytes that have arrived, and the event of which they are the end.
+/// Splits the received bytes into events.
 #[derive(Default)]
 struct Lines {
     buffer: Vec<u8>,
@@ -64,7 +64,8 @@ impl Lines {
             let line = line.trim_end_matches(['\r', '\n']);
             if let Some(data) = line.strip_prefix("data:") {
                 self.data.extend([data.strip_prefix(' ').unwrap_or(data), "\n"]);
-            } else if line.is_empty() && self.data.pop().is_some() {
+            } else if line.is_empty() && !self.data.is_empty() {
+                self.data.pop(); // the last line end is not part of the data
                 return Ok(Some(std::mem::take(&mut self.data)));
             }
         }

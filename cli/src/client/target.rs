@@ -62,7 +62,7 @@ impl Target {
                 {
                     return config.get("cluster_name").is_some_and(|name| name != wanted);
                 }
-                if_node(client.address).await.is_none()
+                probe_node(client.address).await.is_none()
             }
             Err(failure) => failure.exit == UNREACHABLE,
         }
@@ -92,15 +92,17 @@ impl Target {
         self.search(usize::MAX).await
     }
 
+    /// Returns clients of up to `most` nodes, in the order of their ports, and at least one.
     async fn search(&self, most: usize) -> Outcome<Vec<Client>> {
         let (endpoints, token) = (self.endpoints()?, self.token()?);
         let client = |address| Client { address, token: token.clone(), keys: None };
         if let [address] = endpoints.all() {
             return Ok(vec![client(address.clone())]);
         }
-        let probe = |address: &Address| tokio::spawn(if_node(address.clone()));
+        let spawn_probe = |address: &Address| tokio::spawn(probe_node(address.clone()));
+        let probes: Vec<_> = endpoints.all().iter().map(spawn_probe).collect();
         let mut found = Vec::new();
-        for probe in endpoints.all().iter().map(probe).collect::<Vec<_>>() {
+        for probe in probes {
             if found.len() < most {
                 found.extend(probe.await.ok().flatten().map(client));
             }
@@ -135,7 +137,7 @@ impl Target {
 
 /// Returns the address if a node answers there. Another program can have the port, so the request
 /// carries no token.
-async fn if_node(address: Address) -> Option<Address> {
+async fn probe_node(address: Address) -> Option<Address> {
     let client = Client { address, token: None, keys: None };
     let answer = tokio::time::timeout(SEARCH_TIME, client.ask(Request::get("/healthz"))).await;
     (answer.ok()?.ok()? == "ok\n").then_some(client.address)

@@ -56,6 +56,7 @@ impl<'text> File<'text> {
             }
             let at = key.span().start;
             let text = self.text(name, value)?;
+            // Check the value even if an option or the environment overrides it.
             let mut checked = Config::new();
             checked.set(name, &text).map_err(|error| self.refused(at, error.message()))?;
             if name == "keys" {
@@ -80,6 +81,7 @@ impl<'text> File<'text> {
                 "this file has the database's password, and {why}; or use arbiter_password_file"
             );
             let failure = self.refused(value.span().start, &why);
+            // With older `defaults` this is only a warning, so that existing setups keep starting.
             if config.policy().reject_unsafe_setups {
                 return Err(failure);
             }
@@ -119,6 +121,7 @@ impl<'text> File<'text> {
         }
     }
 
+    /// Converts the table `[tags]` to text.
     fn tags(&self, pairs: &DeTable<'_>) -> Outcome<String> {
         let (mut tags, mut all) = (BTreeMap::new(), String::new());
         for (key, value) in pairs {
@@ -135,6 +138,7 @@ impl<'text> File<'text> {
                 return Err(self.refused(at, &why));
             }
             tags.insert(key, text);
+            // Convert after each tag, so that an error names its line.
             all = tags_text(&tags).map_err(|error| self.refused(at, error.message()))?;
         }
         Ok(all)
@@ -170,6 +174,7 @@ impl<'text> File<'text> {
         table.iter().map(reaction).collect()
     }
 
+    /// Returns an error that names the file, and the line of the byte offset `at`.
     fn refused(&self, at: usize, why: &str) -> Failure {
         Failure::usage(format!("{}:{}: {why}", self.name, line(self.text, at)))
     }
@@ -188,6 +193,7 @@ fn word(value: &DeValue<'_>) -> Result<String, String> {
     value.as_str().map(str::to_owned).ok_or_else(|| "takes a list of texts".to_owned())
 }
 
+/// Returns the number of the line with the byte offset `at`, from 1.
 fn line(text: &str, at: usize) -> usize {
     1 + text.bytes().take(at).filter(|byte| *byte == b'\n').count()
 }
@@ -219,7 +225,7 @@ mod tests {
         assert_eq!((settings.listen_port, settings.insecure), (9999, true));
         assert_eq!(settings.initial_hosts, ["a:1", "b"]);
         assert_eq!(settings.tags.get("weight").map(String::as_str), Some("3"));
-        let commands: Vec<_> = reactions.into_iter().map(|it| it.command).collect();
+        let commands: Vec<_> = reactions.into_iter().map(|reaction| reaction.command).collect();
         assert_eq!(commands, [["./notify", "a b"], ["run", "x y"]]);
     }
 

@@ -39,8 +39,8 @@ pub struct Loaded {
     pub config: Config,
     /// Programs that the file wants to run on events.
     pub reactions: Vec<Reaction>,
-    /// Set if `admin_address` comes from the environment, and so may be that of another node: the
-    /// value of the file, or an empty text.
+    /// The endpoint to use if `admin_address` is in use. It is set if that address comes from the
+    /// environment, and so may be that of another node. It is the value of the file, or empty.
     pub spare_endpoint: Option<String>,
 }
 
@@ -52,26 +52,27 @@ impl Source {
     pub fn load(&self) -> Outcome<Loaded> {
         let mut config = self.flags.config()?;
         let has_option = config.given().any(|key| key == ENDPOINT_KEY);
-        let (mut reactions, mut own_endpoint) = (Vec::new(), String::new());
+        let (mut reactions, mut file_endpoint) = (Vec::new(), String::new());
         if let Some(path) = &self.config {
             let shown = path.display().to_string();
             let text = input::file(path)
                 .map_err(|why| Failure::usage(format!("cannot read {shown}: {why}")))?;
             let file = file::File::parse(&shown, &text, path)?;
             reactions = file.apply(&mut config)?;
-            own_endpoint = file.string(ENDPOINT_KEY).unwrap_or_default().to_owned();
+            file_endpoint = file.string(ENDPOINT_KEY).unwrap_or_default().to_owned();
         }
-        let shared = variable(ADDRESS_VARIABLE);
-        let is_foreign = shared.as_deref().is_some_and(is_for_clients);
-        if is_foreign && !has_option {
-            config.set(ENDPOINT_KEY, &own_endpoint)?;
+        let env_endpoint = variable(ADDRESS_VARIABLE);
+        let is_only_for_clients = env_endpoint.as_deref().is_some_and(is_for_clients);
+        // The node cannot listen at the address of the variable, so the file decides.
+        if is_only_for_clients && !has_option {
+            config.set(ENDPOINT_KEY, &file_endpoint)?;
         }
         if let Err(error) = Config::from_env()
-            && !(is_foreign && error.is_caused_by(Cause::Key(ENDPOINT_KEY)))
+            && !(is_only_for_clients && error.is_caused_by(Cause::Key(ENDPOINT_KEY)))
         {
             return Err(Failure::usage(error.message()));
         }
-        let spare_endpoint = (shared.is_some() && !has_option).then_some(own_endpoint);
+        let spare_endpoint = (env_endpoint.is_some() && !has_option).then_some(file_endpoint);
         Ok(Loaded { config, reactions, spare_endpoint })
     }
 }

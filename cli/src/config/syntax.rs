@@ -14,8 +14,8 @@ pub fn explain(line: &str, message: &str) -> Option<String> {
     let value = value.trim_matches([' ', '\t', '\r']);
     // Up to the first quote or comment, nothing is the user's own text.
     let syntax = line.split(['"', '\'', '#']).next().unwrap_or(line);
-    if let Some(each) = syntax.chars().chain(value.chars().last()).find_map(lookalike) {
-        return Some(each);
+    if let Some(description) = syntax.chars().chain(value.chars().last()).find_map(lookalike) {
+        return Some(description);
     }
     if line.starts_with("```") {
         return Some("this line marks code in Markdown: remove it".to_owned());
@@ -26,12 +26,14 @@ pub fn explain(line: &str, message: &str) -> Option<String> {
     {
         return Some(backslashes(key));
     }
+    // A value without quotes or brackets that TOML rejects is probably an unquoted text.
     if !key.is_empty() && !value.is_empty() && !value.contains(['"', '\'', '[', '{']) {
         let is_valid = DeTable::parse(&format!("x = {value}")).is_ok();
         let value = value.split(" #").next().unwrap_or(value).trim_end();
         return (!is_valid && !value.starts_with('#')).then(|| unquoted(key, value));
     }
-    let is_number = ["float", "integer", "number", "boolean"].iter().any(|it| message.contains(it));
+    let is_number =
+        ["float", "integer", "number", "boolean"].iter().any(|word| message.contains(word));
     (is_number || message.contains("must be quoted")).then(|| {
         format!("{}each text needs quotes, as in [\"a\", \"b\"] or {{ a = \"b\" }}", named(key))
     })
@@ -43,6 +45,7 @@ pub fn backslashes(key: &str) -> String {
     format!("{key}a backslash between double quotes is an escape: use single quotes, 'C:\\path'")
 }
 
+/// Returns the prefix `key: ` of a message, or nothing if the key is unknown.
 fn named(key: &str) -> String {
     if key.is_empty() { String::new() } else { format!("{key}: ") }
 }
@@ -61,6 +64,7 @@ fn lookalike(each: char) -> Option<String> {
     Some(format!("the character U+{:04X} is {cure}", u32::from(each)))
 }
 
+/// Returns the message for a value without quotes.
 fn unquoted(name: &str, value: &str) -> String {
     let key = ALL_CONFIG_KEYS.iter().find(|key| key.name == name);
     if key.is_some_and(|key| key.accepts == Accepts::Bool) {

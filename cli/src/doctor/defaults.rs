@@ -17,7 +17,7 @@ pub fn of_configuration(settings: &AllSettings) -> Vec<Finding> {
 pub async fn of_running(node: &Running) -> Vec<Finding> {
     let headlines = node.table.health.iter().flat_map(|health| &health.headlines);
     let fallbacks = headlines.filter(|headline| headline.check == FALLBACK);
-    let mut findings = Vec::from_iter(fallbacks.map(fallback));
+    let mut findings: Vec<_> = fallbacks.map(fallback).collect();
     if node.subject.get("defaults").is_empty() {
         return findings; // the node is older than this key
     }

@@ -55,6 +55,7 @@ impl Finding {
     }
 }
 
+/// Breaks a text at spaces into lines of at most `width` characters, unless a word is longer.
 fn wrapped(text: &str, width: usize) -> Vec<String> {
     let mut lines = vec![String::new()];
     for word in printable(text).split(' ') {

@@ -20,6 +20,8 @@ pub fn addresses(subject: &Subject, members: &[SocketAddr], is_running: bool) ->
     let listen = subject.listen_ip();
     if listen.is_loopback() {
         let text = format!("listen_ip = {listen}: other machines cannot reach this node");
+        // Loopback is fine for a cluster on one machine. A configuration without any member shows
+        // no such intent.
         let is_intended = (is_running || !members.is_empty())
             && members.iter().all(|member| member.ip().is_loopback());
         let cure = "set listen_ip to 0.0.0.0, unless all members run on this machine";

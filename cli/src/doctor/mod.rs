@@ -81,7 +81,7 @@ impl Doctor {
             report.add([Finding::problem("subject", text, cure)])?;
         } else {
             let neighbour =
-                nodes.iter().find(|it| it.subject.get("cluster_name") == settings.cluster_name);
+                nodes.iter().find(|node| node.subject.get("cluster_name") == settings.cluster_name);
             let table = neighbour.map_or(&[][..], |node| &node.table.members);
             self.examine_configuration(&config, &settings, table, &mut report).await?;
             if let Some(node) = nodes.first().filter(|_| self.admin.is_some()) {
@@ -131,6 +131,7 @@ impl Doctor {
         Ok(nodes)
     }
 
+    /// Tests a running node, which sends the pings from its own port.
     async fn examine_running(&self, node: &Running, report: &mut Report) -> Outcome<()> {
         let Running { client, subject, table } = node;
         let (name, is_here) = (&table.local, client.address.is_here());
@@ -139,11 +140,13 @@ impl Doctor {
         report.add([Finding::note("subject", text)])?;
         let own = table.members.iter().find(|member| member.name == *name).and_then(Node::socket);
         let mut targets = self.targets(subject, &table.members).await;
+        // The node can be one of its own seeds.
         targets.addresses.retain(|at| Some(*at) != own && !(is_here && subject.listens_on(*at)));
         let Targets { addresses, findings, .. } = targets;
         let has_peers = subject.get("peers_enabled") != "false";
         report.add((is_here && has_peers).then(|| host::addresses(subject, &addresses, true)))?;
         report.add(host::settings(subject).into_iter().chain(findings))?;
+        // TCP is tested from this host, so the result counts only for a node on it.
         let mut reached = None;
         if is_here {
             let (findings, accepting) = reach::check(&addresses, subject).await;
@@ -151,7 +154,8 @@ impl Doctor {
             reached = Some(accepting);
         }
         let with_tcp = |at: &SocketAddr| (*at, reached.as_ref().map(|all| all.contains(at)));
-        report.add(pings::check(node, &Vec::from_iter(addresses.iter().map(with_tcp))).await)?;
+        let ping_targets: Vec<_> = addresses.iter().map(with_tcp).collect();
+        report.add(pings::check(node, &ping_targets).await)?;
         report.add(running::check(node).await)?;
         report.add(defaults::of_running(node).await)?;
         let untested = match (addresses.is_empty(), is_here) {
@@ -166,7 +170,8 @@ impl Doctor {
         report.add([Finding::note("untested", format!("not tested: {untested}"))])
     }
 
-    /// `table` has the members that another node of the cluster knows, to look up names.
+    /// Tests a configuration with a trial member. `table` has the members that another node of the
+    /// cluster knows, to look up names.
     async fn examine_configuration(
         &self,
         config: &Config,
@@ -223,7 +228,8 @@ impl Doctor {
     }
 }
 
-/// Returns whether a key is set that says more than where to find a node.
+/// Returns whether the configuration has a setting of a node, and not only the address of an
+/// endpoint.
 fn describes_a_node(config: &Config) -> bool {
     let is_descriptive = |name: &str| !name.starts_with("admin_") && name != "defaults";
     ALL_CONFIG_KEYS.iter().any(|key| is_descriptive(key.name) && config.is_given(key.name))

@@ -20,6 +20,7 @@ pub async fn check(node: &Running, targets: &[(SocketAddr, Option<bool>)]) -> Ve
     let probe = if may_use_tcp { "pings" } else { "UDP" };
     let start = |&(at, accepts): &(SocketAddr, Option<bool>)| {
         let there = node.table.members.iter().filter(|member| member.socket() == Some(at));
+        // Several processes can have had this address. Prefer the one that may still run.
         let member = there.max_by_key(|member| (member.is_healthy(), member.is_silent()));
         tokio::spawn(examine(node.client.clone(), member.cloned(), (at, accepts), port, probe))
     };
@@ -41,6 +42,7 @@ async fn examine(
         let text = format!("{at} is not in the member table of the node");
         let cure = "give both the same cluster_name and the same keys (or none), and list one in \
                     initial_hosts of the other; or it is another program";
+        // A failed TCP connection has its own finding already.
         return (accepts != Some(false)).then(|| Finding::problem("membership", text, cure));
     };
     let shown = if name == at.to_string() { name.clone() } else { format!("{name} ({at})") };

@@ -10,7 +10,7 @@ use super::finding::{Finding, Verdict};
 use super::subject::Subject;
 
 /// Time for a TCP connection, within which its first packet is repeated once.
-const PATIENCE: Duration = Duration::from_secs(3);
+const CONNECT_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// Checks addresses, and returns those that accept connections.
 pub async fn check(addresses: &[SocketAddr], subject: &Subject) -> (Vec<Finding>, Vec<SocketAddr>) {
@@ -30,7 +30,7 @@ pub async fn check(addresses: &[SocketAddr], subject: &Subject) -> (Vec<Finding>
 async fn connect(at: SocketAddr) -> Finding {
     let check = "tcp";
     let begin = Instant::now();
-    match tokio::time::timeout(PATIENCE, TcpStream::connect(at)).await {
+    match tokio::time::timeout(CONNECT_TIMEOUT, TcpStream::connect(at)).await {
         Ok(Ok(_)) => {
             let millis = begin.elapsed().as_secs_f64() * 1000.0;
             Finding::ok(check, format!("{at} accepts TCP connections, in {millis:.1} ms"))
@@ -55,10 +55,11 @@ async fn connect(at: SocketAddr) -> Finding {
 
 /// Compares the size of datagrams with what the first network on the way carries. Sends nothing.
 fn packet_size(at: SocketAddr, subject: &Subject) -> Option<Finding> {
-    let own: SocketAddr = if at.is_ipv4() { ([0; 4], 0).into() } else { ([0; 16], 0).into() };
-    let socket = UdpSocket::bind(own).ok()?;
+    let any_address: SocketAddr =
+        if at.is_ipv4() { ([0; 4], 0).into() } else { ([0; 16], 0).into() };
+    let socket = UdpSocket::bind(any_address).ok()?;
     socket.connect(at).ok()?;
-    let headers = if at.is_ipv4() { 28 } else { 48 };
+    let headers = if at.is_ipv4() { 28 } else { 48 }; // IP and UDP
     let (mtu, size) = (seafoam_os::path_mtu(&socket)?, subject.number("max_datagram_bytes")?);
     (size + headers > mtu).then(|| {
         Finding::problem(

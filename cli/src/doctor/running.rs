@@ -18,7 +18,7 @@ const WATCH_INTERVAL: Duration = Duration::from_millis(250);
 type Stats = BTreeMap<String, u64>;
 
 /// Counters that rise when nodes do not meet, with the reason and the cure.
-const TELLING: [(&str, &str, &str); 6] = [
+const FAULT_COUNTERS: [(&str, &str, &str); 6] = [
     (
         "dropped_foreign_cluster",
         "packets of nodes with another cluster_name",
@@ -52,7 +52,7 @@ pub async fn check(node: &Running) -> Vec<Finding> {
         Ok(both) => both,
         Err(error) => return vec![Finding::problem("running node", error.message, "read its log")],
     };
-    let mut findings = read(&before, &stats);
+    let mut findings = judge_counters(&before, &stats);
     let max_members = node.subject.number("max_members");
     findings.extend(max_members.and_then(|most| full_table(&stats, most.into())));
     findings.extend(node.table.problems.iter().map(reported));
@@ -61,7 +61,7 @@ pub async fn check(node: &Running) -> Vec<Finding> {
         findings.push(Finding::ok("arbiter", "the running node reports no failure of the arbiter"));
     }
     findings.extend(open_endpoint(&node.subject));
-    let linked = Vec::from_iter(node.table.links.keys());
+    let linked: Vec<_> = node.table.links.keys().collect();
     if !linked.is_empty() {
         let text = format!("the running node has a one-way link to {}", list(&linked, 4));
         findings.push(Finding::problem("links", text, "check firewalls and routes on both hosts"));
@@ -80,10 +80,11 @@ fn open_endpoint(subject: &Subject) -> Option<Finding> {
     is_open.then(|| Finding::note("endpoint", text))
 }
 
-/// Converts what the node has found itself. What passes by itself is only a note.
+/// Converts a problem that the node has found itself. One that resolves by itself is only a note.
 fn reported(Problem { check, state, title, detail, fix, .. }: &Problem) -> Finding {
-    let known =
-        ["election", "voters", "voter lists", "claims", "jobs"].into_iter().find(|it| it == check);
+    let known = ["election", "voters", "voter lists", "claims", "jobs"]
+        .into_iter()
+        .find(|name| name == check);
     let (check, text) = (known.unwrap_or("running node"), format!("{title}: {detail}"));
     match fix {
         // The work is being done, by another member or by a later run.
@@ -96,14 +97,15 @@ fn reported(Problem { check, state, title, detail, fix, .. }: &Problem) -> Findi
 }
 
 /// Returns the statistics at the start and at the end of a watch. The watch ends early when every
-/// counter of [`TELLING`] is either 0 or has risen.
+/// counter of [`FAULT_COUNTERS`] is either 0 or has risen.
 async fn watch(node: &Running) -> Outcome<(Stats, Stats)> {
     let before: Stats = node.client.get("/stats").await?;
     let (began, mut now) = (Instant::now(), before.clone());
     let is_undecided = |now: &Stats, name: &str| {
         before.get(name).is_some_and(|count| *count > 0 && now.get(name) == Some(count))
     };
-    while TELLING.iter().any(|(name, ..)| is_undecided(&now, name)) && began.elapsed() < WATCH_TIME
+    while FAULT_COUNTERS.iter().any(|(name, ..)| is_undecided(&now, name))
+        && began.elapsed() < WATCH_TIME
     {
         tokio::time::sleep(WATCH_INTERVAL).await;
         now = node.client.get("/stats").await?;
@@ -128,8 +130,8 @@ pub fn differences(node: &Running, config: &Config, given: &Subject) -> Vec<Find
         .collect()
 }
 
-/// Returns a problem if the running node has no room for another member. DEAD members and those that
-/// have left make room.
+/// Returns a problem if the member table is full. Members that are dead or have left do not count,
+/// because new ones replace them.
 fn full_table(stats: &Stats, max_members: u64) -> Option<Finding> {
     let count = |name: &str| stats.get(name).copied().unwrap_or(0);
     let healthy = count("members_alive") + count("members_suspected");
@@ -144,10 +146,12 @@ fn full_table(stats: &Stats, max_members: u64) -> Option<Finding> {
     Some(Finding::problem("member table", text, "raise max_members on all nodes"))
 }
 
-fn read(before: &Stats, stats: &Stats) -> Vec<Finding> {
+/// Returns the findings for the statistics. A fault counter is a problem only if it has risen since
+/// `before`.
+fn judge_counters(before: &Stats, stats: &Stats) -> Vec<Finding> {
     let count = |name: &str| stats.get(name).copied().unwrap_or(0);
-    let telling = TELLING.iter().filter(|(name, ..)| count(name) > 0);
-    let mut findings: Vec<_> = telling
+    let raised = FAULT_COUNTERS.iter().filter(|(name, ..)| count(name) > 0);
+    let mut findings: Vec<_> = raised
         .map(|(name, what, cure)| {
             let text = format!(
                 "since its start, the running node has seen {} {what} ({name})",
@@ -195,8 +199,8 @@ mod tests {
     fn programs_that_do_not_read_are_a_problem() {
         let examined = |stuck| {
             let stats = Stats::from([("group_members_stuck".to_owned(), stuck)]);
-            let found = read(&stats, &stats);
-            found.into_iter().map(|it| (it.check, it.result)).collect::<Vec<_>>()
+            let found = judge_counters(&stats, &stats);
+            found.into_iter().map(|finding| (finding.check, finding.result)).collect::<Vec<_>>()
         };
         let healthy = ("running node", Verdict::Ok);
         assert_eq!(examined(0), [healthy]);
@@ -205,10 +209,11 @@ mod tests {
 
     #[test]
     fn only_a_counter_that_still_rises_is_a_problem() {
-        for (name, ..) in TELLING {
+        for (name, ..) in FAULT_COUNTERS {
             let stats = |count| Stats::from([(name.to_owned(), count)]);
             let results = |before, now| {
-                Vec::from_iter(read(&stats(before), &stats(now)).iter().map(|it| it.result))
+                let findings = judge_counters(&stats(before), &stats(now));
+                findings.iter().map(|finding| finding.result).collect::<Vec<_>>()
             };
             assert_eq!(results(0, 0), [Verdict::Ok]);
             assert_eq!(results(3, 3), [Verdict::Note]);

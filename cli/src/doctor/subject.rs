@@ -82,6 +82,7 @@ impl Running {
     pub fn is_described_by(&self, config: &Config, settings: &AllSettings) -> bool {
         let given = Subject::of(settings);
         let agrees = |key| !config.is_given(key) || given.get(key) == self.subject.get(key);
+        // Port 0 matches no node by itself, so another setting must identify the node.
         let has_port = match settings.listen_port {
             0 => config.is_given("name") || config.given().any(|key| key == "admin_address"),
             _ => settings.listen_ports.contains(&self.subject.port()),

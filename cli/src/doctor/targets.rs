@@ -57,8 +57,9 @@ impl<'a> Targets<'a> {
     /// Adds the members in trouble, the seeds, and some healthy members.
     pub async fn add_usual(&mut self) {
         let table = self.table;
-        let silent = table.iter().filter(|node| node.is_silent()).filter_map(Node::socket);
-        silent.for_each(|at| self.add(at));
+        for at in table.iter().filter(|node| node.is_silent()).filter_map(Node::socket) {
+            self.add(at);
+        }
         let mut seeds = self.subject.seeds();
         seeds.sort_unstable();
         seeds.dedup();
@@ -116,6 +117,7 @@ impl<'a> Targets<'a> {
         }
     }
 
+    /// Resolves `host[:port]`, and adds its addresses of the family on which the node listens.
     async fn add_host(&mut self, text: &str) {
         let Some((host, port)) = split_host(text) else {
             let text = format!("{text:?} is neither a member nor an address");
@@ -125,7 +127,7 @@ impl<'a> Targets<'a> {
         let found: Vec<_> = match lookup_host((host, port.unwrap_or(0))).await {
             Ok(found) => found.collect(),
             Err(error) => {
-                let names = Vec::from_iter(near(self.table, host).iter().map(|node| &node.name));
+                let names: Vec<_> = near(self.table, host).iter().map(|node| &node.name).collect();
                 let is_typo = text == self.argument && names.iter().all(|name| *name != host);
                 let cure = if names.is_empty() || !is_typo {
                     "correct the name or the DNS; in Kubernetes set publishNotReadyAddresses"
@@ -139,6 +141,7 @@ impl<'a> Targets<'a> {
         };
         let listen_ip = self.subject.listen_ip();
         let is_usable = |at: &SocketAddr| at.is_ipv4() == listen_ip.is_ipv4();
+        // An IP address needs a finding only if it is of the wrong family.
         if host.parse::<IpAddr>().is_err() || !found.iter().any(is_usable) {
             let finding = resolved(host, &found, listen_ip);
             if !self.findings.contains(&finding) {
@@ -161,6 +164,7 @@ impl<'a> Targets<'a> {
     }
 }
 
+/// Returns the finding about the addresses of a host name.
 fn resolved(host: &str, found: &[SocketAddr], listen_ip: IpAddr) -> Finding {
     let shown: Vec<_> = found.iter().map(|at| at.ip().to_string()).collect();
     let text = format!("{host} resolves to {}", shown.join(", "));

@@ -51,10 +51,10 @@ pub async fn check(
     }
     match joined {
         Ok(()) => findings.extend(observed(&cluster, settings, port, time).await),
-        Err(error) if members.is_empty() || is_refusal(&error) => {
+        Err(error) if members.is_empty() || is_table_full(&error) => {
             findings.push(not_joined(&error));
         }
-        Err(_) => {}
+        Err(_) => {} // the findings of the pings explain it
     }
     member::stop(&cluster).await;
     findings
@@ -81,7 +81,7 @@ pub async fn check_arbiter(
     if !settings.policy().read_only_doctor {
         findings.push(claim_at_arbiter(&cluster).await);
     }
-    let _ = cluster.settled(JOIN_TIMEOUT).await; // the members show how it has ended
+    let _ = cluster.settled(JOIN_TIMEOUT).await; // the member table shows the result
     if cluster.healthy_nodes().is_ok_and(|nodes| nodes.len() > 1) {
         tokio::time::sleep(time).await;
         let port = cluster.local_node().map_or(0, |node| node.port);
@@ -94,7 +94,8 @@ pub async fn check_arbiter(
     findings
 }
 
-/// Fails if the trial member must not start, because it would fail or create the table.
+/// Checks the arbiter without changing it. Returns `Err` if the trial member must not start,
+/// because it would fail or create the table.
 async fn inspect_arbiter(settings: &AllSettings) -> Result<Finding, Finding> {
     let check = tokio::time::timeout(ARBITER_TIMEOUT, unstable::check_arbiter(settings)).await;
     let silent = |_| Err(format!("no response within {} s", ARBITER_TIMEOUT.as_secs()));
@@ -117,7 +118,7 @@ async fn inspect_arbiter(settings: &AllSettings) -> Result<Finding, Finding> {
     }
 }
 
-/// A claim needs all permissions that a node needs.
+/// Tests the arbiter with a claim, which needs all the permissions that a node needs.
 async fn claim_at_arbiter(cluster: &Cluster) -> Finding {
     let name = format!("seafoam doctor {} {}", std::process::id(), seafoam::now_millis());
     match cluster.claim_with(&name, Some(ARBITER_TIMEOUT * 2), Some(ARBITER_TIMEOUT)).await {
@@ -134,7 +135,7 @@ async fn start(
     settings: &Settings,
     seeds: Vec<String>,
 ) -> Result<Cluster, Finding> {
-    member::start(of_trial(config, settings, seeds)).await.map_err(|error| {
+    member::start(trial_config(config, settings, seeds)).await.map_err(|error| {
         let cure = "correct it; the node does not start with this configuration";
         Finding::problem("start", error.message, cure)
     })
@@ -151,9 +152,9 @@ async fn observed(
     let nodes: Vec<&Node> = nodes.iter().map(AsRef::as_ref).collect();
     // Only the error of `ready` shows that others refuse this node.
     let refusal = cluster.ready(nodes.len() + 1, false, Duration::ZERO).await.err();
-    let mut findings = match refusal.filter(is_refusal) {
+    let mut findings = match refusal.filter(is_table_full) {
         Some(error) => vec![not_joined(&error)],
-        None => Vec::from_iter(inbound(cluster, port, time)),
+        None => inbound(cluster, port, time).into_iter().collect(),
     };
     if lacks_udp(cluster) {
         let text = "UDP does not reach all members, so the trial member uses TCP instead";
@@ -170,20 +171,20 @@ fn lacks_udp(cluster: &Cluster) -> bool {
     cluster.all_stats().is_ok_and(|stats| stats.links_without_udp > 0)
 }
 
-fn is_refusal(error: &Error) -> bool {
+fn is_table_full(error: &Error) -> bool {
     error.is_caused_by(Cause::TableFull)
 }
 
 fn not_joined(error: &Error) -> Finding {
     let text = format!("the trial member has not joined: {}", error.message());
-    if is_refusal(error) {
+    if is_table_full(error) {
         return Finding::problem("member table", text, "raise max_members on all nodes");
     }
     Finding::problem("membership", text, "check the seeds, cluster_name and the keys")
 }
 
 /// Returns the configuration of the trial: as the node's, but without anything that others rely on.
-fn of_trial(config: &Config, settings: &Settings, seeds: Vec<String>) -> Config {
+fn trial_config(config: &Config, settings: &Settings, seeds: Vec<String>) -> Config {
     let mut config = config.clone();
     for (key, value) in [("admin_address", ""), ("advertise_address", "")] {
         let _ = config.set(key, value); // an empty text is accepted
@@ -201,6 +202,8 @@ fn of_trial(config: &Config, settings: &Settings, seeds: Vec<String>) -> Config 
         .log_level("off")
 }
 
+/// Returns the finding for a ping from the trial member's `port`. `answered` is the round-trip
+/// time.
 fn udp(at: SocketAddr, port: u16, answered: Option<f64>, joined: bool) -> Finding {
     match (answered, joined) {
         (Some(millis), _) => {
@@ -240,6 +243,7 @@ fn inbound(cluster: &Cluster, port: u16, time: Duration) -> Option<Finding> {
     ))
 }
 
+/// Checks that no member on another host has the configured name.
 fn own_name(settings: &Settings, nodes: &[&Node]) -> Option<Finding> {
     let name = settings.name.as_ref()?;
     let own = if_addrs::get_if_addrs().unwrap_or_default();

@@ -56,8 +56,11 @@ impl Forget {
         if self.dead {
             return Ok(members.iter().filter(|node| node.status == "dead").collect());
         }
-        let mut chosen =
-            self.members.iter().map(|text| ended(members, text)).collect::<Outcome<Vec<_>>>()?;
+        let mut chosen = self
+            .members
+            .iter()
+            .map(|text| forgettable(members, text))
+            .collect::<Outcome<Vec<_>>>()?;
         chosen.sort_by_key(|node| &node.name);
         chosen.dedup();
         Ok(chosen)
@@ -65,7 +68,7 @@ impl Forget {
 }
 
 /// Returns the one member that a text means, if it is not healthy.
-fn ended<'a>(members: &'a [Node], text: &str) -> Outcome<&'a Node> {
+fn forgettable<'a>(members: &'a [Node], text: &str) -> Outcome<&'a Node> {
     let (healthy, ended): (Vec<_>, Vec<_>) =
         matching(members, text).into_iter().partition(|node| node.is_healthy());
     match (&*ended, healthy.first()) {
@@ -76,7 +79,7 @@ fn ended<'a>(members: &'a [Node], text: &str) -> Outcome<&'a Node> {
             Err(Failure::new(NO, format!("{name} is {status}: {rule}")))
         }
         _ => {
-            let names = list(&Vec::from_iter(ended.iter().map(|node| &node.name)), 4);
+            let names = list(&ended.iter().map(|node| &node.name).collect::<Vec<_>>(), 4);
             Err(Failure::usage(format!("{text:?} matches {names}: give their names, or --dead")))
         }
     }

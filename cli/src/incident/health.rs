@@ -25,7 +25,7 @@ pub struct Health {
 }
 
 impl Health {
-    /// `all` must be the whole table of the node.
+    /// Returns the node's judgement. `all` must be its whole member table.
     pub async fn ask(client: &Client, all: &Members) -> Outcome<Self> {
         let Judgement { state, leader, headlines } = match &all.health {
             Some(judgement) => judgement.clone(),
@@ -93,7 +93,7 @@ async fn judge_older_node(client: &Client, all: &Members) -> Outcome<Judgement> 
         title,
         detail,
     };
-    let headlines = Vec::from_iter(observation.judge().into_iter().map(convert));
+    let headlines: Vec<_> = observation.judge().into_iter().map(convert).collect();
     let state = headlines.first().map(|worst| worst.state.clone()).unwrap_or_default();
     Ok(Judgement { state, leader: leader.map(|node| node.name), headlines })
 }

@@ -1,4 +1,4 @@
-//! Finds members by what people remember of them.
+//! Finds members by name, address or host, and suggests similar names.
 
 use crate::client::Node;
 use crate::outcome::{Failure, NO};
@@ -55,7 +55,7 @@ mod tests {
                 {"name": "web-2", "ip": "fd00::1", "port": 2, "about": {"host": "rack7"}}]"#,
         )
         .expect("members");
-        Vec::from_iter(search(&members, text).iter().map(|node| &*node.name)).join(" ")
+        search(&members, text).iter().map(|node| &*node.name).collect::<Vec<_>>().join(" ")
     }
 
     #[test]

@@ -130,7 +130,7 @@ pub fn plain_table(all: &client::Members) -> Table {
     Table::of(&["NAME", "STATUS", "ROLE", "ADDRESS", "DC", "PING", "HEARD", "TAGS"], rows)
 }
 
-/// `voter` is the word for a voter that does not lead.
+/// Returns the text of the column ROLE. `voter` is the word for a voter that does not lead.
 pub fn role(node: &Node, voter: &str) -> String {
     match (&*node.rank, node.is_lighthouse) {
         ("leader", _) => "leader",
@@ -149,7 +149,8 @@ pub fn datacenter(node: &Node) -> String {
 }
 
 pub fn tags(node: &Node) -> String {
-    Vec::from_iter(node.tags.iter().map(|(key, value)| format!("{key}={value}"))).join(",")
+    let pairs: Vec<_> = node.tags.iter().map(|(key, value)| format!("{key}={value}")).collect();
+    pairs.join(",")
 }
 
 pub fn ping(node: &Node, is_local: bool) -> String {

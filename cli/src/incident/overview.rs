@@ -11,7 +11,7 @@ use crate::outcome::{NO, Outcome};
 use crate::show::{Cell, Screen, Style, Table, count, cut, span};
 
 /// Maximum number of members whose trouble is looked up. Each takes a request.
-const EXPLAINED: usize = 50;
+const MAX_EXPLAINED: usize = 50;
 /// Lines around the rows: health, heading, footer, and the prompt of the shell.
 const FRAME_LINES: usize = 4;
 
@@ -42,7 +42,7 @@ impl Overview {
         };
         selected.sort_by_urgency();
         let mut reasons = BTreeMap::new();
-        for node in selected.members.iter().filter(|node| node.is_silent()).take(EXPLAINED) {
+        for node in selected.members.iter().filter(|node| node.is_silent()).take(MAX_EXPLAINED) {
             match client.read::<Member>(Request::member(&node.name)).await {
                 Ok(member) => reasons.extend(member.why.map(|why| (node.name.clone(), why))),
                 Err(failure) if failure.exit == NO => {} // it was removed meanwhile
@@ -63,8 +63,8 @@ impl Overview {
     /// Returns the lines, with the durations of this moment. They fit the screen.
     pub fn render(&self, screen: Screen) -> String {
         let members = &self.selected.members;
-        let room = screen.height.map_or(usize::MAX, |lines| lines.saturating_sub(FRAME_LINES));
-        let (shown, hidden) = members.split_at(room.max(1).min(members.len()));
+        let max_rows = screen.height.map_or(usize::MAX, |lines| lines.saturating_sub(FRAME_LINES));
+        let (shown, hidden) = members.split_at(max_rows.max(1).min(members.len()));
         let mut table = Table::of(&HEADINGS, shown.iter().map(|node| self.row(node)));
         let omitted = table.omit_to_fit(&self.optional(), screen);
         let width = screen.width.unwrap_or(usize::MAX);
@@ -79,12 +79,13 @@ impl Overview {
         text
     }
 
-    /// During an upgrade, the versions matter more than usual.
+    /// Returns the columns to omit, the least important one first.
     fn optional(&self) -> [&'static str; 9] {
         let running = self.selected.members.iter().filter(|node| node.is_healthy());
         let versions = running.map(|node| node.about.as_ref().map(|about| &about.version));
         let mut optional = OPTIONAL;
         if versions.collect::<BTreeSet<_>>().len() > 1 {
+            // During an upgrade, SEAFOAM is omitted only after the next four columns.
             optional[..5].rotate_left(1);
         }
         optional

@@ -16,7 +16,7 @@ const TICK: Duration = Duration::from_secs(1);
 /// Number of ticks without an event after which the node is asked again, for its ping times.
 const TICKS_PER_REQUEST: u32 = 2;
 /// Time in which events are collected, because many arrive at once when a host fails.
-const COLLECT: Duration = Duration::from_millis(100);
+const DEBOUNCE: Duration = Duration::from_millis(100);
 
 /// Options of `seafoam watch`.
 #[derive(Args, Debug)]
@@ -49,7 +49,7 @@ impl Watch {
             } else {
                 self.print(&client).await?;
                 events.next().await?;
-                collect(&mut events).await?;
+                skip_burst(&mut events).await?;
             }
         }
     }
@@ -62,13 +62,14 @@ impl Watch {
         client.print(self.filter.request(), self.json, for_people).await
     }
 
+    /// Requests the members, and draws them until an event arrives or the ping times are old.
     async fn draw_until_stale(&self, client: &Client, events: &mut EventStream) -> Outcome<()> {
         let overview = Overview::ask(client, &self.filter).await?;
         for _ in 0..TICKS_PER_REQUEST {
             draw(&overview)?;
             if let Ok(event) = tokio::time::timeout(TICK, events.next()).await {
                 event?;
-                return collect(events).await;
+                return skip_burst(events).await;
             }
         }
         Ok(())
@@ -90,9 +91,9 @@ fn draw(overview: &Overview) -> Outcome<()> {
     write(format!("\x1b[H{lines}\x1b[J").as_bytes())
 }
 
-/// Skips the events of the next moment.
-async fn collect(events: &mut EventStream) -> Outcome<()> {
-    let deadline = Instant::now() + COLLECT;
+/// Discards the events that arrive within [`DEBOUNCE`].
+async fn skip_burst(events: &mut EventStream) -> Outcome<()> {
+    let deadline = Instant::now() + DEBOUNCE;
     while Instant::now() < deadline
         && let Ok(event) = timeout_at(deadline, events.next()).await
     {

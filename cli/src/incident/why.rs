@@ -37,7 +37,8 @@ impl Why {
                 print(&Health::ask(&client, &all).await?.line(Screen::of_stdout()))?;
             }
             all.sort_by_urgency();
-            let troubled = Vec::from_iter(all.members.iter().filter(|node| all.is_troubled(node)));
+            let troubled: Vec<_> =
+                all.members.iter().filter(|node| all.is_troubled(node)).collect();
             return self.show(&client, &all, &troubled).await.map(|_| 0);
         };
         let mut found = matching(&all.members, text);
@@ -66,7 +67,7 @@ impl Why {
         let mut shown = 0;
         for node in nodes {
             let answer = match client.ask(Request::member(&node.name)).await {
-                Err(failure) if failure.exit == NO => continue,
+                Err(failure) if failure.exit == NO => continue, // it was removed meanwhile
                 answer => answer?,
             };
             let member = client.parse(&answer)?;
@@ -86,7 +87,7 @@ impl Why {
 /// A line below the first one: its label and its text.
 type Fact = (&'static str, String);
 
-/// `link` is the direction that works, if only one does.
+/// Returns the lines about one member. `link` is the direction that works, if only one does.
 fn explain(member: &Member, link: Option<&str>, screen: Screen) -> String {
     let Member { node, why, stuck_groups, .. } = member;
     let status = screen.paint(Style::of_status(&node.status), &printable(&node.status));
@@ -105,7 +106,7 @@ fn explain(member: &Member, link: Option<&str>, screen: Screen) -> String {
             "\n  its program does not read from the {noun} {groups}: it hangs, or a handler waits"
         );
     }
-    let mut facts = Vec::from_iter(link.map(one_way));
+    let mut facts: Vec<_> = link.map(one_way).into_iter().collect();
     match (member.blocking_key(), why) {
         (Some(keys), Some(_)) => {
             facts.extend([("cause", keys.to_owned()), ("next step", KEY_FIX.to_owned())]);
@@ -163,11 +164,11 @@ fn evidence(why: &client::Why) -> Vec<Fact> {
     }
     for (index, witness) in why.witnesses.iter().enumerate() {
         let ago = why.witness_millis.get(index).map(|millis| format!(", {} ago", span(*millis)));
-        let hint = why.witness_hints.get(index).map_or("", |hint| found(hint));
+        let hint = why.witness_hints.get(index).map_or("", |hint| probe_result(hint));
         facts.push(("confirmed by", format!("{witness}{}{hint}", ago.unwrap_or_default())));
     }
     let ping = if why.own_ping_failed { "its ping has failed" } else { "has not pinged it since" };
-    facts.push(("this node", format!("{ping}{}", found(&why.own_hint))));
+    facts.push(("this node", format!("{ping}{}", probe_result(&why.own_hint))));
     for (label, names) in
         [("relays failed", &why.helpers_failed), ("relays silent", &why.helpers_silent)]
     {
@@ -184,7 +185,7 @@ fn evidence(why: &client::Why) -> Vec<Fact> {
 }
 
 /// Describes the result of a TCP probe.
-fn found(hint: &str) -> &'static str {
+fn probe_result(hint: &str) -> &'static str {
     match hint {
         "gone" => "; the host refuses connections",
         "hung" => "; the host accepts connections",

@@ -63,6 +63,7 @@ fn processes() -> (Vec<Entry>, bool) {
     (found, is_complete)
 }
 
+/// Returns whether a read has failed although the process may exist.
 fn lacks_resources(error: &io::Error) -> bool {
     let code = error.raw_os_error().unwrap_or(0);
     [libc::EMFILE, libc::ENFILE, libc::ENOMEM].contains(&code)
@@ -77,12 +78,15 @@ fn parse(stat: &str) -> Option<(Pid, bool)> {
     Some((parent, !["Z", "X", "x"].contains(&state)))
 }
 
+/// Returns the descendants of a process that still run.
 fn descendants(of: Pid, all: &[Entry]) -> Vec<Pid> {
     let mut family = vec![of];
     let mut next = 0;
     while let Some(parent) = family.get(next).copied() {
         next += 1;
-        family.extend(all.iter().filter(|(_, its, _)| *its == parent).map(|(pid, ..)| *pid));
+        family.extend(
+            all.iter().filter(|(_, parent_id, _)| *parent_id == parent).map(|(pid, ..)| *pid),
+        );
     }
     let runs = |pid: &Pid| all.iter().any(|(other, _, runs)| other == pid && *runs);
     family.into_iter().skip(1).filter(runs).collect()

@@ -30,10 +30,11 @@ use crate::tripwire::Tripwire;
 
 /// Longest sleep. A sleeping process does not notice that the machine was suspended.
 const TICK: Duration = Duration::from_millis(100);
-/// Time after which what has not ended is killed again, the first time.
-const AGAIN: Duration = Duration::from_millis(10);
-/// Number of times by which that time grows. A process can wait for a disk and end much later.
-const MAX_KILLS: u32 = 100;
+/// Time until SIGKILL is sent again. It grows by this amount with each attempt.
+const KILL_INTERVAL: Duration = Duration::from_millis(10);
+/// Number of attempts after which that time stops growing. A process that waits for a disk can exit
+/// much later.
+const MAX_KILL_BACKOFF: u32 = 100;
 /// Number of attempts to start the command before the lease that is known at the time runs out.
 const MAX_STARTS: u32 = 3;
 /// Time for which processes may outlive the command, to write the end of their output.
@@ -86,7 +87,7 @@ impl Guard {
         let _ = family::become_subreaper(); // the member has warned if this fails
         let socket = system::adopt(self.link).map_err(broken)?;
         rustix::io::fcntl_setfd(socket.as_fd(), rustix::io::FdFlags::CLOEXEC).map_err(broken)?;
-        let mut member = Member { socket: UnixStream::from(socket), read: Vec::new() };
+        let mut member = Member { socket: UnixStream::from(socket), unread: Vec::new() };
         let micros = Duration::from_micros;
         let times = Times { grace: micros(self.grace_micros), margin: micros(self.margin_micros) };
         let (children, ended) = UnixStream::pair().map_err(broken)?;
@@ -126,7 +127,7 @@ fn broken(error: impl Into<std::io::Error>) -> Failure {
 struct Member {
     socket: UnixStream,
     /// Messages that were not handled yet. The last one can be incomplete.
-    read: Vec<u8>,
+    unread: Vec<u8>,
 }
 
 impl Member {
@@ -134,7 +135,7 @@ impl Member {
     fn wait(&mut self) -> std::io::Result<()> {
         let mut bytes = [0; BYTES];
         if self.socket.read_exact(&mut bytes).is_ok() {
-            self.read.extend(bytes);
+            self.unread.extend(bytes);
         }
         self.socket.set_nonblocking(true)
     }
@@ -142,7 +143,7 @@ impl Member {
     /// Returns the end of the lease after all renewals that have arrived, or `None` if the lead was
     /// lost or the member has ended. The messages remain for [`orders`](Self::orders).
     fn lease(&mut self) -> Option<Moment> {
-        let runs = self.receive();
+        let is_running = self.receive();
         let mut lease = None;
         for order in self.unhandled() {
             match order {
@@ -151,19 +152,19 @@ impl Member {
                 Order::Signal(_) => {}
             }
         }
-        lease.filter(|_| runs)
+        lease.filter(|_| is_running)
     }
 
     /// Returns the messages that have arrived, and whether the member still runs.
     fn orders(&mut self) -> (Vec<Order>, bool) {
-        let runs = self.receive();
+        let is_running = self.receive();
         let orders = self.unhandled().collect();
-        self.read.drain(..self.read.len() - self.read.len() % BYTES);
-        (orders, runs)
+        self.unread.drain(..self.unread.len() - self.unread.len() % BYTES);
+        (orders, is_running)
     }
 
     fn unhandled(&self) -> impl Iterator<Item = Order> {
-        self.read.as_chunks().0.iter().flat_map(Order::parse)
+        self.unread.as_chunks().0.iter().flat_map(Order::parse)
     }
 
     /// Reads what has arrived, and returns whether the member still runs.
@@ -172,7 +173,7 @@ impl Member {
         loop {
             match self.socket.read(&mut bytes) {
                 Ok(0) => return false,
-                Ok(count) => self.read.extend(bytes.iter().take(count)),
+                Ok(count) => self.unread.extend(bytes.iter().take(count)),
                 Err(error) if error.kind() == ErrorKind::Interrupted => {}
                 Err(error) => return error.kind() == ErrorKind::WouldBlock,
             }
@@ -211,15 +212,15 @@ struct Watch {
     pid: Pid,
     member: Member,
     /// Whether the member has ended.
-    alone: bool,
+    has_member_ended: bool,
     /// When to end the command for another reason than the lease.
     end_at: Option<Moment>,
     /// When SIGTERM was sent.
-    terminated: Option<Moment>,
+    terminated_at: Option<Moment>,
     /// Whether the lease ended early.
     is_lost: bool,
     /// Whether the command itself has ended, but not all of its processes.
-    orphaned: bool,
+    has_command_ended: bool,
     /// Whether the command was ended from here.
     by_guard: bool,
     /// Number of times that SIGKILL was sent.
@@ -235,11 +236,11 @@ impl Watch {
             until,
             pid,
             member,
-            alone: false,
+            has_member_ended: false,
             end_at: None,
-            terminated: None,
+            terminated_at: None,
             is_lost: false,
-            orphaned: false,
+            has_command_ended: false,
             by_guard: false,
             kills: 0,
             written: None,
@@ -268,7 +269,7 @@ impl Watch {
     /// Waits for a message, for the end of a child, or until the time has passed.
     fn sleep(&self, children: &UnixStream, pause: Duration) {
         let mut inputs = vec![PollFd::new(children, PollFlags::IN)];
-        if !self.alone {
+        if !self.has_member_ended {
             inputs.push(PollFd::new(&self.member.socket, PollFlags::IN));
         }
         let pause = Timespec::try_from(pause).ok();
@@ -276,10 +277,10 @@ impl Watch {
     }
 
     fn read_orders(&mut self) {
-        if self.alone {
+        if self.has_member_ended {
             return;
         }
-        let (orders, runs) = self.member.orders();
+        let (orders, is_running) = self.member.orders();
         for order in orders {
             match order {
                 Order::Until(until) => self.until = until,
@@ -287,8 +288,8 @@ impl Watch {
                 Order::Signal(number) => self.pass_on(number),
             }
         }
-        if !runs {
-            self.alone = true;
+        if !is_running {
+            self.has_member_ended = true;
             self.end_at = Some(now());
         }
     }
@@ -301,6 +302,8 @@ impl Watch {
                 Ok(Some((pid, status))) if pid == self.pid => self.on_change(status),
                 Ok(Some(_)) | Err(Errno::INTR) => {}
                 Ok(None) => return false,
+                // No child is left. Without a subreaper, orphans of the command have another
+                // parent, so only its process group shows them.
                 Err(_) => {
                     return family::is_subreaper() || test_kill_process_group(self.pid).is_err();
                 }
@@ -312,17 +315,19 @@ impl Watch {
     /// group, as from a terminal.
     fn pass_on(&self, number: i32) {
         let Some(signal) = Signal::from_named_raw(number) else { return };
-        let is_own = [libc::SIGUSR1, libc::SIGUSR2].contains(&number);
-        if !is_own {
+        let is_for_command_only = [libc::SIGUSR1, libc::SIGUSR2].contains(&number);
+        if !is_for_command_only {
             self.signal(signal);
-        } else if !self.orphaned {
+        } else if !self.has_command_ended {
             let _ = kill_process(self.pid, signal); // fails if it has just ended
         }
     }
 
+    /// Handles a stop or the exit of the command.
     fn on_change(&mut self, status: WaitStatus) {
         if let Some(signal) = status.stopping_signal() {
-            // Nobody could continue it: the shell sees only the member, which must not stop.
+            // Undo Ctrl-Z. The shell could not continue the command, because it sees only the member,
+            // which must not stop.
             if signal == libc::SIGTSTP {
                 let _ = kill_process_group(self.pid, Signal::CONT);
             }
@@ -333,28 +338,29 @@ impl Watch {
             (None, signal) => Report::Killed(signal.unwrap_or(0)),
         };
         self.member.report(ended);
-        self.orphaned = true;
+        self.has_command_ended = true;
         let end_at = now() + LINGER;
         self.end_at = Some(self.end_at.map_or(end_at, |at| at.min(end_at)));
     }
 
-    /// Does what is due, and returns the time until the next step.
+    /// Sends SIGTERM or SIGKILL if its time has come, and returns the time until the next step.
     fn act(&mut self, now: Moment) -> Duration {
         let by_lease = self.times.kill_at(self.until);
-        let kill_at = self.terminated.map_or(by_lease, |at| by_lease.min(at + self.times.grace));
+        let kill_at = self.terminated_at.map_or(by_lease, |at| by_lease.min(at + self.times.grace));
+        // After an early loss, another host can start soon, so there is no time for SIGTERM.
         if self.is_lost || now >= kill_at {
-            self.by_guard |= !self.orphaned;
+            self.by_guard |= !self.has_command_ended;
             self.signal(Signal::KILL);
-            if self.kills + 1 == MAX_KILLS {
-                self.written = Some(say(
+            if self.kills + 1 == MAX_KILL_BACKOFF {
+                self.written = Some(print_in_background(
                     "SIGKILL has not ended all processes of the command, perhaps because they run as \
                      another user: they can work beside the next leader",
                 ));
             }
-            self.kills = (self.kills + 1).min(MAX_KILLS);
-            return AGAIN * self.kills;
+            self.kills = (self.kills + 1).min(MAX_KILL_BACKOFF);
+            return KILL_INTERVAL * self.kills;
         }
-        if self.terminated.is_some() {
+        if self.terminated_at.is_some() {
             return kill_at - now;
         }
         let by_lease = self.times.terminate_at(self.until);
@@ -362,11 +368,11 @@ impl Watch {
         if now < terminate_at {
             return terminate_at - now;
         }
-        self.terminated = Some(now);
-        self.by_guard |= !self.orphaned;
+        self.terminated_at = Some(now);
+        self.by_guard |= !self.has_command_ended;
         self.signal(Signal::TERM);
         let left = self.until.saturating_sub(now).as_millis();
-        self.written = Some(say(&if self.orphaned {
+        self.written = Some(print_in_background(&if self.has_command_ended {
             "the command has ended, but not all of its processes: ends them".to_owned()
         } else {
             format!("ends the command, because the lease ends in {left} ms and is not renewed")
@@ -378,12 +384,13 @@ impl Watch {
     /// the group.
     fn signal(&self, signal: Signal) {
         // When the command has ended, its number can become that of another group.
-        if !self.orphaned || !family::is_subreaper() {
+        if !self.has_command_ended || !family::is_subreaper() {
             // Fails if the command has left its group, or has just ended.
-            let _ = kill_process_group(self.pid, signal)
-                .or_else(|_| if self.orphaned { Ok(()) } else { kill_process(self.pid, signal) });
+            if kill_process_group(self.pid, signal).is_err() && !self.has_command_ended {
+                let _ = kill_process(self.pid, signal);
+            }
         }
-        if self.orphaned || signal == Signal::KILL {
+        if self.has_command_ended || signal == Signal::KILL {
             family::signal_all(signal);
         }
     }
@@ -391,7 +398,7 @@ impl Watch {
 
 /// Writes a line to standard error without waiting for it. If the system refuses a thread, which is
 /// likely when a command has started too many processes, the line is lost.
-fn say(text: &str) -> Receiver<()> {
+fn print_in_background(text: &str) -> Receiver<()> {
     let (line, (writing, written)) = (format!("seafoam lead: {text}\n"), channel());
     let _ = thread::Builder::new().spawn(move || {
         let _ = stderr().write_all(line.as_bytes());
@@ -407,7 +414,7 @@ mod tests {
     #[test]
     fn a_guard_that_starts_late_sees_the_renewals_and_the_loss_of_the_lease() {
         let (mut sender, socket) = UnixStream::pair().unwrap();
-        let mut member = Member { socket, read: Vec::new() };
+        let mut member = Member { socket, unread: Vec::new() };
         let [first, renewed] = [1, 2].map(Moment::from_secs);
         for order in [Order::Until(first), Order::Signal(libc::SIGHUP), Order::Until(renewed)] {
             sender.write_all(&order.bytes()).unwrap();

@@ -46,11 +46,11 @@ fn parts(bytes: &[u8; BYTES]) -> (u8, u64) {
     (kind, u64::from_le_bytes(number))
 }
 
-fn signed(number: i32) -> u64 {
+fn encode_i32(number: i32) -> u64 {
     u64::from(number.cast_unsigned())
 }
 
-fn unsigned(number: u64) -> i32 {
+fn decode_i32(number: u64) -> i32 {
     u32::try_from(number).unwrap_or(0).cast_signed()
 }
 
@@ -62,7 +62,7 @@ impl Order {
     pub fn bytes(self) -> [u8; BYTES] {
         match self {
             Self::Until(at) => frame(b'U', u64::try_from(at.as_nanos()).unwrap_or(u64::MAX)),
-            Self::Signal(number) => frame(b'S', signed(number)),
+            Self::Signal(number) => frame(b'S', encode_i32(number)),
             Self::Kill => frame(b'K', 0),
         }
     }
@@ -70,7 +70,7 @@ impl Order {
     pub fn parse(bytes: &[u8; BYTES]) -> io::Result<Self> {
         match parts(bytes) {
             (b'U', nanos) => Ok(Self::Until(Moment::from_nanos(nanos))),
-            (b'S', number) => Ok(Self::Signal(unsigned(number))),
+            (b'S', number) => Ok(Self::Signal(decode_i32(number))),
             (b'K', _) => Ok(Self::Kill),
             (kind, _) => Err(unknown(kind)),
         }
@@ -80,20 +80,20 @@ impl Order {
 impl Report {
     pub fn bytes(self) -> [u8; BYTES] {
         match self {
-            Self::Started(pid) => frame(b'P', signed(pid)),
-            Self::Failed(error) => frame(b'F', signed(error)),
-            Self::Exited(code) => frame(b'X', signed(code)),
-            Self::Killed(signal) => frame(b'K', signed(signal)),
+            Self::Started(pid) => frame(b'P', encode_i32(pid)),
+            Self::Failed(error) => frame(b'F', encode_i32(error)),
+            Self::Exited(code) => frame(b'X', encode_i32(code)),
+            Self::Killed(signal) => frame(b'K', encode_i32(signal)),
             Self::Over { by_guard } => frame(b'O', u64::from(by_guard)),
         }
     }
 
     pub fn parse(bytes: &[u8; BYTES]) -> io::Result<Self> {
         match parts(bytes) {
-            (b'P', pid) => Ok(Self::Started(unsigned(pid))),
-            (b'F', error) => Ok(Self::Failed(unsigned(error))),
-            (b'X', code) => Ok(Self::Exited(unsigned(code))),
-            (b'K', signal) => Ok(Self::Killed(unsigned(signal))),
+            (b'P', pid) => Ok(Self::Started(decode_i32(pid))),
+            (b'F', error) => Ok(Self::Failed(decode_i32(error))),
+            (b'X', code) => Ok(Self::Exited(decode_i32(code))),
+            (b'K', signal) => Ok(Self::Killed(decode_i32(signal))),
             (b'O', by_guard) => Ok(Self::Over { by_guard: by_guard != 0 }),
             (kind, _) => Err(unknown(kind)),
         }

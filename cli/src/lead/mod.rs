@@ -77,6 +77,7 @@ enum End {
 
 impl Lead {
     pub async fn run(mut self) -> Outcome {
+        // The command can exit with these codes too, so failures of the member get another one.
         let end = self.member().await.map_err(|failure| match failure.exit {
             NO | UNREACHABLE | REFUSED => Failure { exit: FAILED, ..failure },
             _ => failure,
@@ -96,9 +97,10 @@ impl Lead {
 
     /// Starts the member, and stops it at the end.
     async fn member(&mut self) -> Outcome<End> {
-        // The guard and the command outlive a member that is killed.
         let Loaded { config, spare_endpoint, .. } = self.source.load()?;
         self.secrets.follow_defaults(&config);
+        // The guard and the command outlive a member that is killed, so its exit alone must not let
+        // a successor start.
         let config = config.last_will_awaits_children(true);
         let settings = config.resolve_all()?;
         let lease = settings.leader_lease();
@@ -110,7 +112,7 @@ impl Lead {
         let mut signals = PassedOn::open()?;
         adopt_orphans();
         let starting = member::start_beside(config, spare_endpoint, |_| Ok(()));
-        let cluster = match member::unless(starting, signals.ending()).await? {
+        let cluster = match member::start_unless(starting, signals.ending()).await? {
             Ok((cluster, ())) => cluster,
             Err(number) => return Ok(End::Signal(number)),
         };
@@ -123,6 +125,7 @@ impl Lead {
         end
     }
 
+    /// Runs the command in each tenure of this node, until it exits or a signal arrives.
     async fn lead(
         &self,
         cluster: &Cluster,
@@ -145,7 +148,9 @@ impl Lead {
             after = term;
             let (lease, times) = match role {
                 Role::Leader(_) => (lease, times),
-                Role::Job(_) => fit(lease, times, Duration::from_millis(remaining_millis)),
+                Role::Job(_) => {
+                    fit_to_permit(lease, times, Duration::from_millis(remaining_millis))
+                }
             };
             let job = self.job.as_ref().map(|job| format!(" the job {job}")).unwrap_or_default();
             let program = self.command.first().cloned().unwrap_or_default();
@@ -162,7 +167,6 @@ impl Lead {
             match ended? {
                 Ended::Exited(code) => return Ok(End::Code(code)),
                 Ended::Killed(signal) => return Ok(End::Signal(signal)),
-
                 Ended::Lost if self.once => return Ok(End::Code(TIMED_OUT)),
                 Ended::Lost => log(LogLevel::Warn, "the lead was lost: waits for it again"),
             }
@@ -174,8 +178,9 @@ impl Lead {
 /// lease as it was granted.
 async fn next_tenure(role: &Role, mut after: u64, pause: Duration) -> Outcome<Lease> {
     loop {
-        let granted = role.elected(after).await.map_err(never)?;
+        let granted = role.elected(after).await.map_err(election_failure)?;
         after = granted.term;
+        // The pause gives the previous leader's guard the time to kill its command.
         if tokio::time::timeout(pause, role.deposed(after)).await.is_err() {
             return Ok(granted);
         }
@@ -183,7 +188,7 @@ async fn next_tenure(role: &Role, mut after: u64, pause: Duration) -> Outcome<Le
 }
 
 /// Adapts this node's lease and times to the permit of a job, which follows from the leader's lease.
-fn fit(lease: Duration, times: Times, permit: Duration) -> (Duration, Times) {
+fn fit_to_permit(lease: Duration, times: Times, permit: Duration) -> (Duration, Times) {
     let permit = permit.max(MIN_PERMIT);
     let fitted = times.within(permit);
     if fitted.grace < times.grace {
@@ -199,8 +204,9 @@ fn fit(lease: Duration, times: Times, permit: Duration) -> (Duration, Times) {
     (lease.min(permit / 2), fitted)
 }
 
-/// An error of the configuration if this node can never lead.
-fn never(error: Error) -> Failure {
+/// Converts an error of the election. If this node can never lead, that is an error of the
+/// configuration.
+fn election_failure(error: Error) -> Failure {
     if error.code() == ErrorCode::NotValid { Failure::usage(error.message()) } else { error.into() }
 }
 

@@ -75,9 +75,9 @@ pub fn pause(cluster: &Cluster, times: Times) -> Duration {
     if cluster.has_machine_lock() { Duration::ZERO } else { times.pause() }
 }
 
-/// Calls `start`, whose processes inherit the sockets that keep this node's jobs, and with `with_lead`
-/// also its lead, from other nodes. If this process is killed, no successor starts before they have
-/// ended.
+/// Calls `start`, and lets the processes that it starts inherit the machine lock: the sockets that
+/// keep other nodes from this node's jobs, and with `with_lead` from its lead. If this process is
+/// killed, no successor starts before those processes have exited.
 pub fn sharing<T>(
     cluster: &Cluster,
     with_lead: bool,

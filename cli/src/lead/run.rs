@@ -36,7 +36,6 @@ pub enum Ended {
     Exited(u8),
     /// By this signal, which did not come from the guard.
     Killed(i32),
-
     /// It was ended, or not started, because the lead was lost.
     Lost,
 }
@@ -119,7 +118,7 @@ impl<'lead, P: Permit> Run<'lead, P> {
                 biased;
                 () = &mut lost, if !is_lost => {
                     is_lost = true;
-                    self.overdue = self.overdue.min(now() + self.times.patience());
+                    self.overdue = self.overdue.min(now() + self.times.guard_timeout());
                     self.order(Order::Kill);
                 }
                 report = self.reports.recv() => match report {
@@ -142,11 +141,14 @@ impl<'lead, P: Permit> Run<'lead, P> {
 
     /// Tells the guard when the lease ends.
     fn renew(&mut self) {
+        // Read the clock first, so that a pause of this process makes the end earlier, never later.
         let before = now();
         let Some(remaining) = self.permit.remaining() else { return }; // `lost` completes as well
         let until = before + remaining;
         if until > self.until {
             self.until = until;
+            // The guard kills a whole margin before the end. This process steps in after half of
+            // it.
             self.overdue = until.saturating_sub(self.times.margin / 2);
             self.order(Order::Until(until));
         }
@@ -176,11 +178,15 @@ impl<'lead, P: Permit> Run<'lead, P> {
         }
     }
 
+    /// Reaps the guard, and returns how the run has ended.
     fn end(&mut self, by_guard: bool) -> Outcome<Ended> {
         let _ = self.guard.kill(); // it has nothing left to do, and may be stopped
         let _ = self.guard.wait();
-        let otherwise = self.stopping.map_or(Ended::Lost, Ended::Killed);
-        self.ended.take().filter(|_| !by_guard).unwrap_or(Ok(otherwise))
+        match self.ended.take() {
+            Some(ended) if !by_guard => ended,
+            // The exit status of a command that the guard has ended says nothing about its work.
+            _ => Ok(self.stopping.map_or(Ended::Lost, Ended::Killed)),
+        }
     }
 
     /// Kills the guard and everything of the command, because the guard does not do it. As a
@@ -188,6 +194,7 @@ impl<'lead, P: Permit> Run<'lead, P> {
     async fn take_over(&mut self, why: &str) -> Outcome<Ended> {
         log(LogLevel::Error, &format!("the guard of the command {why}; ends the command"));
         let _ = self.guard.kill(); // a stopped guard would keep the command as a zombie
+        // A subreaper finds all descendants. Otherwise only the process group reaches the orphans.
         let group = self.group.filter(|_| !family::is_subreaper());
         while !family::signal_all(Signal::KILL)
             || group.is_some_and(|group| kill_process_group(group, Signal::KILL).is_ok())
@@ -235,10 +242,10 @@ fn spawn(
     command: &[OsString],
     secrets: Secrets,
 ) -> io::Result<(Child, UnixStream, StdStream)> {
-    let (own, its) = StdStream::pair()?;
+    let (own, guard_end) = StdStream::pair()?;
     own.set_nonblocking(true)?;
     // Only this program starts processes here, so no other one inherits the descriptor.
-    rustix::io::fcntl_setfd(its.as_fd(), rustix::io::FdFlags::empty())?;
+    rustix::io::fcntl_setfd(guard_end.as_fd(), rustix::io::FdFlags::empty())?;
     // After an upgrade, the path of the program leads to another version.
     let program = if cfg!(any(target_os = "linux", target_os = "android")) {
         "/proc/self/exe".into()
@@ -251,7 +258,7 @@ fn spawn(
         .apply(&mut guard)
         .arg0(GUARD)
         .arg(GUARD)
-        .args(Guard::arguments(its.as_raw_fd(), times))
+        .args(Guard::arguments(guard_end.as_raw_fd(), times))
         .arg("--")
         .args(command)
         .envs(permit.variables().into_iter().map(|(name, value)| (name, value.to_string())))

@@ -31,6 +31,8 @@ pub struct Times {
 }
 
 impl Times {
+    /// Returns the times for a lease. Grace and margin together take at most half of it.
+    ///
     /// # Errors
     /// `USAGE` if the lease is too short for this `grace`.
     pub fn of(lease: Duration, grace: Option<Duration>) -> Outcome<Self> {
@@ -63,12 +65,12 @@ impl Times {
 
     /// Returns how long the member waits for the guard after a lead has ended early. It is shorter
     /// than the [`pause`](Self::pause) of every host, even with another lease.
-    pub fn patience(&self) -> Duration {
+    pub fn guard_timeout(&self) -> Duration {
         self.margin.min(MIN_PAUSE) / 2
     }
 
-    /// Returns how long a new leader waits before it starts its command. A leader that resigns, or may
-    /// not lead any more, ends at once, and its command is killed in this time.
+    /// Returns how long a new leader waits before it starts its command. A leader that resigns or
+    /// loses its quorum gives up the lead immediately, and its command is killed within this time.
     pub fn pause(&self) -> Duration {
         self.margin.max(MIN_PAUSE)
     }
@@ -109,7 +111,9 @@ mod tests {
             let remaining_after_election = leader * 2 - leader / 4 - leader;
             assert!(times.terminate_at(remaining_after_election) > Duration::ZERO, "{own:?}");
             assert!(times == configured || own > leader, "{own:?} and {leader:?}");
-            assert!(configured.patience() < Times::of(leader, None).expect("as above").pause());
+            assert!(
+                configured.guard_timeout() < Times::of(leader, None).expect("as above").pause()
+            );
         }
     }
 

@@ -67,14 +67,17 @@ pub async fn run(
     };
     let mut command = Command::new(program);
     secrets.apply(&mut command).args(arguments);
-    command.envs(run.into_iter().flat_map(variables).map(|(name, it)| (name, it.to_string())));
+    command
+        .envs(run.into_iter().flat_map(variables).map(|(name, value)| (name, value.to_string())));
     let mut orphans = Orphans::watch().map_err(|failure| Failure { exit: FAILED, ..failure })?;
     let spawned = spawn(command);
     let mut child = spawned.map_err(|error| Failure::cannot_run(program, &error))?;
     let failed = |error| Failure { exit: FAILED, ..Failure::cannot_run(program, &error) };
     let mut lost = std::pin::pin!(async {
         match run {
-            Some(run) => drop(run.lost().await),
+            Some(run) => {
+                let _either_way = run.lost().await;
+            }
             None => std::future::pending().await,
         }
     });

@@ -14,9 +14,9 @@ use crate::client::{Client, DEFAULT, Endpoints, Request, Target, encoded};
 use crate::outcome::{Failure, NO, Outcome, UNREACHABLE};
 
 /// The longest timeout that the endpoint accepts.
-const LONGEST: Duration = Duration::from_secs(60);
+const MAX_TIMEOUT: Duration = Duration::from_secs(60);
 /// File whose presence shows that a node of a larger cluster was found earlier.
-const MARK: &str = "node-was-found";
+const MARKER_FILE: &str = "node-was-found";
 
 #[derive(Deserialize)]
 struct Answer {
@@ -71,7 +71,7 @@ pub async fn across_hosts(
         let ip = node.get("listen_ip").and_then(|ip| ip.parse::<IpAddr>().ok());
         Ok::<_, Failure>(ip.is_some_and(|ip| !ip.is_loopback()).then_some(client))
     };
-    let mark = folder_of(&settings.cluster_name).map(|folder| folder.join(MARK));
+    let mark = folder_of(&settings.cluster_name).map(|folder| folder.join(MARKER_FILE));
     let has_token = token_file.is_some() || settings.admin_token_file.is_some();
     match (found.await, mark) {
         (Ok(Some(client)), mark) => {
@@ -83,8 +83,11 @@ pub async fn across_hosts(
             Ok(Some(client))
         }
         (Err(failure), _) if failure.exit != UNREACHABLE && has_token => Err(failure),
+        // Deciding on this machine alone would run the command on every host.
         (found, Some(mark)) if mark.exists() => {
-            let why = found.err().map_or("it listens on loopback only".to_owned(), |it| it.message);
+            let why = found
+                .err()
+                .map_or("it listens on loopback only".to_owned(), |failure| failure.message);
             let text = format!(
                 "the node at {address}, which has decided earlier claims across hosts, cannot decide \
                  this one: {why}\ndelete {} to decide claims on this machine alone",
@@ -103,17 +106,20 @@ fn is_same_cluster(settings: &Settings, node: &BTreeMap<String, String>) -> bool
     let listed = node.get("lighthouses").into_iter().flat_map(|list| list.split(','));
     let own = settings.lighthouse_entries();
     node.get("cluster_name") == Some(&settings.cluster_name)
-        && (own.is_empty() || listed.filter_map(LighthouseEntry::parse).any(|it| own.contains(&it)))
+        && (own.is_empty()
+            || listed.filter_map(LighthouseEntry::parse).any(|entry| own.contains(&entry)))
 }
 
+/// Claims a name through a node. Retries if the deadline is later than the endpoint's longest
+/// timeout.
 pub async fn claim(client: &Client, claim: &Claim<'_>) -> Outcome<bool> {
     loop {
         let left = claim.time_left();
         let request = Request::post("/claims")
-            .timeout(left.min(LONGEST))
+            .timeout(left.min(MAX_TIMEOUT))
             .query("remember", claim.remember.map(|time| time.as_secs_f64()));
         match client.read::<Answer>(request.body(claim.name)).await {
-            Err(failure) if failure.exit == NO && left > LONGEST => {}
+            Err(failure) if failure.exit == NO && left > MAX_TIMEOUT => {}
             answer => return answer.map(|answer| answer.claimed),
         }
     }
@@ -121,7 +127,8 @@ pub async fn claim(client: &Client, claim: &Claim<'_>) -> Outcome<bool> {
 
 /// Returns the directory in which this user remembers the claims of a cluster, or `None` without a home.
 pub fn folder_of(cluster_name: &str) -> Option<PathBuf> {
-    let variable = |name| std::env::var_os(name).map(PathBuf::from).filter(|it| it.is_absolute());
+    let variable =
+        |name| std::env::var_os(name).map(PathBuf::from).filter(|path| path.is_absolute());
     let state = match cfg!(windows) {
         true => variable("LOCALAPPDATA"),
         false => variable("XDG_STATE_HOME")

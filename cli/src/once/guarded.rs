@@ -20,7 +20,8 @@ struct TaskPermit<'task> {
 
 impl Permit for TaskPermit<'_> {
     fn remaining(&self) -> Option<Duration> {
-        // The engine has subtracted its own margin. A run that a later one may overlap is held forever.
+        // A run that a later one may overlap is held forever, so limit that to one lease. The engine has
+        // subtracted a margin already, so add the one that the guard will subtract.
         let held = self.runner.remaining().min(self.lease);
         (!held.is_zero()).then_some(held + self.times.margin)
     }

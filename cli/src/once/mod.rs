@@ -128,10 +128,11 @@ impl Once {
             won = self.claim(&mut member) => won.map_err(not_run),
             number = signals.ending() => Err(Failure::new(by_signal(number), "")),
         };
-        let Some(member) = member else { return self.act(won?, &mut signals).await };
+        let Some(member) = member else { return self.run_if_won(won?, &mut signals).await };
+        // The member must stay during the command only to vote, or to renew the lease of a task.
         if won.is_err() || (!member.is_voter() && member.runner.is_none()) {
             member.stop().await;
-            return self.act(won?, &mut signals).await;
+            return self.run_if_won(won?, &mut signals).await;
         }
         let linger = member.linger(self.linger);
         let outcome = match &member.runner {
@@ -144,7 +145,7 @@ impl Once {
                 member.end_runs();
                 outcome
             }
-            None => self.act(won?, &mut signals).await,
+            None => self.run_if_won(won?, &mut signals).await,
         };
         if member.is_voter() && !signals.has_ended() {
             tokio::select! {
@@ -159,9 +160,9 @@ impl Once {
     /// Claims the name. Leaves the member in `member` if it has started one.
     async fn claim(&mut self, member: &mut Option<OwnMember>) -> Outcome<bool> {
         let task = self.task.task();
-        // An earlier run of a task can have the directory.
+        // An earlier run of a task can still have `state_dir`, so the grace period is added.
         let deadline =
-            Instant::now() + self.timeout + task.map_or(Duration::ZERO, |it| it.options.grace);
+            Instant::now() + self.timeout + task.map_or(Duration::ZERO, |task| task.options.grace);
         let claim = Claim { name: &self.claim, remember: self.remember, deadline, task };
         let token_file = self.token_file.as_deref();
         // With port 0, the variable names no node.
@@ -197,13 +198,10 @@ impl Once {
             return own_member::claim_as_guest(config, &claim, member).await;
         }
         if task.is_some() {
-            let has_node = async {
-                Ok::<_, Failure>(
-                    admin.is_some()
-                        || endpoint::across_hosts(&settings, token_file).await?.is_some(),
-                )
-            };
-            if !endpoint::is_configured(&config, &settings) && has_node.await? {
+            let relies_on_node = !endpoint::is_configured(&config, &settings)
+                && (admin.is_some()
+                    || endpoint::across_hosts(&settings, token_file).await?.is_some());
+            if relies_on_node {
                 return Err(Failure::usage(
                     "--task cannot use the endpoint of a running node, and would run on each host: pass the \
                      configuration of that node's cluster, or a --cluster-name for this machine alone",
@@ -220,7 +218,8 @@ impl Once {
         let Some(client) = endpoint::across_hosts(&settings, token_file).await? else {
             return own_member::claim(config, &claim, member).await;
         };
-        // The cluster comes first: if it cannot decide, a retry must find the name free here.
+        // The name must be free both in that cluster and on this machine. The cluster comes first: if
+        // it cannot decide, a retry must find the name free here.
         if !endpoint::claim(&client, &claim).await? {
             return Ok(false);
         }
@@ -232,11 +231,11 @@ impl Once {
         }
     }
 
-    async fn act(&self, has_won: bool, signals: &mut PassedOn) -> Outcome {
+    async fn run_if_won(&self, has_won: bool, signals: &mut PassedOn) -> Outcome {
         if has_won {
             return command::run(&self.command, self.secrets, signals, None).await;
         }
-        // Cron sends all output by mail.
+        // Only on a terminal, because cron sends all output by mail.
         if std::io::stderr().is_terminal() {
             let name = &self.claim;
             complain(&format!(
@@ -269,7 +268,7 @@ fn span(text: &str) -> Result<Duration, String> {
     let split = units.iter().find_map(|(unit, secs)| Some((text.strip_suffix(*unit)?, *secs)));
     let (number, unit) = split.unwrap_or((text, 1.0));
     let span =
-        number.parse::<f64>().ok().and_then(|it| Duration::try_from_secs_f64(it * unit).ok());
+        number.parse::<f64>().ok().and_then(|count| Duration::try_from_secs_f64(count * unit).ok());
     span.filter(|span| seafoam::limits::CLAIM_REMEMBER_RANGE.contains(span))
         .ok_or_else(|| "expected 1s to 3650d: a number with the unit s, m, h or d".to_owned())
 }

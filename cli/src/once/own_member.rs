@@ -27,12 +27,12 @@ const RUNNING: &str = "running";
 const DECIDED: &str = "decided";
 /// File of `state_dir` with the addresses that a member contacts at its start.
 const PEERS_FILE: &str = "peers";
-/// Interval between two looks at the members or at the lock of the folder.
-const LOOK: Duration = Duration::from_millis(25);
+/// Interval at which the members or the lock of `state_dir` are checked.
+const POLL_INTERVAL: Duration = Duration::from_millis(25);
 /// Time after which a guest tries the configured member again.
 const GUEST_TIME: Duration = Duration::from_secs(4);
 /// Maximum time for which a voter stays for undecided callers, after it has stayed for late voters.
-const LAST_CALLERS: Duration = Duration::from_secs(5);
+const LAST_CALLERS_TIMEOUT: Duration = Duration::from_secs(5);
 
 pub struct OwnMember {
     cluster: Cluster,
@@ -46,15 +46,18 @@ pub async fn claim(
     claim: &Claim<'_>,
     member: &mut Option<OwnMember>,
 ) -> Outcome<bool> {
-    let has_own_folder = config.resolve()?.state_dir.is_none();
+    let has_default_directory = config.resolve()?.state_dir.is_none();
     let is_private = is_private(&config)?;
     let (mut config, settings) = prepare(config, claim)?;
     let has_voters = has_voters(&settings);
     // Without voters, only members that stay can remember a claim for other hosts.
     let is_local = settings.listen_ip.is_loopback() && settings.initial_hosts.is_empty();
     loop {
-        let own =
-            if is_private { isolated(config.clone(), has_own_folder)? } else { config.clone() };
+        let own = if is_private {
+            isolated(config.clone(), has_default_directory)?
+        } else {
+            config.clone()
+        };
         let error = match Cluster::start(own).await {
             Ok(cluster) => {
                 let own = member.insert(OwnMember { cluster, runner: None });
@@ -67,9 +70,10 @@ pub async fn claim(
             Err(error) => error,
         };
         if !has_voters && error.code() == ErrorCode::AddressInUse {
+            // Only a voter needs its configured address.
             config = with_any_port(COMMAND, config, &settings)?;
-        } else if !has_voters && has_own_folder {
-            sleep(LOOK).await; // another call of this command has it until its claim is decided
+        } else if !has_voters && has_default_directory {
+            sleep(POLL_INTERVAL).await; // another call has the directory until its claim is decided
         } else {
             let guest = with_any_port(COMMAND, config.clone(), &settings)?.state_dir("");
             let guest =
@@ -78,6 +82,7 @@ pub async fn claim(
                 Err(failure) if failure.exit == NO && !claim.time_left().is_zero() => {}
                 outcome => return outcome,
             }
+            // The other process may have exited, and a voter can be needed for a majority.
             guest.stop().await;
             *member = None;
         }
@@ -117,8 +122,8 @@ fn is_private(config: &Config) -> Outcome<bool> {
 }
 
 /// Returns the configuration of a member that meets nobody, so that its directory alone decides.
-fn isolated(mut config: Config, has_own_folder: bool) -> Outcome<Config> {
-    if let Some(folder) = config.resolve()?.state_dir.filter(|_| has_own_folder) {
+fn isolated(mut config: Config, has_default_directory: bool) -> Outcome<Config> {
+    if let Some(folder) = config.resolve()?.state_dir.filter(|_| has_default_directory) {
         // It lists members that earlier calls have met by multicast, and usually does not exist.
         let _ = std::fs::remove_file(Path::new(&folder).join(PEERS_FILE));
     }
@@ -150,8 +155,10 @@ fn prepare(mut config: Config, claim: &Claim<'_>) -> Outcome<(Config, Settings)>
         let folder = endpoint::folder_of(&settings.cluster_name).map(|folder| folder.join(node));
         let missing =
             || Failure::usage("this user has no home in which to remember claims: set --state-dir");
-        config
-            .set("state_dir", folder.as_deref().and_then(|it| it.to_str()).ok_or_else(missing)?)?;
+        config.set(
+            "state_dir",
+            folder.as_deref().and_then(|path| path.to_str()).ok_or_else(missing)?,
+        )?;
     }
     if !has_voters(&settings) && settings.listen_ip.is_loopback() && !config.is_given("listen_port")
     {
@@ -192,7 +199,7 @@ impl OwnMember {
                             agent` on the hosts, or list the hosts in lighthouses";
                 return Err(Failure::new(NO, text));
             }
-            sleep(LOOK).await;
+            sleep(POLL_INTERVAL).await;
         }
         let left = deadline.saturating_duration_since(Instant::now());
         let has_won = if let Some(task) = claim.task {
@@ -201,7 +208,8 @@ impl OwnMember {
         } else {
             self.cluster.claim_with(claim.name, claim.remember, Some(left)).await?
         };
-        // Nothing may keep a winner from its command. No value is longer than the first, so each fits.
+        // An error must not keep a winner from its command. The new value fits, because it is no
+        // longer than `WAITING`.
         let _ = self.cluster.set_tag(TAG, if self.runner.is_some() { RUNNING } else { DECIDED });
         Ok(has_won)
     }
@@ -228,15 +236,15 @@ impl OwnMember {
         let voters = tokio::spawn(tokio::time::timeout(time, all_voters_decided(cluster.clone())));
         async move {
             let _either_way = voters.await;
-            let mut deadline = Instant::now() + LAST_CALLERS;
+            let mut deadline = Instant::now() + LAST_CALLERS_TIMEOUT;
             while let Ok(nodes) = cluster.all_nodes() {
                 let is_any = |state| nodes.iter().any(|node| has_state(node, state));
                 if is_any(RUNNING) {
-                    deadline = Instant::now() + LAST_CALLERS;
+                    deadline = Instant::now() + LAST_CALLERS_TIMEOUT;
                 } else if !is_any(WAITING) || Instant::now() >= deadline {
                     return;
                 }
-                sleep(LOOK).await;
+                sleep(POLL_INTERVAL).await;
             }
         }
     }
@@ -257,6 +265,6 @@ async fn all_voters_decided(cluster: Cluster) {
         if missing.is_empty() {
             return;
         }
-        sleep(LOOK).await;
+        sleep(POLL_INTERVAL).await;
     }
 }

@@ -44,6 +44,7 @@ pub struct TaskFlags {
     lease: Option<Duration>,
 }
 
+/// The value of `--at` in milliseconds since the epoch, or `None` for an extra run.
 #[derive(Clone, Copy, Debug)]
 struct Scheduled(Option<u64>);
 
@@ -63,8 +64,8 @@ impl TaskFlags {
             .retries(self.retries.unwrap_or(0) as u32)
             .overlap(self.overlap.unwrap_or(Overlap::Wait));
         options.lease = self.lease;
-        self.task
-            .then_some(Task { scheduled_millis: self.at.map_or(Some(minute), |at| at.0), options })
+        let scheduled_millis = self.at.map_or(Some(minute), |at| at.0);
+        self.task.then_some(Task { scheduled_millis, options })
     }
 }
 
@@ -86,8 +87,12 @@ pub struct Attempts<'task> {
 }
 
 #[cfg(not(unix))]
-async fn run_command(it: &Attempts<'_>, run: &seafoam::Run, signals: &mut PassedOn) -> Outcome {
-    super::command::run(it.words, it.secrets, signals, Some(run)).await
+async fn run_command(
+    attempts: &Attempts<'_>,
+    run: &seafoam::Run,
+    signals: &mut PassedOn,
+) -> Outcome {
+    super::command::run(attempts.words, attempts.secrets, signals, Some(run)).await
 }
 
 /// Runs the command for each attempt, and returns the last exit code.
@@ -101,7 +106,7 @@ pub async fn run(attempts: &Attempts<'_>, signals: &mut PassedOn) -> Outcome {
         if !is_offered {
             break;
         }
-        let Some(run) = runner.start()? else { continue };
+        let Some(run) = runner.start()? else { continue }; // the offer has expired
         outcome = run_command(attempts, &run, signals).await;
         if signals.has_ended() {
             run.note_stop(); // the command has received the signal, and may have exited early with 0

@@ -14,11 +14,11 @@ use super::setup::{Action, Setup, refused};
 /// on the speed at which it is shown.
 pub const TICK: Duration = Duration::from_millis(5);
 /// Maximum number of entries of the story. The oldest are dropped first.
-const MOST_DEEDS: usize = 1000;
+const MAX_INCIDENTS: usize = 1000;
 /// Number of packets that are kept for the page to draw.
-const PACKETS: usize = 300;
+const MAX_PACKETS: usize = 300;
 /// Pause of a process that continues when a person wants it to.
-const LONG: Duration = Duration::from_secs(1_000_000);
+const ENDLESS_PAUSE: Duration = Duration::from_secs(1_000_000);
 
 /// What one node thinks of another.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -153,9 +153,9 @@ impl Game {
         let news: Vec<_> = news.cloned().collect();
         self.read = read;
         for seen in &news {
-            self.hear(seen);
+            self.record_event(seen);
         }
-        self.watch();
+        self.observe();
         news
     }
 
@@ -173,22 +173,22 @@ impl Game {
         let cluster = &mut self.cluster;
         match action {
             Action::Kill { node } => {
-                running(cluster, node)?;
+                check_running(cluster, node)?;
                 cluster.crash(node)?;
-                self.ended(node);
+                self.forget_process(node);
             }
             Action::Start { node } => {
                 if cluster.is_running(node)? {
                     return Err(refused(format!("{node} runs already")));
                 }
                 cluster.restart(node, None)?;
-                self.ended(node);
+                self.forget_process(node);
                 let number = self.number(node);
                 // The new process finds the network as it was.
                 self.cluster.unplug(node, self.unplugged.contains(&number))?;
             }
             Action::Pause { node } => {
-                cluster.pause(node, LONG)?;
+                cluster.pause(node, ENDLESS_PAUSE)?;
                 self.paused.insert(self.number(node));
             }
             Action::Resume { node } => {
@@ -252,7 +252,7 @@ impl Game {
     }
 
     fn note(&mut self, what: What) {
-        if self.deeds.len() >= MOST_DEEDS {
+        if self.deeds.len() >= MAX_INCIDENTS {
             self.deeds.remove(0);
         }
         self.deeds.push(Incident {
@@ -265,7 +265,7 @@ impl Game {
     }
 
     /// Forgets what a process knew that has ended.
-    fn ended(&mut self, node: &str) {
+    fn forget_process(&mut self, node: &str) {
         let number = self.number(node);
         self.paused.remove(&number);
         self.left.remove(&number);
@@ -277,8 +277,9 @@ impl Game {
         }
     }
 
-    /// Learns from an event what a node thinks.
-    fn hear(&mut self, seen: &Seen) {
+    /// Updates a node's opinions from one of its events, and the times of the last incident about
+    /// that member.
+    fn record_event(&mut self, seen: &Seen) {
         if let Some(links) = self.links.get_mut(seen.by) {
             links.note(&seen.event);
         }
@@ -306,14 +307,15 @@ impl Game {
             return;
         };
         match opinion {
-            Opinion::Suspected => drop(deed.suspected.get_or_insert(passed)),
-            Opinion::Gone => drop(deed.dead.get_or_insert(passed)),
+            Opinion::Suspected => deed.suspected = deed.suspected.or(Some(passed)),
+            Opinion::Gone => deed.dead = deed.dead.or(Some(passed)),
             Opinion::Unknown | Opinion::Alive => {}
         }
     }
 
-    /// Looks whether somebody else leads, and whether all nodes know what happened last.
-    fn watch(&mut self) {
+    /// Records a change of the leader, the incidents that all nodes now know of, and the last
+    /// packets.
+    fn observe(&mut self) {
         let now = self.now();
         self.witnesses = self.find_witnesses();
         let leader = self.cluster.leader().map(|name| self.number(name));
@@ -339,14 +341,14 @@ impl Game {
             }
         }
         for (from, to, _) in self.cluster.world().take_recorded() {
-            if self.packets.len() >= PACKETS {
+            if self.packets.len() >= MAX_PACKETS {
                 self.packets.pop_front();
             }
             self.packets.push_back((now, from, to));
         }
     }
 
-    /// Returns whether all nodes that can know of something do.
+    /// Returns whether all reachable nodes have noticed an incident.
     fn is_known(&self, what: &What) -> bool {
         let all = |node: &String, wanted: Opinion| {
             let of = self.number(node);
@@ -371,10 +373,11 @@ impl Game {
 
     fn find_witnesses(&self) -> Vec<usize> {
         let count = usize::from(self.setup.nodes);
-        let deaf = |number: &usize| self.paused.contains(number) || self.unplugged.contains(number);
+        let is_cut_off =
+            |number: &usize| self.paused.contains(number) || self.unplugged.contains(number);
         let runs =
             |number: &usize| self.cluster.is_running(self.cluster.name(*number)).unwrap_or(false);
-        (0..count).filter(|number| !deaf(number) && runs(number)).collect()
+        (0..count).filter(|number| !is_cut_off(number) && runs(number)).collect()
     }
 
     fn opinion(&self, by: usize, of: usize) -> Opinion {
@@ -453,7 +456,7 @@ struct Figure {
     seen: [u16; 3],
 }
 
-fn running(cluster: &Cluster, node: &str) -> Result<()> {
+fn check_running(cluster: &Cluster, node: &str) -> Result<()> {
     if cluster.is_running(node)? {
         return Ok(());
     }

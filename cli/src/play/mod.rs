@@ -15,7 +15,7 @@ use crate::outcome::{Failure, Outcome};
 use crate::show::print;
 use crate::signals::{INT, Signals, TERM};
 use node::Simulated;
-use setup::{MOST_SPEED, Setup, Wish};
+use setup::{MAX_SPEED, Setup, Wish};
 use stage::Stage;
 
 /// Files of the page that only this command serves.
@@ -49,8 +49,8 @@ pub struct Play {
 }
 
 fn speed(text: &str) -> std::result::Result<f64, String> {
-    let speed = text.parse().ok().filter(|speed| (0.0..=MOST_SPEED).contains(speed));
-    speed.ok_or_else(|| format!("expected a number from 0 to {MOST_SPEED}"))
+    let speed = text.parse().ok().filter(|speed| (0.0..=MAX_SPEED).contains(speed));
+    speed.ok_or_else(|| format!("expected a number from 0 to {MAX_SPEED}"))
 }
 
 impl Play {
@@ -67,7 +67,7 @@ impl Play {
             open(&url);
         }
         tokio::select! {
-            () = endpoint.serve(Theatre(stage)) => {}
+            () = endpoint.serve(SimulatedSource(stage)) => {}
             _ = signals.next() => {}
         }
         Ok(0)
@@ -95,9 +95,9 @@ fn open(url: &str) {
 }
 
 /// The simulated cluster behind the endpoint.
-struct Theatre(Stage);
+struct SimulatedSource(Stage);
 
-impl Source for Theatre {
+impl Source for SimulatedSource {
     fn member(&self, name: &str) -> Result<Box<dyn Member>> {
         Ok(Box::new(Simulated { stage: self.0.clone(), name: name.to_owned() }))
     }
@@ -107,7 +107,7 @@ impl Source for Theatre {
     }
 }
 
-impl Simulation for Theatre {
+impl Simulation for SimulatedSource {
     fn files(&self) -> &'static [File] {
         FILES
     }
@@ -158,7 +158,7 @@ mod tests {
         let endpoint = Endpoint::bind(0).expect("a port");
         let url = endpoint.url();
         tokio::select! {
-            () = endpoint.serve(Theatre(stage.clone())) => panic!("it serves until the test ends"),
+            () = endpoint.serve(SimulatedSource(stage.clone())) => panic!("it serves until the test ends"),
             () = test(&url, &stage) => {}
         }
     }

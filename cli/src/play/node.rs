@@ -12,7 +12,7 @@ use seafoam::{
 use tokio::sync::mpsc::Receiver;
 
 use super::game::Game;
-use super::stage::{Player, Stage, Told};
+use super::stage::{Player, Stage, TimedEvent};
 
 /// One node of the simulated cluster. An empty name stands for the first one that runs.
 pub struct Simulated {
@@ -136,8 +136,8 @@ impl Member for Simulated {
 
 /// The events of a simulated node.
 struct Events {
-    first: std::vec::IntoIter<Told>,
-    later: Receiver<Told>,
+    first: std::vec::IntoIter<TimedEvent>,
+    later: Receiver<TimedEvent>,
     kinds: EventKinds,
 }
 

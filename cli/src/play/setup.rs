@@ -8,23 +8,23 @@ use seafoam_sim::Options;
 use serde::{Deserialize, Serialize};
 
 /// Maximum number of nodes that the page shows well, and that one core simulates in real time.
-const MOST_NODES: u16 = 300;
+const MAX_NODES: u16 = 300;
 /// Maximum number of voters, as in a real cluster.
-const MOST_VOTERS: u16 = 15;
-const MOST_LATENCY_MILLIS: u16 = 1000;
+const MAX_VOTERS: u16 = 15;
+const MAX_LATENCY_MILLIS: u16 = 1000;
 /// Maximum speed. 0 stops the time.
-pub const MOST_SPEED: f64 = 100.0;
+pub const MAX_SPEED: f64 = 100.0;
 
 /// The properties with which a cluster starts. The same ones give the same run.
 #[derive(Args, Clone, PartialEq, Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Setup {
     /// Number of nodes, from 1 to 300
-    #[arg(long, value_name = "COUNT", default_value = "9", value_parser = value_parser!(u16).range(1..=i64::from(MOST_NODES)))]
+    #[arg(long, value_name = "COUNT", default_value = "9", value_parser = value_parser!(u16).range(1..=i64::from(MAX_NODES)))]
     pub nodes: u16,
 
     /// Number of voters (lighthouses), which elect the leader. 0: nobody leads
-    #[arg(long, value_name = "COUNT", default_value = "3", value_parser = value_parser!(u16).range(..=i64::from(MOST_VOTERS)))]
+    #[arg(long, value_name = "COUNT", default_value = "3", value_parser = value_parser!(u16).range(..=i64::from(MAX_VOTERS)))]
     pub voters: u16,
 
     /// Seed of all random numbers. The same seed and the same actions give the same run
@@ -36,7 +36,7 @@ pub struct Setup {
     pub loss: u16,
 
     /// Average time that a packet takes, in milliseconds
-    #[arg(long, value_name = "MILLIS", default_value = "1", value_parser = value_parser!(u16).range(..=i64::from(MOST_LATENCY_MILLIS)))]
+    #[arg(long, value_name = "MILLIS", default_value = "1", value_parser = value_parser!(u16).range(..=i64::from(MAX_LATENCY_MILLIS)))]
     pub latency: u16,
 }
 
@@ -46,10 +46,10 @@ impl Setup {
     /// # Errors
     /// `invalid_config`. The message names the value and what is accepted.
     pub fn check(&self) -> Result<()> {
-        check("nodes", self.nodes, 1, MOST_NODES)?;
-        check("voters", self.voters, 0, MOST_VOTERS)?;
+        check("nodes", self.nodes, 1, MAX_NODES)?;
+        check("voters", self.voters, 0, MAX_VOTERS)?;
         check("loss", self.loss, 0, 100)?;
-        check("latency", self.latency, 0, MOST_LATENCY_MILLIS)
+        check("latency", self.latency, 0, MAX_LATENCY_MILLIS)
     }
 
     pub fn options(&self) -> Options {

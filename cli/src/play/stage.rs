@@ -11,7 +11,7 @@ use serde::Serialize;
 use tokio::sync::mpsc as feeds;
 
 use super::game::{Game, Picture, TICK};
-use super::setup::{Control, MOST_SPEED, Setup, Wish, refused};
+use super::setup::{Control, MAX_SPEED, Setup, Wish, refused};
 
 /// Pause between two advances of the time, and the longest work without answering a question.
 const FRAME: Duration = Duration::from_millis(5);
@@ -19,16 +19,16 @@ const SLICE: Duration = Duration::from_millis(20);
 /// Pause while the time stands still.
 const IDLE: Duration = Duration::from_secs(3600);
 /// Maximum time that a page can skip.
-const MOST_SKIP_MILLIS: u32 = 60_000;
+const MAX_SKIP_MILLIS: u32 = 60_000;
 /// Number of events that may wait for one page.
-const FEED: usize = 65_536;
+const FEED_CAPACITY: usize = 65_536;
 
 /// An event and its time, in milliseconds since the epoch.
-pub type Told = (Arc<Event>, u64);
+pub type TimedEvent = (Arc<Event>, u64);
 
 type Question = Box<dyn FnOnce(&mut Player) + Send>;
 
-/// The way to the thread.
+/// A handle to the thread of the simulation.
 #[derive(Clone)]
 pub struct Stage(mpsc::Sender<Question>);
 
@@ -60,7 +60,9 @@ impl Stage {
         question: impl FnOnce(&mut Player) -> Result<T> + Send + 'static,
     ) -> Result<T> {
         let (answer, answered) = mpsc::sync_channel(1);
-        let asked = self.0.send(Box::new(move |player| drop(answer.send(question(player)))));
+        let asked = self.0.send(Box::new(move |player| {
+            let _ = answer.send(question(player));
+        }));
         let failed = || Error::closed_because("the simulation has failed");
         asked.map_err(|_| failed())?;
         answered.recv().map_err(|_| failed())?
@@ -77,7 +79,7 @@ pub struct Player {
     /// A moment, and the virtual time at that moment.
     clock: (Instant, Duration),
     /// Pages, each with the number of the node whose events it gets.
-    feeds: Vec<(usize, feeds::Sender<Told>)>,
+    feeds: Vec<(usize, feeds::Sender<TimedEvent>)>,
 }
 
 /// What the page draws, with the state of the time.
@@ -144,8 +146,8 @@ impl Player {
     }
 
     /// Returns all later events of a node, until its process ends.
-    pub fn follow(&mut self, node: usize) -> feeds::Receiver<Told> {
-        let (send, receive) = feeds::channel(FEED);
+    pub fn follow(&mut self, node: usize) -> feeds::Receiver<TimedEvent> {
+        let (send, receive) = feeds::channel(FEED_CAPACITY);
         self.feeds.push((node, send));
         receive
     }
@@ -162,9 +164,9 @@ impl Player {
             }
             Wish::Control(Control::Replay {}) => self.game.again().map(|game| self.begin(game)),
             Wish::Control(Control::Speed { factor }) => {
-                if !(0.0..=MOST_SPEED).contains(factor) {
+                if !(0.0..=MAX_SPEED).contains(factor) {
                     let text = format!(
-                        "speed = {factor} is refused: it takes a number from 0 to {MOST_SPEED}"
+                        "speed = {factor} is refused: it takes a number from 0 to {MAX_SPEED}"
                     );
                     return Err(refused(text));
                 }
@@ -173,9 +175,9 @@ impl Player {
                 Ok(())
             }
             Wish::Control(Control::Skip { millis }) => {
-                if *millis > MOST_SKIP_MILLIS {
+                if *millis > MAX_SKIP_MILLIS {
                     return Err(refused(format!(
-                        "at most {MOST_SKIP_MILLIS} ms are skipped at once"
+                        "at most {MAX_SKIP_MILLIS} ms are skipped at once"
                     )));
                 }
                 let end = self.game.cluster.now() + Duration::from_millis((*millis).into());

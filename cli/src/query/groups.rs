@@ -133,7 +133,8 @@ impl Presence {
             if let Some(text) = listing.overflow() {
                 return Err(Failure::usage(text)); // entries beyond the limit would seem to leave
             }
-            let mut before: BTreeMap<_, _> = known.iter().map(|it| (it.id(), it)).collect();
+            let mut before: BTreeMap<_, _> =
+                known.iter().map(|entry| (entry.id(), entry)).collect();
             for entry in &listing.entries {
                 match before.remove(&entry.id()) {
                     None => self.print_change("joined", entry)?,

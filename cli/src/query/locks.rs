@@ -87,7 +87,8 @@ impl Locks {
         if name.starts_with("job:") {
             // The lock of a job has another id than an application's lock with that name.
             let (locks, _) = self.records.ask::<Vec<HeldLock>>(RecordRequest::Locks).await?;
-            if let [only] = Vec::from_iter(locks.iter().filter(|lock| lock.name == name))[..] {
+            let named: Vec<_> = locks.iter().filter(|lock| lock.name == name).collect();
+            if let [only] = named[..] {
                 name = format!("id:{}", only.id);
             }
         }

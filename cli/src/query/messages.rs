@@ -108,7 +108,8 @@ impl Broadcast {
         let request = Request::post("/broadcast")
             .query("receipt", self.receipt.map(|time| time.as_secs_f64()))
             .body(self.payload.read()?);
-        let for_people = |it: &Receipt| self.receipt.map_or(Ok(()), |_| print_receipt(it));
+        let for_people =
+            |receipt: &Receipt| self.receipt.map_or(Ok(()), |_| print_receipt(receipt));
         let receipt = client.show(request.takes(time), self.json, for_people).await?;
         note_sender(&client).await;
         yes_or_no(receipt.missing.is_empty())

@@ -14,9 +14,10 @@ use crate::outcome::{Failure, NO, Outcome, REFUSED, UNREACHABLE};
 use crate::show::{complain, print_json};
 
 /// Time for the voters or the arbiter to respond.
-const TIME: Duration = Duration::from_secs(10);
-/// The same if this process must connect first, and reads all records itself.
-const DIRECT_TIME: Duration = Duration::from_secs(30);
+const RECORD_TIMEOUT: Duration = Duration::from_secs(10);
+/// Time for a request directly to the store. This process must connect first, and reads all records
+/// itself.
+const DIRECT_TIMEOUT: Duration = Duration::from_secs(30);
 
 #[derive(Args, Debug)]
 pub struct Records {
@@ -41,7 +42,12 @@ impl Records {
         for_people: impl FnOnce(&T) -> Outcome<()>,
     ) -> Outcome<T> {
         let (response, json) = self.ask(request).await?;
-        if as_json { print_json(&json) } else { for_people(&response) }.map(|()| response)
+        if as_json {
+            print_json(&json)?;
+        } else {
+            for_people(&response)?;
+        }
+        Ok(response)
     }
 
     /// Returns the response, and the same as JSON.
@@ -68,10 +74,12 @@ impl Records {
             RecordRequest::Locks => Request::get("/locks"),
             RecordRequest::ReleaseLock(name) => Request::delete("/locks").query("name", [name]),
         };
-        let json = client.ask(request.takes(TIME)).await?;
+        let json = client.ask(request.takes(RECORD_TIMEOUT)).await?;
         Ok((client.parse(&json)?, json))
     }
 
+    /// Returns the configuration for direct access to the store: no peers, no lead, and none of the
+    /// settings that belong to a configured node.
     fn store_config(&self) -> Outcome<Config> {
         let mut config = Config::new().peers_enabled(false).leader_eligible(false);
         if !config.is_given("log_level") {
@@ -95,7 +103,7 @@ impl Records {
         let mut config = self.store_config()?;
         if matches!(request, RecordRequest::Tasks | RecordRequest::Locks) {
             // A list fails at the first timeout, which follows from the lease, and a database may have to wake.
-            config = config.leader_lease_millis(DIRECT_TIME.as_millis() as u32);
+            config = config.leader_lease_millis(DIRECT_TIMEOUT.as_millis() as u32);
         }
         if !config.is_given("arbiter") {
             return Err(Failure::usage("--cluster-name needs --arbiter or SEAFOAM_ARBITER"));
@@ -128,10 +136,10 @@ impl Records {
         let silent = |_| {
             Failure::new(
                 UNREACHABLE,
-                format!("the arbiter has not responded within {DIRECT_TIME:?}"),
+                format!("the arbiter has not responded within {DIRECT_TIMEOUT:?}"),
             )
         };
-        let json = tokio::time::timeout(DIRECT_TIME, asking).await.map_err(silent)??;
+        let json = tokio::time::timeout(DIRECT_TIMEOUT, asking).await.map_err(silent)??;
         let response = serde_json::from_str(&json)
             .map_err(|error| Failure::new(REFUSED, error.to_string()))?;
         Ok((response, json.into()))

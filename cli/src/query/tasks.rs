@@ -93,7 +93,8 @@ impl Tasks {
     }
 
     async fn remove(&self, name: &str) -> Outcome {
-        let for_people = |it: &Removal| print(if it.removed { "removed" } else { "no record" });
+        let for_people =
+            |removal: &Removal| print(if removal.removed { "removed" } else { "no record" });
         let request = RecordRequest::RemoveTask(name);
         yes_or_no(self.records.show(request, self.json, for_people).await?.removed)
     }

@@ -192,10 +192,13 @@ fn render(report: &Report, screen: Screen) -> String {
         let is_busy = report.jobs.iter().all(|job| job.idle.is_none());
         parts.push((is_busy, render_jobs(&report.jobs, screen)));
     }
-    parts.extend(report.groups.iter().map(|it| (it.idle_count == 0, render_group(it, screen))));
+    parts.extend(
+        report.groups.iter().map(|group| (group.idle_count == 0, render_group(group, screen))),
+    );
     parts.sort_by_key(|(is_busy, _)| *is_busy);
     let failures = report.failing.iter().map(|failing| failing.render(screen));
-    Vec::from_iter(parts.into_iter().map(|(_, text)| text).chain(failures)).join("\n")
+    let texts: Vec<_> = parts.into_iter().map(|(_, text)| text).chain(failures).collect();
+    texts.join("\n")
 }
 
 fn render_jobs(jobs: &[Job], screen: Screen) -> String {
@@ -232,7 +235,8 @@ fn render_group(group: &Group, screen: Screen) -> String {
         "ready" => format!("{} has {}", worker.name, worker.held_count),
         state => format!("{} has {} ({state})", worker.name, worker.held_count),
     });
-    text.push_str(&format!("; {}\n", printable(&Vec::from_iter(workers).join(", "))));
+    let workers: Vec<_> = workers.collect();
+    text.push_str(&format!("; {}\n", printable(&workers.join(", "))));
     let mut table = Table::new(&["KEY", "WORKER", "TOKEN", "SINCE", "NOTE"]);
     for key in &group.keys {
         for [worker, token, since, note] in cells(&key.holders, key.idle.as_ref()) {

@@ -63,25 +63,29 @@ impl Table {
     }
 
     /// Empties optional columns until the rest fits the screen, and returns their headings. Later
-    /// ones in `optional` get room first.
+    /// ones in `optional` are kept first.
     pub fn omit_to_fit(&mut self, optional: &[&'static str], screen: Screen) -> Vec<&'static str> {
         let Some(most) = screen.width.filter(|_| !self.rows.is_empty()) else { return Vec::new() };
         let needed =
-            |width: Option<usize>| width.map_or(0, |it| it.min(GENEROUS_WIDTH) + GAP.len());
+            |width: Option<usize>| width.map_or(0, |width| width.min(GENEROUS_WIDTH) + GAP.len());
         let columns = self.headings.iter().copied().zip(self.widths(None).into_iter().map(needed));
         let (mut spare, fixed): (Vec<_>, Vec<_>) =
             columns.enumerate().partition(|(_, (heading, _))| optional.contains(heading));
-        spare.sort_by_key(|(_, (heading, _))| optional.iter().rev().position(|it| it == heading));
+        spare.sort_by_key(|(_, (heading, _))| {
+            optional.iter().rev().position(|name| name == heading)
+        });
         let taken = fixed.iter().map(|(_, (_, width))| width).sum();
-        let mut room = (most + GAP.len()).saturating_sub(taken);
+        let mut free_width = (most + GAP.len()).saturating_sub(taken);
         let mut omitted = Vec::new();
         for (column, (heading, width)) in spare {
-            if width <= room {
-                room -= width;
+            if width <= free_width {
+                free_width -= width;
                 continue;
             }
             omitted.push(heading);
-            self.rows.iter_mut().filter_map(|row| row.get_mut(column)).for_each(|it| it.0.clear());
+            for cell in self.rows.iter_mut().filter_map(|row| row.get_mut(column)) {
+                cell.0.clear();
+            }
         }
         omitted
     }
