@@ -41,7 +41,7 @@ pub async fn check_store(one: &dyn Store, other: &dyn Store) -> Result<(), Strin
     let clients = Clients([one, other]);
     let claims = (0..64).map(|number| format!("claims-{number:02}"));
     let tasks = (0..32).map(|number| format!("tasks-{number:02}"));
-    let names = Vec::from_iter(claims.chain(tasks));
+    let names: Vec<_> = claims.chain(tasks).collect();
     for name in names.iter().map(String::as_str).chain(["leader"]) {
         require(read(one, name).await?.record.is_none(), || {
             format!("the test needs an empty store, but the record {name} exists")
@@ -87,7 +87,7 @@ impl<'a> Clients<'a> {
     /// Writes the record `leader` through both clients. Returns its last version.
     async fn check_versions(&self) -> Verdict<String> {
         let ascii = (' '..='~').chain(['\n']).cycle().take(LONGEST_VALUE_BYTES);
-        let longest = String::from_iter(ascii);
+        let longest: String = ascii.collect();
         let mut versions: Vec<String> = Vec::new();
         // A value that returns must get a new version too.
         for (value, client) in ["a", " b \n", "a", &longest, "a"].into_iter().zip(self.in_turn()) {
@@ -122,22 +122,24 @@ impl<'a> Clients<'a> {
     /// Lets writes compete for one version. Returns the new version.
     async fn check_race(&self, name: &str, expected: Option<&str>) -> Verdict<String> {
         let value = |number| format!("writer {number} after {}", expected.unwrap_or("nothing"));
-        let writes =
-            Vec::from_iter((0..CONCURRENT).map(|number| write_of(expected, &value(number))));
-        let all = writes.iter().zip(self.in_turn()).map(|(it, client)| write(client, name, it));
+        let writes: Vec<_> =
+            (0..CONCURRENT).map(|number| write_of(expected, &value(number))).collect();
+        let all =
+            writes.iter().zip(self.in_turn()).map(|(attempt, client)| write(client, name, attempt));
         let results = concurrently(all).await;
         // A server may fail a write that has to wait for another one. The node then reads the record.
         let mut winners = results
             .iter()
             .zip(&writes)
             .filter_map(|(result, write)| Some((result.as_ref().ok()?.as_deref()?, &*write.value)));
-        let (winner, count) = (winners.next(), winners.count());
+        let winner = winners.next();
+        let other_winners = winners.count();
         let rule = "exactly one of several concurrent writes of a version must succeed";
         let Some((version, value)) = winner else {
             let error = results.iter().find_map(|result| result.as_ref().err());
             return Err(error.cloned().unwrap_or_else(|| format!("{rule}, but none has")));
         };
-        require(count == 0, || format!("{rule}, but {} have", count + 1))?;
+        require(other_winners == 0, || format!("{rule}, but {} have", other_winners + 1))?;
         self.assert_record(name, Some((version, value))).await?;
         Ok(version.to_owned())
     }
@@ -150,8 +152,9 @@ impl<'a> Clients<'a> {
         }
         let mut versions = Vec::new();
         for (names, client) in names.chunks(CONCURRENT).zip(self.in_turn()) {
-            versions
-                .extend(concurrently(names.iter().map(|it| replace(client, it, None, it))).await);
+            versions.extend(
+                concurrently(names.iter().map(|name| replace(client, name, None, name))).await,
+            );
         }
         for (name, version) in names.iter().zip(versions) {
             self.assert_record(name, Some((&version?, name))).await?;
@@ -209,7 +212,7 @@ fn require(holds: bool, violation: impl FnOnce() -> String) -> Verdict {
 
 fn describe(record: Option<(&str, &str)>) -> String {
     let Some((version, value)) = record else { return "missing".to_owned() };
-    let start = String::from_iter(value.chars().take(20));
+    let start: String = value.chars().take(20).collect();
     format!("version {version:?} with {} bytes that begin with {start:?}", value.len())
 }
 
@@ -250,7 +253,7 @@ async fn begin_and_drop<T>(mut operation: StoreFuture<'_, T>) {
 
 /// Returns the results in the order of the futures.
 async fn concurrently<T>(futures: impl Iterator<Item = impl Future<Output = T>>) -> Vec<T> {
-    let mut all = Vec::from_iter(futures.map(|future| (Box::pin(future), None)));
+    let mut all: Vec<_> = futures.map(|future| (Box::pin(future), None)).collect();
     poll_fn(|context| {
         for (future, result) in all.iter_mut().filter(|(_, result)| result.is_none()) {
             if let Poll::Ready(value) = future.as_mut().poll(context) {

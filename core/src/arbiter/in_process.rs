@@ -45,11 +45,11 @@ impl Store for InProcess {
     ) -> StoreFuture<'a, Option<String>> {
         let mut records = self.0.lock();
         let writes = records.get(name).map(|(writes, _)| *writes);
-        let version = (writes.map(|it| it.to_string()) == write.expected).then(|| {
-            let writes = writes.unwrap_or(0) + 1;
-            records.insert(name.to_owned(), (writes, write.value.clone()));
-            writes.to_string()
-        });
-        Box::pin(std::future::ready(Ok(version)))
+        if writes.map(|writes| writes.to_string()) != write.expected {
+            return Box::pin(std::future::ready(Ok(None)));
+        }
+        let writes = writes.unwrap_or(0) + 1;
+        records.insert(name.to_owned(), (writes, write.value.clone()));
+        Box::pin(std::future::ready(Ok(Some(writes.to_string()))))
     }
 }

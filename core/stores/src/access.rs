@@ -12,12 +12,12 @@ pub(super) async fn one_by_one(store: &(impl Store + ?Sized), access: &Access) -
     match access {
         Access::Record { name, write } => single(store, name, write.as_ref()).await,
         Access::ReadEach(names) => {
-            let reads = Vec::from_iter(names.iter().map(|name| single(store, name, None)));
+            let reads: Vec<_> = names.iter().map(|name| single(store, name, None)).collect();
             concurrently(reads).await
         }
         Access::WriteEach(writes) => {
-            let writes =
-                Vec::from_iter(writes.iter().map(|(name, write)| single(store, name, Some(write))));
+            let writes: Vec<_> =
+                writes.iter().map(|(name, write)| single(store, name, Some(write))).collect();
             concurrently(writes).await
         }
         Access::Rows(_) => {
@@ -45,7 +45,7 @@ pub(super) fn of_version(version: Option<String>) -> StoreResponse {
 /// Polls all parts together, and returns their responses in order.
 async fn concurrently(parts: Vec<impl Future<Output = StoreResponse>>) -> StoreResponse {
     let mut responses = vec![None; parts.len()];
-    let mut parts = Vec::from_iter(parts.into_iter().map(Box::pin));
+    let mut parts: Vec<_> = parts.into_iter().map(Box::pin).collect();
     poll_fn(|context| {
         for (part, response) in parts.iter_mut().zip(&mut responses) {
             if response.is_none()

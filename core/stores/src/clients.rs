@@ -57,13 +57,12 @@ impl Clients {
     ) -> Result<Arc<dyn Store>, String> {
         match address.kind() {
             #[cfg(feature = "postgres")]
-            ArbiterKind::Postgres => {
-                postgres::Postgres::new(settings, address.secret_text()).map(|it| Arc::new(it) as _)
-            }
+            ArbiterKind::Postgres => postgres::Postgres::new(settings, address.secret_text())
+                .map(|store| Arc::new(store) as _),
             #[cfg(feature = "kubernetes")]
             ArbiterKind::Kubernetes => {
                 kubernetes::Kubernetes::new(address.secret_text(), &settings.cluster_name)
-                    .map(|it| Arc::new(it) as _)
+                    .map(|store| Arc::new(store) as _)
             }
             kind => Err(format!("enable the Cargo feature `{}` of seafoam", kind.word())),
         }

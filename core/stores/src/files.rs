@@ -35,6 +35,6 @@ pub(super) fn read_text(path: &Path) -> io::Result<Zeroizing<String>> {
 }
 
 fn from_utf16(bytes: &[u8], unit: fn([u8; 2]) -> u16) -> Vec<u8> {
-    let units = Zeroizing::new(Vec::from_iter(bytes.as_chunks().0.iter().copied().map(unit)));
+    let units = Zeroizing::new(bytes.as_chunks().0.iter().copied().map(unit).collect::<Vec<_>>());
     String::from_utf16_lossy(&units).into_bytes()
 }

@@ -47,9 +47,10 @@ pub(crate) struct Reminder(Option<Instant>);
 impl Reminder {
     /// Returns whether to log the warning now.
     pub(crate) fn is_due(&mut self, now: Instant) -> bool {
-        self.0.take_if(|logged_at| now >= *logged_at + WARNING_INTERVAL);
-        let is_due = self.0.is_none();
-        self.0.get_or_insert(now);
+        let is_due = self.0.is_none_or(|logged_at| now >= logged_at + WARNING_INTERVAL);
+        if is_due {
+            self.0 = Some(now);
+        }
         is_due
     }
 }

@@ -80,7 +80,8 @@ impl Backoff {
     /// doubles. Other credentials end it.
     pub(crate) fn admit(&self, now: Instant, credentials: u64, purpose: Purpose) -> io::Result<()> {
         let mut rejection = self.rejection.lock();
-        let Some(rejection) = rejection.as_mut().filter(|it| it.credentials == credentials) else {
+        let Some(rejection) = rejection.as_mut().filter(|last| last.credentials == credentials)
+        else {
             return Ok(());
         };
         let Some(lasted) = (rejection.latest - rejection.first).checked_sub(self.grace) else {
@@ -102,7 +103,7 @@ impl Backoff {
 
     pub(crate) fn on_rejection(&self, now: Instant, credentials: u64, error: &dyn Display) {
         let mut rejection = self.rejection.lock();
-        let (first, error) = (rejection.as_ref().map_or(now, |it| it.first), error.to_string());
+        let (first, error) = (rejection.as_ref().map_or(now, |last| last.first), error.to_string());
         *rejection = Some(Rejection { error, credentials, first, latest: now, retried: now });
     }
 
@@ -143,8 +144,14 @@ impl LoginCheck {
     ) -> Option<io::Error> {
         let _only_check = self.running.try_lock().ok()?;
         let interval = if is_urgent { URGENT_INTERVAL } else { CHECK_INTERVAL };
-        *self.state.lock().checked_at.as_mut().filter(|at| at.elapsed() >= interval)? =
-            Instant::now();
+        {
+            let mut state = self.state.lock();
+            // Checks begin after the first successful login.
+            if state.checked_at?.elapsed() < interval {
+                return None;
+            }
+            state.checked_at = Some(Instant::now());
+        }
         let silent = || format!("no response within {} s", CHECK_TIMEOUT.as_secs());
         timeout(CHECK_TIMEOUT, login)
             .await

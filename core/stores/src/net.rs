@@ -32,7 +32,7 @@ impl Server {
             return Ok(vec![SocketAddr::new(ip, self.port)]);
         }
         let host = (self.host.clone(), self.port);
-        let addresses = Vec::from_iter(waiting_for_names(move || host.to_socket_addrs()).await?);
+        let addresses: Vec<_> = waiting_for_names(move || host.to_socket_addrs()).await?.collect();
         if addresses.is_empty() {
             return Err(io::Error::other("the host has no address"));
         }
@@ -144,7 +144,10 @@ pub(super) fn is_parameter_name(name: &str) -> bool {
 
 /// Shortens the text of a server, and keeps it on one line.
 pub(super) fn one_line(text: &str) -> String {
-    text.chars().take(400).map(|it| if it.is_control() { ' ' } else { it }).collect()
+    text.chars()
+        .take(400)
+        .map(|character| if character.is_control() { ' ' } else { character })
+        .collect()
 }
 
 #[cfg(test)]

@@ -24,6 +24,9 @@ pub async fn while_responding<T>(
             return Some(result);
         }
         let extended = (store.responded_at()? + timeout).min(began + timeout * TIMEOUTS);
-        deadline = Some(extended).filter(|extended| *extended > deadline)?;
+        if extended <= deadline {
+            return None; // nothing has arrived meanwhile, or the limit is reached
+        }
+        deadline = extended;
     }
 }

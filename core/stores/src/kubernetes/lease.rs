@@ -21,7 +21,7 @@ const NAME_BYTES: usize = 63;
 /// Returns the common prefix of the names of a cluster's Leases. A name that is not a DNS label is
 /// reduced to one, and gets a hash so that different clusters keep different prefixes.
 pub(super) fn prefix_of(cluster: &str) -> String {
-    let is_allowed = |it: &char| it.is_ascii_lowercase() || it.is_ascii_digit() || *it == '-';
+    let is_allowed = |character: &char| matches!(character, 'a'..='z' | '0'..='9' | '-');
     let label: String =
         cluster.to_lowercase().chars().filter(is_allowed).take(NAME_BYTES).collect();
     let label = label.trim_matches('-');
@@ -29,7 +29,7 @@ pub(super) fn prefix_of(cluster: &str) -> String {
     if label != cluster {
         let hash = ring::digest::digest(&ring::digest::SHA256, cluster.as_bytes());
         for byte in hash.as_ref().iter().take(8) {
-            let _ = write!(prefix, "{byte:02x}"); // a string takes everything
+            let _ = write!(prefix, "{byte:02x}"); // writing to a string cannot fail
         }
         prefix.push('.');
     }
@@ -137,7 +137,9 @@ fn parse(json: &[u8]) -> Option<Document> {
             }
             // The path has the current key of each open container.
             JsonEvent::StartObject | JsonEvent::StartArray => path.push(String::new()),
-            JsonEvent::EndObject | JsonEvent::EndArray => drop(path.pop()),
+            JsonEvent::EndObject | JsonEvent::EndArray => {
+                path.pop();
+            }
             JsonEvent::ObjectKey(name) => *path.last_mut()? = name.into_owned(),
             JsonEvent::String(text) if path.len() <= 3 => {
                 texts.insert(path.join(" "), text.into_owned());

@@ -116,7 +116,7 @@ impl Kubernetes {
     /// Returns the token and the namespace, from the files of the service account if they are due.
     async fn credentials(&self) -> Result<Credentials, Failure> {
         let known = self.credentials.lock().clone();
-        if let Some(known) = known.filter(|it| it.read_at.elapsed() < TOKEN_AGE) {
+        if let Some(known) = known.filter(|known| known.read_at.elapsed() < TOKEN_AGE) {
             return Ok(known);
         }
         let (account, namespace) = (self.account.clone(), self.namespace.clone());
@@ -169,8 +169,10 @@ impl Kubernetes {
         let query = if self.is_dry_run { "?dryRun=All" } else { "" };
         let Credentials { authorization, namespace, .. } = self.credentials().await?;
         let token = checksum(authorization.as_bytes());
-        let admitted = self.rejected_token.admit(Instant::now(), token, Purpose::Request);
-        admitted.inspect_err(|_| *self.credentials.lock() = None)?; // the file may change
+        if let Err(error) = self.rejected_token.admit(Instant::now(), token, Purpose::Request) {
+            *self.credentials.lock() = None; // the next request reads the file, which may change
+            return Err(error.into());
+        }
         let request = Request::builder()
             .method(method)
             .uri(format!("/apis/coordination.k8s.io/v1/namespaces/{namespace}/leases{path}{query}"))
@@ -179,10 +181,11 @@ impl Kubernetes {
             .header(header::CONTENT_TYPE, "application/json")
             .header(header::AUTHORIZATION, authorization)
             .body(body)?;
-        let (idle, mut exchanged) = (self.idle.lock().pop(), None);
-        if let Some(connection) = idle {
-            exchanged = connection.exchange(request.clone()).await.ok();
-        }
+        let idle = self.idle.lock().pop();
+        let exchanged = match idle {
+            Some(connection) => connection.exchange(request.clone()).await.ok(),
+            None => None,
+        };
         let (response, connection) = match exchanged {
             Some(exchanged) => exchanged,
             None => self.connect(Purpose::Request).await?.exchange(request).await?,
@@ -310,7 +313,7 @@ impl Connection {
 
 impl Store for Kubernetes {
     fn read<'a>(&'a self, name: &'a str) -> StoreFuture<'a, Snapshot> {
-        Box::pin(async move { self.get(name).await.map_err(|it| self.explain(&it)) })
+        Box::pin(async move { self.get(name).await.map_err(|failure| self.explain(&failure)) })
     }
 
     fn write<'a>(
@@ -318,7 +321,9 @@ impl Store for Kubernetes {
         name: &'a str,
         write: &'a RecordWrite,
     ) -> StoreFuture<'a, Option<String>> {
-        Box::pin(async move { self.swap(name, write).await.map_err(|it| self.explain(&it)) })
+        Box::pin(
+            async move { self.swap(name, write).await.map_err(|failure| self.explain(&failure)) },
+        )
     }
 
     fn close_idle(&self) {
@@ -354,7 +359,7 @@ fn own_server() -> Option<Server> {
 }
 
 fn is_label(text: &str) -> bool {
-    !text.is_empty() && text.bytes().all(|it| it.is_ascii_alphanumeric() || it == b'-')
+    !text.is_empty() && text.bytes().all(|byte| byte.is_ascii_alphanumeric() || byte == b'-')
 }
 
 fn read(account: &str, name: &str) -> std::io::Result<String> {
@@ -370,7 +375,7 @@ fn text_of<'a>(response: &'a Response<Vec<u8>>, name: &header::HeaderName) -> Op
 }
 
 fn rejection(response: &Response<Vec<u8>>) -> Failure {
-    let message = lease::message_of(response.body()).map(|it| format!(": {}", one_line(&it)));
+    let message = lease::message_of(response.body()).map(|text| format!(": {}", one_line(&text)));
     let is_quota = message.as_ref().is_some_and(|text| text.contains("exceeded quota"));
     let hint = match response.status() {
         StatusCode::FORBIDDEN if !is_quota => {

@@ -159,7 +159,8 @@ impl Connection {
         if let Err(error) = ready!(self.poll_transaction(context)) {
             // After a fatal error, the server closes the connection. That error is the better
             // explanation.
-            let fatal = self.outcome.failure.take().map(|it| io::Error::other(it.to_string()));
+            let fatal =
+                self.outcome.failure.take().map(|failure| io::Error::other(failure.to_string()));
             self.outcome.failure = Some(fatal.unwrap_or(error).into());
         }
         self.prepared.on_ended(self.outcome.failure.is_some());
@@ -207,7 +208,7 @@ impl Connection {
         loop {
             // Check the length first, because the parser allocates as much as the header states.
             let length = self.input.get(1..).and_then(<[u8]>::first_chunk).copied();
-            if length.is_some_and(|it| u32::from_be_bytes(it) as usize > MESSAGE_BYTES) {
+            if length.is_some_and(|length| u32::from_be_bytes(length) as usize > MESSAGE_BYTES) {
                 return Poll::Ready(Err(unexpected()));
             }
             match Message::parse(&mut self.input)? {

@@ -217,7 +217,7 @@ impl Connector {
             let connected = self.connect_to(host, &self.backoffs[index], purpose).await;
             connected.map_err(|error| io::Error::other(format!("{host}: {error}")))
         };
-        self.hosts.first_success(Vec::from_iter(0..hosts.len()), attempt).await
+        self.hosts.first_success((0..hosts.len()).collect(), attempt).await
     }
 
     /// Logs in at the first address of a host that works, unless rejections have caused a pause.
@@ -228,7 +228,8 @@ impl Connector {
         purpose: Purpose,
     ) -> io::Result<Session> {
         let passwords = self.passwords(host).await;
-        let password = passwords.iter().flatten().next().map_or(0, |it| checksum(it.as_bytes()));
+        let password =
+            passwords.iter().flatten().next().map_or(0, |password| checksum(password.as_bytes()));
         let credentials = password ^ self.options.protection.tls.version_of_files().await?;
         let admitted = backoff.admit(Instant::now(), credentials, purpose);
         // A server that has rejected this node is up.

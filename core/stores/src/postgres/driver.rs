@@ -62,10 +62,12 @@ impl DriverCommand {
     pub fn fail(self, state: &str, message: &str) {
         let is_fatal =
             state.is_empty() || FATAL_STATES.iter().any(|prefix| state.starts_with(prefix));
-        let _ = self.response.send(Err(match is_fatal {
-            true => io::Error::other(one_line(message)).into(),
-            false => Failure::Statement(state.to_owned(), one_line(message)),
-        }));
+        let failure = if is_fatal {
+            io::Error::other(one_line(message)).into()
+        } else {
+            Failure::Statement(state.to_owned(), one_line(message))
+        };
+        let _ = self.response.send(Err(failure)); // the request may have timed out
     }
 }
 
@@ -179,8 +181,8 @@ impl DriverConnection {
     }
 
     fn send(&mut self, action: DriverAction) {
-        let response;
-        (response, self.response) = oneshot::channel();
+        let (response, receiver) = oneshot::channel();
+        self.response = receiver;
         // A failure drops the command, which the receiver reports.
         let _ = self.commands.send(DriverCommand { connection: self.number, action, response });
     }

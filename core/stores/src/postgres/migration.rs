@@ -73,7 +73,10 @@ pub fn migration(table: Table, schema: Option<&str>, roles: &[&str]) -> String {
 /// Returns a migration that fits into an error message. It leaves default privileges as they are.
 pub(super) fn shortest_migration(table: Table, schema: &str, role: &str) -> String {
     let create_schema = format!("CREATE SCHEMA IF NOT EXISTS {}", identifier(schema));
-    let mut statements = Vec::from_iter((schema != "public").then_some(create_schema));
+    let mut statements = Vec::new();
+    if schema != "public" {
+        statements.push(create_schema);
+    }
     statements.push(format!(
         "CREATE TABLE IF NOT EXISTS {} ({})",
         table.name_in(Some(schema)),

@@ -117,12 +117,12 @@ impl Postgres {
         Ok(match access {
             Access::Record { .. } => one_by_one(self, access).await,
             Access::ReadEach(names) => {
-                let names = Vec::from_iter(names.iter().map(|name| &**name));
+                let names: Vec<_> = names.iter().map(|name| &**name).collect();
                 let snapshots = self.records.select(&names).await?;
                 StoreResponse::Each(snapshots.into_iter().map(StoreResponse::Read).collect())
             }
             Access::WriteEach(writes) => {
-                let writes = Vec::from_iter(writes.iter().map(|(name, write)| (&**name, write)));
+                let writes: Vec<_> = writes.iter().map(|(name, write)| (&**name, write)).collect();
                 let versions = self.records.swap(&writes).await?;
                 StoreResponse::Each(versions.into_iter().map(of_version).collect())
             }

@@ -135,7 +135,9 @@ impl Pipeline {
             }
             let Some(first) = self.sent.front_mut() else { return Poll::Pending };
             let mut outcome = ready!(self.session.poll_outcome(context));
-            if let Some(failure) = outcome.failure.take_if(|it| needs_login(&self.session, it)) {
+            if let Some(failure) =
+                outcome.failure.take_if(|failure| needs_login(&self.session, failure))
+            {
                 // After an error of a statement, the server has ended the transaction.
                 first.is_write &= matches!(failure, Failure::Connection(_));
                 return Poll::Ready(failure);
@@ -159,10 +161,11 @@ impl Pipeline {
             let requests = self.take_ready(context);
             let Some(is_write) = requests.first().map(|request| request.is_write) else { break };
             let all = || requests.iter().flat_map(|request| &request.statements);
-            let values = all().map(|(_, values)| Vec::from_iter(values.iter().map(String::as_str)));
-            let values = Vec::from_iter(values);
-            let statements = all().zip(&values).map(|((sql, _), values)| (&**sql, &**values));
-            let result = self.session.enqueue(&Vec::from_iter(statements));
+            let values: Vec<Vec<&str>> =
+                all().map(|(_, values)| values.iter().map(String::as_str).collect()).collect();
+            let statements: Vec<_> =
+                all().zip(&values).map(|((sql, _), values)| (&**sql, &**values)).collect();
+            let result = self.session.enqueue(&statements);
             if self.sent.is_empty() {
                 self.silent_since = Instant::now();
             }
@@ -181,7 +184,10 @@ impl Pipeline {
         }
         let committing_since = self.has_sent_write().then_some(self.silent_since);
         let holds_back = self.pace.holds_back(context, committing_since);
-        let is_ready = |it: &Request| !(it.reply.is_closed() || holds_back && it.order.is_some());
+        let is_ready = |request: &Request| {
+            let is_held_back = holds_back && request.order.is_some();
+            !request.reply.is_closed() && !is_held_back
+        };
         let first = self.waiting.iter().position(is_ready);
         let Some(first) = first.and_then(|index| self.waiting.remove(index)) else {
             return Vec::new();
@@ -189,9 +195,10 @@ impl Pipeline {
         let (is_shared, mut requests) = (first.order.is_some(), vec![first]);
         if is_shared {
             for request in std::mem::take(&mut self.waiting) {
-                match request.order.is_some() && is_ready(&request) {
-                    true => requests.push(request),
-                    false => self.waiting.push_back(request),
+                if request.order.is_some() && is_ready(&request) {
+                    requests.push(request);
+                } else {
+                    self.waiting.push_back(request);
                 }
             }
             requests.compact_sort_by_key(|request| request.order.clone());
@@ -203,7 +210,7 @@ impl Pipeline {
     pub(super) fn fail(self, failure: Failure) {
         let text = failure.to_string();
         let mut failure = Some(failure);
-        for request in self.sent.into_iter().flat_map(|it| it.requests).chain(self.waiting) {
+        for request in self.sent.into_iter().flat_map(|sent| sent.requests).chain(self.waiting) {
             let broken = || std::io::Error::other(text.clone()).into();
             request.respond(Err(failure.take().unwrap_or_else(broken)));
         }

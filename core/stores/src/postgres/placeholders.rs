@@ -11,9 +11,10 @@ pub(super) fn positional(statements: &[Statement<'_>]) -> io::Result<(String, Ve
     let mut ordered = Vec::new();
     for (sql, values) in statements {
         // Only statements without parameters have dollar quotes.
-        texts.push(match values.is_empty() {
-            true => (*sql).to_owned(),
-            false => replace_parameters(sql, values, &mut ordered)?,
+        texts.push(if values.is_empty() {
+            (*sql).to_owned()
+        } else {
+            replace_parameters(sql, values, &mut ordered)?
         });
     }
     if ordered.iter().any(|value| value.contains('\0')) {

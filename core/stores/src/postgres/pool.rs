@@ -188,7 +188,9 @@ impl Pool {
         statements: &[Statement<'_>],
         effect: Effect<'_>,
     ) -> Result<Vec<Row>, Failure> {
-        let (_waiter, mut may_retry) = (Waiter(&self.state), self.state.lock().pipeline.is_some());
+        let _waiter = Waiter(&self.state);
+        // The server may have closed an idle connection, so a request on an old one gets a retry.
+        let mut may_retry = self.state.lock().pipeline.is_some();
         loop {
             let mut reply = self.submit(statements, effect).await?;
             let result = poll_fn(|context| {
@@ -249,7 +251,8 @@ impl Pool {
         })
         .await?;
         if is_logging_in {
-            drop(timeout(NEEDLESS_LOGIN, login).await);
+            // The old connection has caught up first. The login may end, but its result is not used.
+            let _ = timeout(NEEDLESS_LOGIN, login).await;
         }
         Ok(())
     }
@@ -268,9 +271,15 @@ impl Pool {
         let is_listed =
             |tag: &str| rows.iter().any(|row| row.first().is_some_and(|own| own == tag));
         let mut state = self.state.lock();
-        state.abandoned.retain(|(tag, since)| match is_listed("self") {
-            true => *since > began || is_listed(tag),
-            false => since.elapsed() < UNOBSERVED_WAIT,
+        // A role that cannot see even this statement cannot see the abandoned writes either.
+        let sees_statements = is_listed("self");
+        state.abandoned.retain(|(tag, since)| {
+            if sees_statements {
+                // The list proves nothing about a write that was abandoned after the query began.
+                *since > began || is_listed(tag)
+            } else {
+                since.elapsed() < UNOBSERVED_WAIT
+            }
         });
         if rows.iter().any(|row| row.last().is_some_and(|awaits_standby| awaits_standby == "t")) {
             return Err(io::Error::other("commits are waiting for a synchronous standby").into());

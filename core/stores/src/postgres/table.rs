@@ -289,7 +289,7 @@ impl TableSetup<'_> {
 
     /// Runs the statements that create the table. Returns their error, unless another node has been faster.
     async fn run_creation(&self, schema: &str, sql: &[String]) -> Result<Option<Failure>, Failure> {
-        let statements = Vec::from_iter(sql.iter().map(|sql| (&**sql, &[][..])));
+        let statements: Vec<_> = sql.iter().map(|sql| (&**sql, &[][..])).collect();
         match self.pool.write(&statements).await {
             Err(failure @ Failure::Statement(..)) => {
                 Ok(self.needs_creation(schema).await?.then_some(failure))

@@ -71,8 +71,8 @@ impl TlsOptions {
     /// Returns a number that changes when one of the files is replaced or written.
     pub(super) async fn version_of_files(&self) -> io::Result<u64> {
         let client = self.client.iter().flat_map(|(chain, key)| [chain, key]);
-        let paths =
-            Vec::from_iter(self.roots.iter().chain(&self.revocations).chain(client).cloned());
+        let paths: Vec<_> =
+            self.roots.iter().chain(&self.revocations).chain(client).cloned().collect();
         if paths.is_empty() {
             return Ok(0);
         }
@@ -180,8 +180,8 @@ pub(super) fn server_end_point(stream: &TlsStream<TcpStream>) -> Option<Vec<u8>>
 
     let certificate = stream.get_ref().1.peer_certificates()?.first()?;
     // RSA (RFC 4055) and ECDSA (RFC 5758). SHA-256 also stands in for MD5 and SHA-1.
-    let hash = match Vec::from_iter(Certificate::parse(certificate)?.signature_algorithm.arcs())[..]
-    {
+    let algorithm: Vec<_> = Certificate::parse(certificate)?.signature_algorithm.arcs().collect();
+    let hash = match algorithm[..] {
         [1, 2, 840, 113_549, 1, 1, 4 | 5 | 11] | [1, 2, 840, 10_045, 4, 3, 2] => &SHA256,
         [1, 2, 840, 113_549, 1, 1, 12] | [1, 2, 840, 10_045, 4, 3, 3] => &SHA384,
         [1, 2, 840, 113_549, 1, 1, 13] | [1, 2, 840, 10_045, 4, 3, 4] => &SHA512,
@@ -220,13 +220,12 @@ fn pem_or_der<T: PemObject + From<Vec<u8>>>(path: &str, what: &str) -> io::Resul
 
 #[cfg(all(feature = "postgres", not(target_os = "macos")))]
 fn system_roots() -> io::Result<Vec<CertificateDer<'static>>> {
-    Some(rustls_native_certs::load_native_certs().certs).filter(|all| !all.is_empty()).ok_or_else(
-        || {
-            io::Error::other(
-                "the system has no root certificates: install them, or set sslrootcert",
-            )
-        },
-    )
+    let roots = rustls_native_certs::load_native_certs().certs;
+    if roots.is_empty() {
+        let text = "the system has no root certificates: install them, or set sslrootcert";
+        return Err(io::Error::other(text));
+    }
+    Ok(roots)
 }
 
 #[cfg(not(all(feature = "postgres", not(target_os = "macos"))))]

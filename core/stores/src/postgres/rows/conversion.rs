@@ -105,7 +105,8 @@ async fn reject_legacy_nodes(records: &Records) -> Result<(), String> {
         let Some(LegacyNode { name, renewal }) = LegacyNode::shown_by(&value) else {
             return Ok(());
         };
-        if *first.get_or_insert_with(|| value.clone()) != value {
+        let is_renewed = *first.get_or_insert_with(|| value.clone()) != value;
+        if is_renewed {
             return Err(format!(
                 "the node {name} has version 0.2, and would lose its claims, tasks and locks. Nothing \
                  was converted: upgrade all nodes first, or pass --force"
@@ -148,8 +149,9 @@ async fn fill(records: &Records) -> Result<(), Failure> {
          ON CONFLICT (cluster, name) DO NOTHING",
         Tables::new(&records.schema()?).records
     );
-    let names = Vec::from_iter(record_names()).join(",");
-    records.pool.write(&[(&fill, &[&records.cluster, EMPTY_RECORD, &names])]).await.map(drop)
+    let names = record_names().collect::<Vec<_>>().join(",");
+    records.pool.write(&[(&fill, &[&records.cluster, EMPTY_RECORD, &names])]).await?;
+    Ok(())
 }
 
 struct Converter<'a> {
@@ -173,12 +175,13 @@ impl<'a> Converter<'a> {
         records.setup(Table::Names).create(&schema, None).await?;
         let roles = pool.read(&[(EXCLUDED_ROLES, &[&tables.records, &tables.names])]).await?;
         if target == StoreFormat::Rows && !roles.is_empty() {
-            Err(io::Error::other(format!(
+            let text = format!(
                 "some roles can use the records but not the rows, so their nodes would fail. First run: \
                  GRANT SELECT, INSERT, UPDATE, DELETE ON {} TO {}",
                 tables.names,
                 roles.concat().join(", ")
-            )))?;
+            );
+            return Err(io::Error::other(text).into());
         }
         fill(records).await?; // only a record that exists can be locked
         pool.close();
@@ -210,7 +213,8 @@ impl<'a> Converter<'a> {
             };
             self.replace(name, clock, converted.map_err(io::Error::other)?).await?;
         }
-        self.session.query(&[("COMMIT", &[])]).await.map(drop)
+        self.session.query(&[("COMMIT", &[])]).await?;
+        Ok(())
     }
 
     /// Begins a transaction, and locks the record and all rows.
@@ -258,7 +262,7 @@ impl<'a> Converter<'a> {
             self.tables.statement(self.cluster, &RowRequest::Recover(new.header));
         let (insert, rows) = self.tables.statement(self.cluster, &RowRequest::Exchange(exchange));
         let [header, rows] =
-            [&header, &rows].map(|all| Vec::from_iter(all.iter().map(String::as_str)));
+            [&header, &rows].map(|all| all.iter().map(String::as_str).collect::<Vec<_>>());
         let statements = [
             (&*update, &[self.cluster, name, &new.value][..]),
             (&delete, &[self.cluster, name]),
@@ -268,7 +272,7 @@ impl<'a> Converter<'a> {
         let (response, _) = decode(self.session.query(&statements).await?)?;
         let written = response.rows.values().filter(|row| matches!(row, RowOutcome::Written(_)));
         if written.count() != count {
-            Err(io::Error::other(format!("the rows of {name} were not written")))?;
+            return Err(io::Error::other(format!("the rows of {name} were not written")).into());
         }
         Ok(())
     }

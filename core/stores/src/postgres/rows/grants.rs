@@ -61,5 +61,6 @@ pub(super) async fn copy(pool: &Pool, schema: &str) -> Result<bool, Failure> {
     if !covers_role(pool, schema).await? {
         return Ok(false);
     }
-    pool.write(&[(&format!("SELECT {}", function(schema)), &[])]).await.map(|_| true)
+    pool.write(&[(&format!("SELECT {}", function(schema)), &[])]).await?;
+    Ok(true)
 }

@@ -162,7 +162,9 @@ impl Rows {
         let Some((after, count)) = self.sweeper.lock().begin() else { return };
         let Ok(schema) = records.schema() else { return };
         let tables = Tables::new(&schema);
-        let ([record, key], lock) = (after, !advisory_lock(&records.cluster));
+        let [record, key] = after;
+        // A second advisory lock lets only one node of the cluster delete at a time.
+        let lock = !advisory_lock(&records.cluster);
         let values = [records.cluster.clone(), record, key, count.to_string(), lock.to_string()];
         match run(records, &tables, HEADER_ORDER, SWEEP_TIMEOUTS, &tables.sweep(), &values).await {
             Ok(last) => self.sweeper.lock().continue_after(columns(last)),
@@ -207,7 +209,7 @@ async fn run(
         tables.records, tables.names
     );
     let lock = advisory_lock(&records.cluster).to_string();
-    let values = Vec::from_iter(values.iter().map(String::as_str));
+    let values: Vec<_> = values.iter().map(String::as_str).collect();
     records.pool.write_shared(order, &[(&begin, &[&*lock]), (sql, &values)]).await
 }
 

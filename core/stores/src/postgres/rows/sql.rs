@@ -52,7 +52,7 @@ impl Tables {
         let mut values = vec![cluster.to_owned()];
         let sql = match request {
             RowRequest::Exchange(exchange) => {
-                let rows = Vec::from_iter(exchange.rows.iter().map(encode));
+                let rows: Vec<_> = exchange.rows.iter().map(encode).collect();
                 values.push(format!("[{}]", rows.join(",")));
                 values.push(exchange.deadline.as_micros().to_string());
                 values.extend(exchange.premise.map_or_else(

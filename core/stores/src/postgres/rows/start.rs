@@ -60,6 +60,7 @@ async fn start(store: &Records) -> Result<Option<String>, Failure> {
          SELECT $1, name, '{MARKER}writes=1', {SERVER} {TRANSACTION} \
          FROM header, unnest(string_to_array($2, ',')) name ORDER BY name ON CONFLICT (cluster, name) DO NOTHING"
     );
-    let all = Vec::from_iter(record_names()).join(",");
-    pool.write(&[(&insert, &[&store.cluster, &all])]).await.map(|_| None)
+    let all = record_names().collect::<Vec<_>>().join(",");
+    pool.write(&[(&insert, &[&store.cluster, &all])]).await?;
+    Ok(None)
 }

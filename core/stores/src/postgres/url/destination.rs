@@ -134,7 +134,7 @@ impl Destination {
 
 /// Pairs each host with its port and its address. A single port applies to all hosts.
 fn hosts_of(parameters: &Parameters) -> Result<Vec<Host>, String> {
-    let list = |name| Vec::from_iter(parameters.get(name).unwrap_or_default().split(','));
+    let list = |name| parameters.get(name).unwrap_or_default().split(',').collect::<Vec<_>>();
     let (hosts, ports, addresses) = (list("host"), list("port"), list("hostaddr"));
     if ports.len() != 1 && ports.len() != hosts.len() {
         return Err(format!("{} takes one port, or one for each host", parameters.origin("port")));

@@ -100,8 +100,8 @@ impl Environment {
         };
         let hosts = parameters.get("host").unwrap_or_default().split(',');
         if hosts.clone().any(str::is_empty) {
-            let hosts =
-                Vec::from_iter(hosts.map(|host| if host.is_empty() { local } else { host }));
+            let hosts: Vec<_> =
+                hosts.map(|host| if host.is_empty() { local } else { host }).collect();
             parameters.set_from("the empty host", "host", &hosts.join(","));
         }
     }

@@ -81,7 +81,7 @@ impl Options {
             destination: Destination::of(parameters)?,
             protection: Protection::of(parameters)?,
             schemas: schemas_of(parameters),
-            passwords: Vec::from_iter(parameters.owned("password").map(Zeroizing::new)),
+            passwords: parameters.owned("password").map(Zeroizing::new).into_iter().collect(),
             passfile: parameters.get("passfile").map(PathBuf::from),
             warnings: Vec::new(),
         })
@@ -115,11 +115,11 @@ impl Options {
 /// `$user`, which often does not exist, the second one counts too.
 fn schemas_of(parameters: &Parameters) -> Vec<String> {
     let Some(path) = parameters.get("search_path") else {
-        return Vec::from_iter(parameters.owned("schema"));
+        return parameters.owned("schema").into_iter().collect();
     };
     let first = first_entry(path);
     if first.as_deref() != Some("$user") {
-        return Vec::from_iter(first);
+        return first.into_iter().collect();
     }
     let second = path.split_once(',').and_then(|(_, rest)| first_entry(rest));
     parameters.owned("user").into_iter().chain(second).collect()

@@ -84,7 +84,7 @@ impl Protection {
             Some("disable") => Need::Disable,
             Some("prefer") | None => Need::Prefer,
             Some("require") => Need::Require,
-            Some(_) => Err(takes("channel_binding", "disable, prefer or require"))?,
+            Some(_) => return Err(takes("channel_binding", "disable, prefer or require")),
         };
         let methods = methods(parameters.get("require_auth")).ok_or_else(|| {
             takes(
@@ -103,7 +103,7 @@ impl Protection {
         let requires_tls_1_3 = match oldest.as_deref() {
             Some("tlsv1" | "tlsv1.1" | "tlsv1.2") | None => false,
             Some("tlsv1.3") => true,
-            Some(_) => Err(takes("ssl_min_protocol_version", "TLSv1.2 or TLSv1.3"))?,
+            Some(_) => return Err(takes("ssl_min_protocol_version", "TLSv1.2 or TLSv1.3")),
         };
         let roots = parameters.owned("sslrootcert").filter(|roots| roots != "system");
         let tls = TlsOptions {
@@ -182,6 +182,7 @@ fn methods(list: Option<&str>) -> Option<Vec<Method>> {
             listed.push(Method::ALL.into_iter().find(|method| method.word() == word)?);
         }
     }
-    let accepted = Method::ALL.into_iter().filter(|method| listed.contains(method) != is_negated);
-    Some(Vec::from_iter(accepted)).filter(|accepted| !accepted.is_empty())
+    let accepted: Vec<_> =
+        Method::ALL.into_iter().filter(|method| listed.contains(method) != is_negated).collect();
+    (!accepted.is_empty()).then_some(accepted)
 }

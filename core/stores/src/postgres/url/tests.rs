@@ -29,7 +29,7 @@ fn rejected(case: &str, follows_driver: bool) -> String {
 
 fn destination(options: &Options) -> String {
     let Destination { hosts, user, database, options } = &options.destination;
-    let hosts = Vec::from_iter(hosts.iter().map(Host::to_string)).join(",");
+    let hosts = hosts.iter().map(Host::to_string).collect::<Vec<_>>().join(",");
     format!("{user} {hosts} {database} {}", options.as_deref().unwrap_or_default())
         .trim()
         .to_owned()
@@ -101,7 +101,7 @@ fn schemas_and_passwords_have_the_spelling_of_0_2_first() {
         ("postgres://u:p@db?currentSchema=$user,public", "p $user|u|public"),
     ] {
         let options = accepted(case, true);
-        let passwords = Vec::from_iter(options.passwords.iter().map(|text| text.as_str()));
+        let passwords: Vec<_> = options.passwords.iter().map(|text| text.as_str()).collect();
         assert_eq!(format!("{} {}", passwords.join("|"), options.schemas.join("|")), expected);
     }
 }
