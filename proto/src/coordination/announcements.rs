@@ -2,7 +2,10 @@
 //! gossip it.
 //!
 //! Announcements inform the other nodes and their applications. A node decides by its lease alone
-//! whether it leads itself.
+//! whether it leads itself. `leader()` returns the latest announcement for a lease plus [`GOSSIP_DELAY`].
+//!
+//! While any member may lead, a node without a valid announcement attaches one with the term 0 to its
+//! packets. Members respond to that with their own.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -61,20 +64,30 @@ impl LeaderAnnouncements {
         self.latest.map_or(0, |(announcement, _)| announcement.term)
     }
 
-    /// Returns whether a received announcement is later than the stored one.
-    pub(crate) fn accepts(&mut self, ctx: &Context, now: Time, it: LeaderAnnouncement) -> bool {
-        let latest = self.latest.map_or((0, 0), |(it, _)| (it.term, it.sequence));
+    /// Returns whether a received announcement is later than the stored one. After an earlier one, the
+    /// stored announcement is sent once more.
+    pub(crate) fn accepts(
+        &mut self,
+        ctx: &Context,
+        now: Time,
+        received: LeaderAnnouncement,
+    ) -> bool {
+        let (term, sequence) =
+            self.latest.map_or((0, 0), |(latest, _)| (latest.term, latest.sequence));
         let clock = clock_term(ctx, now);
         // Each renewal raises the sequence, so it can wrap around within one long tenure.
-        let ahead = it.sequence.wrapping_sub(latest.1).cast_signed();
-        if (it.term, ahead) < (latest.0, 0) {
+        let ahead = received.sequence.wrapping_sub(sequence).cast_signed();
+        let order = (received.term, ahead).cmp(&(term, 0));
+        if order.is_lt() {
             // The next datagram, which may be the response to the sender, carries the latest one.
             self.transmits_left = self.transmits_left.max(1);
         }
-        (it.term, ahead) > (latest.0, 0)
-            && it.term <= clock.max(latest.0).saturating_add(MAX_TERM_JUMP)
+        // Terms never fall, so one bad packet could otherwise use them all up.
+        let is_plausible = received.term <= clock.max(term).saturating_add(MAX_TERM_JUMP);
+        order.is_gt() && is_plausible
     }
 
+    /// Replaces the latest announcement, and sets the number of datagrams that carry it.
     pub(crate) fn store(&mut self, now: Time, announcement: LeaderAnnouncement) {
         let before = self.latest.map(|(latest, _)| (latest.term, latest.leader, latest.scope));
         let LeaderAnnouncement { term, leader, scope, .. } = announcement;
@@ -212,7 +225,7 @@ mod tests {
         let of = |term, sequence| LeaderAnnouncement { scope: 255, term, sequence, leader: 1 };
         all.store(Time::ZERO, of(7, u32::MAX));
         let accepted = [of(7, 0), of(8, 1), of(7, u32::MAX), of(7, u32::MAX - 1), of(6, 0)]
-            .map(|it| all.accepts(&ctx, Time::ZERO, it));
+            .map(|announcement| all.accepts(&ctx, Time::ZERO, announcement));
         assert_eq!(accepted, [true, true, false, false, false]);
     }
 }

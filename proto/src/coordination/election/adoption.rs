@@ -4,6 +4,7 @@
 //! Paxos, with the term as the number of the proposal, at most one list can follow another. Every
 //! member that learns of the new list changes to it.
 //!
+//! - Each voter needs a `state_dir`.
 //! - Only one voter changes at a time, because majorities of consecutive lists must overlap. In a
 //!   swap, {A, B, C} and {A, B, D} would have the majorities {A, C} and {B, D}.
 //! - A new leader first completes the proposal of an earlier one, so a change is completed or never
@@ -47,7 +48,7 @@ impl Participant {
     }
 
     /// Changes to a list that is in force. No lease or promise of the old list counts any more, and
-    /// a voter does not answer until these have expired and it knows the highest term.
+    /// a voter does not respond until these have expired and it knows the highest term.
     pub(super) fn adopt_list(&mut self, io: &mut ElectionIo<'_>, version: u32, list: &str) {
         let Some(entries) = parse(list) else {
             io.ctx.stats.dropped_malformed += 1;
@@ -60,7 +61,7 @@ impl Participant {
         let informs_voters = self.campaign.leadership.is_leading() || self.voter.is_some();
         self.campaign.abandon_lease(io);
         io.voters.replace_entries(io.ctx, version, &entries);
-        // They carry no digest, so they would count as votes of the new list.
+        // Queued messages to this node carry no digest, so they would count as votes of the new list.
         io.own_messages.clear();
         self.list_updates.begin_rounds(io, informs_voters);
         self.peers.update_own_list(&io.ctx.settings, io.voters);
@@ -79,6 +80,7 @@ impl Participant {
     fn update_voter(&mut self, io: &mut ElectionIo<'_>) {
         let before = self.voter.take();
         let Some(index) = io.voters.index_of(&io.ctx.name()) else { return };
+        // Without a disk, a restart would return this voter to the configured list.
         if !self.list_store.has_disk {
             let text = "this lighthouse has no state_dir: it takes no part in elections with a \
                         list that was changed at run time";

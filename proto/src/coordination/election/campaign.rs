@@ -1,4 +1,8 @@
 //! This node as a candidate: the rounds in which it acquires and renews the lease.
+//!
+//! Only a node with a quorum campaigns. Candidates take turns ([`campaign_delay`]), and if a member is lost
+//! while nobody leads, the later ones move up. A candidate whose first ballot was too low repeats the round
+//! without a pre-vote. After further failures, it waits for a random time.
 
 use std::mem;
 use std::time::Duration;
@@ -29,14 +33,17 @@ use crate::wire::ElectionMessage;
 const FIRST_BACK_OFF: Duration = Duration::from_millis(100);
 /// Number of times that the maximum delay doubles.
 const MAX_DOUBLINGS: u32 = 4;
-/// Part of a lease without a response after which a candidate abandons a refused round: 1/10. The
-/// voters that have not answered may be dead, and the round would wait for them until its
-/// deadline.
-const ABANDON_AFTER: u32 = 10;
+/// A candidate abandons a rejected round after the lease divided by this number has passed without a
+/// response. The remaining voters may be dead, and the round would wait for them until its deadline.
+const ABANDON_AFTER_DIVISOR: u32 = 10;
 /// Time after a pause of its process in which a leader expects another one.
 const PAUSE_MEMORY: Duration = Duration::from_secs(60);
+/// Number of renewals per lease.
+const RENEWALS: u32 = 3;
+/// Number of renewals per lease within [`PAUSE_MEMORY`] after a pause.
+const RENEWALS_AFTER_PAUSE: u32 = 8;
 /// Interval between two checks while this node may not lead.
-const IDLE: Duration = Duration::from_secs(1);
+const IDLE_INTERVAL: Duration = Duration::from_secs(1);
 
 /// The state of the candidate that the rules do not need.
 pub(super) struct Campaign {
@@ -99,6 +106,7 @@ impl Campaign {
         self.failures = 0;
         self.resend.stop();
         self.renew_at = Time::NEVER;
+        // The voters of the new list do not respond before their silence has ended.
         self.next_round = io.campaign_time(io.now + io.voters.timing.silence);
     }
 
@@ -146,6 +154,7 @@ impl Campaign {
         }
     }
 
+    /// Does what is due: ends an overdue round, retransmits the open one, renews the lease, or campaigns.
     pub(super) fn tick(&mut self, io: &mut ElectionIo<'_>, peers: &Peers) {
         self.check_leadership(io);
         self.leadership.transfer.tick(io);
@@ -168,12 +177,13 @@ impl Campaign {
             }
         } else if !io.may_lead() {
             // `on_candidacy_changed` reports when that changes.
-            self.next_round = self.next_round.max(io.now + IDLE);
+            self.next_round = self.next_round.max(io.now + IDLE_INTERVAL);
         } else if io.now >= self.next_round {
             self.begin_campaign(io);
         }
     }
 
+    /// Renews the lease, unless another node waits for the lead and should get it.
     fn renew_or_transfer(&mut self, io: &mut ElectionIo<'_>, peers: &Peers) {
         match self.leadership.transfer.choose_waiting(io, peers) {
             None => self.begin_round(io, false),
@@ -184,11 +194,11 @@ impl Campaign {
         }
     }
 
-    /// Ends the open round if it is past its deadline, or if it was refused and gets no more
+    /// Ends the open round if it is past its deadline, or if it was rejected and gets no more
     /// answers.
     fn end_overdue_round(&mut self, now: Time, lease: Duration) -> Next {
         let Some(candidate) = &mut self.candidate else { return Next::Wait };
-        if candidate.is_refused() && now.since(self.answered) >= lease / ABANDON_AFTER {
+        if candidate.is_refused() && now.since(self.answered) >= lease / ABANDON_AFTER_DIVISOR {
             candidate.abandon(now)
         } else {
             candidate.expire(now)
@@ -256,6 +266,7 @@ impl Campaign {
         }
     }
 
+    /// Ends the tenure for the application, and prepares the release of the lease at the voters.
     fn give_back(&mut self, io: &mut ElectionIo<'_>, term: u64, resignation: LeaseReturn) {
         self.renew_at = Time::NEVER;
         self.leadership.end_tenure(io, term);
@@ -266,6 +277,7 @@ impl Campaign {
         self.next_round = io.campaign_time(io.now + io.voters.timing.lease);
     }
 
+    /// Starts a pre-vote or a round with a new ballot, and sends its Prepare.
     fn begin_round(&mut self, io: &mut ElectionIo<'_>, pre_vote: bool) {
         let me = own_owner(io.ctx);
         let voters = u8::try_from(io.voters.len()).unwrap_or(u8::MAX);
@@ -279,14 +291,17 @@ impl Campaign {
             candidate.pre_vote(io.now, &io.voters.timing);
         } else {
             let prepare = candidate.prepare(io.now, &io.voters.timing);
+            // No voter promises the last counter. Under a new generation, the counter starts at 0 again.
             io.effects.needs_generation |= prepare.ballot.counter == LAST_COUNTER;
             // A fresher lease outlasts a longer pause, but delays the failover after a crash.
             let was_paused = !io.ctx.paused_since(io.now, io.now - PAUSE_MEMORY).is_zero();
-            self.renew_at = io.now + io.voters.timing.lease / if was_paused { 8 } else { 3 };
+            let renewals = if was_paused { RENEWALS_AFTER_PAUSE } else { RENEWALS };
+            self.renew_at = io.now + io.voters.timing.lease / renewals;
         }
         self.durable = 0;
         self.lease_free = false;
-        (self.pre_voted, self.is_pre_vote) = (false, pre_vote);
+        self.pre_voted = false;
+        self.is_pre_vote = pre_vote;
         self.round_began = io.now;
         self.answered = io.now;
         self.send_round(io);
@@ -304,6 +319,8 @@ impl Campaign {
         io.send_to_voters(unanswered, message);
     }
 
+    /// Handles the response of the voter at `index` to Prepare. `attached` describes the permits of earlier
+    /// leaders.
     pub(super) fn on_promise(
         &mut self,
         io: &mut ElectionIo<'_>,
@@ -318,6 +335,7 @@ impl Campaign {
         if is_current && candidate.unanswered() & bit(index) != 0 {
             self.answered = io.now;
         }
+        // A handover note counts only if the voters that elect this node report it in the same round.
         if is_current && !promise.pre_vote {
             self.succession.on_promise(io.now, index, promise, attached);
         }
@@ -333,6 +351,7 @@ impl Campaign {
         self.advance(io, next);
     }
 
+    /// Handles the response of the voter at `index` to Accept. `durable` is whether that voter has a disk.
     pub(super) fn on_accepted(
         &mut self,
         io: &mut ElectionIo<'_>,
@@ -374,12 +393,13 @@ impl Campaign {
     /// long as one step of the terms takes on that clock. Otherwise terms would overtake it in a series of
     /// short tenures, and fall when the voters lose their memory.
     fn propose_term(&mut self, io: &mut ElectionIo<'_>, term: u64) {
-        let ahead =
-            term.saturating_sub(clock_term(io.ctx, io.now)).min(TERM_STEP) / TERMS_PER_MILLI;
-        if ahead == 0 || self.leadership.own_term() == Some(term) {
+        let terms_ahead = term.saturating_sub(clock_term(io.ctx, io.now));
+        let wait_millis = terms_ahead.min(TERM_STEP) / TERMS_PER_MILLI;
+        let is_renewal = self.leadership.own_term() == Some(term);
+        if wait_millis == 0 || is_renewal {
             self.send_round(io);
         } else {
-            self.resend.schedule(io.now + Duration::from_millis(ahead));
+            self.resend.schedule(io.now + Duration::from_millis(wait_millis));
         }
     }
 
@@ -394,8 +414,9 @@ impl Campaign {
         let waited = io.now.since(self.round_began) >= RESEND;
         let (rank, lease) = (io.candidates.own_rank(io.ctx), io.voters.timing.lease);
         // When this check was scheduled, the lost leader still came first.
-        let is_late = campaign_delay(rank + 1, lease) >= lease / 3;
-        if rank == 0 || !(waited || is_late) {
+        let is_late = campaign_delay(rank + 1, lease) >= lease / RENEWALS;
+        let must_wait = rank > 0 && (waited || is_late);
+        if !must_wait {
             self.begin_round(io, false);
             return;
         }
@@ -417,8 +438,9 @@ impl Campaign {
         let doublings = self.failures.saturating_sub(1).min(MAX_DOUBLINGS);
         self.next_round = match held {
             Some(held) if !lease_free => io.campaign_time(io.now + held),
+            // The leader has released its lease during the round, so `held` is out of date.
             Some(_) => io.campaign_time(io.now),
-            // No voter refused, so there is no other candidate to avoid.
+            // No voter rejected, so there is no other candidate to avoid.
             None if unanswered => io.campaign_time(io.now),
             None => {
                 // A first ballot is usually too low. The retry needs no pre-vote and no turn, with which it would
@@ -436,6 +458,7 @@ impl Campaign {
         let quorum = io.voters.quorum();
         if self.leadership.own_term() != Some(term) {
             let inherited = self.succession.inherit(io.now, term, quorum);
+            // A renewal gets a new term if another candidate has used the old one meanwhile.
             match self.leadership.own_term() {
                 None => io.effects.began = Some(Elected { term, inherited }),
                 Some(_) => io.effects.continued = Some(term),
@@ -474,6 +497,7 @@ impl Campaign {
         self.leadership.transfer.on_handoff(io.now);
         let round = self.candidate.as_ref().and_then(|candidate| candidate.round(io.now));
         let is_open = round.is_some_and(|(prepare, _)| !prepare.pre_vote);
+        // The old leader retransmits its handoff, which must not restart a round that is under way.
         if self.leadership.is_leading() || !io.may_lead() || is_open {
             return;
         }

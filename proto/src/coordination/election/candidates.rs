@@ -33,6 +33,7 @@ pub(crate) struct CandidateKey {
     name: Arc<str>,
 }
 
+/// Returns the key by which a member is ordered among the candidates.
 pub(crate) fn candidate_key(ctx: &Context, member: &Member) -> CandidateKey {
     let preferred = &ctx.settings.prefer_datacenters;
     let position = preferred.iter().position(|number| *number == member.datacenter);
@@ -75,6 +76,7 @@ impl Candidates {
         self.exited.retain(|process| now < process.until);
     }
 
+    /// Remembers until this time that a process has exited. If the list is full, drops the oldest entry.
     pub(super) fn note_exit(&mut self, short_id: u32, until: Time) {
         if self.has_exited(short_id) {
             return;
@@ -85,6 +87,7 @@ impl Candidates {
         self.exited.push_back(ExitedProcess { short_id, until });
     }
 
+    /// Returns the eligible ALIVE members of the scope, which can include this node.
     pub(super) fn iter<'a>(
         &'a self,
         ctx: &'a Context,

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use super::io::ElectionIo;
-use super::overlap::{self, Runs};
+use super::overlap::{self, ListInUse};
 use super::peers::{ListSource, PeerList, Peers};
 use super::rules::majority;
 use super::vote_state::VoteState;
@@ -23,14 +23,14 @@ struct Conflict {
     ends: Time,
 }
 
-/// What the voters of a list decide.
+/// What the voters of a list decide. The two have different voters if each datacenter elects a leader.
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum Matter {
+enum Decision {
     Leader,
     Claims,
 }
 
-impl Matter {
+impl Decision {
     fn voters(self, list: &PeerList) -> &[Arc<str>] {
         match self {
             Self::Leader => &list.electors,
@@ -102,6 +102,7 @@ impl Conflicts {
     }
 }
 
+/// Returns whether a voter of this node's list is configured with a list that lacks this node.
 fn is_unlisted_by_voter(ctx: &Context, peers: &Peers) -> bool {
     let own_name = ctx.name();
     peers.published(ctx).any(|(member, peer)| {
@@ -111,7 +112,8 @@ fn is_unlisted_by_voter(ctx: &Context, peers: &Peers) -> bool {
     })
 }
 
-/// Lists of later versions do not count, because nodes adopt them without a restart.
+/// Returns whether so many voters of this node's configured list have another one that the rest is no
+/// majority. Lists of later versions do not count, because nodes adopt them without a restart.
 fn is_list_rejected(ctx: &Context, peers: &Peers) -> bool {
     let own = &peers.own;
     let rejecting = peers.published(ctx).filter(|(member, peer)| {
@@ -119,60 +121,69 @@ fn is_list_rejected(ctx: &Context, peers: &Peers) -> bool {
             && peer.list.names != own.names
             && own.names.contains(&member.identity.name)
     });
-    own.version == 0
-        && rejecting.count() > own.names.len().saturating_sub(majority(own.names.len()))
+    let dispensable = own.names.len().saturating_sub(majority(own.names.len()));
+    own.version == 0 && rejecting.count() > dispensable
 }
 
 /// Returns whether this list stops this node.
 pub(super) fn is_stopped_by(ctx: &Context, peers: &Peers, other: &PeerList) -> bool {
-    blocks(ctx, peers, other, Matter::Leader) || blocks(ctx, peers, other, Matter::Claims)
+    blocks(ctx, peers, other, Decision::Leader) || blocks(ctx, peers, other, Decision::Claims)
 }
 
-/// A list of another version does not count: the node with the earlier one adopts the later one as
-/// soon as the two exchange a message.
-fn blocks(ctx: &Context, peers: &Peers, other: &PeerList, matter: Matter) -> bool {
+/// Returns whether the voters of `other` could make this decision without those of this node's list.
+///
+/// A list of another version does not count: the node with the earlier one adopts the later one as soon as
+/// the two exchange a message.
+fn blocks(ctx: &Context, peers: &Peers, other: &PeerList, decision: Decision) -> bool {
     let own = &*peers.own;
-    let concerns = |list: &PeerList| {
-        list.version == own.version && (matter == Matter::Claims || list.scope == own.scope)
+    let is_comparable = |list: &PeerList| {
+        list.version == own.version && (decision == Decision::Claims || list.scope == own.scope)
     };
-    let own_voters = matter.voters(own);
-    let other_voters = matter.voters(other);
-    let runs = |name: &str| {
-        let Some((id, member)) = healthy_member(ctx, name) else { return Runs::Unknown };
+    let own_voters = decision.voters(own);
+    let other_voters = decision.voters(other);
+    let list_of = |name: &str| {
+        let Some((id, member)) = healthy_member(ctx, name) else { return ListInUse::Unknown };
         let generation = member.identity.generation;
         match peers.get(ctx, id).and_then(|peer| peer.published.as_ref()) {
-            _ if id == SELF => Runs::Own { generation },
-            None if member.is_lighthouse => Runs::Unknown,
-            Some(peer) if concerns(&peer.list) && matter.voters(&peer.list) == own_voters => {
-                Runs::Own { generation }
+            _ if id == SELF => ListInUse::Own { generation },
+            None if member.is_lighthouse => ListInUse::Unknown,
+            Some(peer)
+                if is_comparable(&peer.list) && decision.voters(&peer.list) == own_voters =>
+            {
+                ListInUse::Own { generation }
             }
-            Some(peer) if concerns(&peer.list) && matter.voters(&peer.list) == other_voters => {
-                Runs::Other { generation, has_stopped: has_stopped(peer.state) }
+            Some(peer)
+                if is_comparable(&peer.list) && decision.voters(&peer.list) == other_voters =>
+            {
+                ListInUse::Other { generation, has_stopped: has_stopped(peer.state) }
             }
-            Some(_) | None => Runs::Neither,
+            Some(_) | None => ListInUse::Neither,
         }
     };
-    concerns(other) && overlap::blocks(own_voters, other_voters, runs)
+    is_comparable(other) && overlap::blocks(own_voters, other_voters, list_of)
 }
 
+/// Returns the first list that stops this node. One that stops the election takes precedence over one that
+/// stops only claims.
 fn find_conflict(ctx: &Context, peers: &Peers) -> Option<Conflict> {
     let own = &peers.own;
+    // A list gets no votes unless one of its own voters uses it.
     let others = peers.published(ctx).filter(|(member, peer)| {
         peer.list != *own && peer.list.names.contains(&member.identity.name)
     });
-    [Matter::Leader, Matter::Claims].into_iter().find_map(|matter| {
+    [Decision::Leader, Decision::Claims].into_iter().find_map(|decision| {
         let (member, peer) =
-            others.clone().find(|(_, peer)| blocks(ctx, peers, &peer.list, matter))?;
-        let stops_election = matter == Matter::Leader;
+            others.clone().find(|(_, peer)| blocks(ctx, peers, &peer.list, decision))?;
+        let stops_election = decision == Decision::Leader;
         let stopped = if stops_election { "elections and claims" } else { "claims" };
         let text = format!(
             "the voter lists conflict: {} has [{}], and {} has [{}]. Their majorities need not \
              overlap, so {stopped} have stopped; restart the nodes with the same \
              lighthouses, or stop the voters with the wrong list",
             ctx.name(),
-            matter.voters(own).join(", "),
+            decision.voters(own).join(", "),
             member.identity.name,
-            matter.voters(&peer.list).join(", "),
+            decision.voters(&peer.list).join(", "),
         );
         Some(Conflict { text: text.into(), stops_election, ends: Time::NEVER })
     })

@@ -26,10 +26,11 @@ impl DiskCheck {
     /// Returns the file to write if the check is due.
     pub(super) fn begin(&mut self, now: Time) -> Option<TermFile> {
         let Self::Scheduled(file, due) = *self else { return None };
-        (now >= due).then(|| {
-            *self = Self::Running(file);
-            file
-        })
+        if now < due {
+            return None;
+        }
+        *self = Self::Running(file);
+        Some(file)
     }
 
     pub(super) const fn is_running(self) -> bool {

@@ -51,20 +51,23 @@ impl IgnoredMessages {
     ) {
         let peer = peers.get(io.ctx, sender);
         let published = peer.and_then(|peer| peer.published.as_ref());
-        let is_released = published.is_none() && peer.is_some_and(|peer| !peer.is_awaited());
+        // Version 0.1.0 never publishes its list.
+        let is_old_version = published.is_none() && peer.is_some_and(|peer| !peer.is_awaited());
         let list = published.map(|published| Arc::clone(&published.list));
+        // A list with another digest than the message is out of date.
         let list = list.filter(|list| list.configuration == configuration);
         let own = Arc::clone(&peers.own);
-        let is_change = match &list {
+        let is_safe_change = match &list {
+            // The node with the earlier version adopts the later one by itself.
             Some(list) if list.version != own.version => return,
             Some(list) => differ_by_one(&own.electors, &list.electors),
-            None if is_released => false,
+            None if is_old_version => false,
             None => {
                 peers.refresh(io.ctx, io.now, sender);
                 return io.rearm();
             }
         };
-        io.ctx.stats.election_ignored += u64::from(!is_change);
+        io.ctx.stats.election_ignored += u64::from(!is_safe_change);
         if !self.configuration_warnings.take(io.now) {
             return;
         }
@@ -84,6 +87,6 @@ impl IgnoredMessages {
                  nodes the same"
             ),
         };
-        io.ctx.log(if is_change { LogLevel::Info } else { LogLevel::Warn }, text);
+        io.ctx.log(if is_safe_change { LogLevel::Info } else { LogLevel::Warn }, text);
     }
 }

@@ -23,7 +23,9 @@ impl Participant {
         io.candidates.forget_old_exits(io.now);
         // Members poll only a voter that cannot vote, so it reports this state itself.
         let has_disk_error = self.own_state(io.now, io.local) == VoteState::DiskError;
-        if !std::mem::replace(&mut self.had_disk_error, has_disk_error) && has_disk_error {
+        let is_new_error = has_disk_error && !self.had_disk_error;
+        self.had_disk_error = has_disk_error;
+        if is_new_error {
             self.peers.ask_again();
         }
         if io.now >= self.peers.next {
@@ -50,6 +52,7 @@ impl Participant {
         }
     }
 
+    /// Does what is due for a change of the voter list: writes the file, proposes a list, and spreads it.
     fn list_tick(&mut self, io: &mut ElectionIo<'_>) {
         self.list_store.tick(io);
         if let Some(term) = self.campaign.leadership.own_term() {
@@ -97,6 +100,7 @@ impl Participant {
     /// Handles the will of a process that has exited.
     pub(crate) fn on_will(&mut self, io: &mut ElectionIo<'_>, will: &Will) {
         self.detect_voter_pause(io);
+        // The process still counts as ALIVE until the failure detector notices its exit.
         io.candidates.note_exit(will.short_id, io.now + io.voters.timing.lease * 2);
         if let Some(voter) = &mut self.voter {
             voter.on_will(io, will);
@@ -187,6 +191,7 @@ impl Participant {
         io.rearm();
     }
 
+    /// Ends the tenure and logs `why`. Returns `not_leader` if this node does not lead.
     fn give_up(
         &mut self,
         io: &mut ElectionIo<'_>,

@@ -80,7 +80,7 @@ pub(super) struct OwnMessage {
     pub(super) attached: Vec<u8>,
 }
 
-/// The surroundings and the outputs of one input.
+/// The context of one input of the election, and the outputs that the roles produce for it.
 pub(crate) struct ElectionIo<'a> {
     pub(super) ctx: &'a mut Context,
     pub(super) now: Time,
@@ -161,8 +161,10 @@ pub(super) fn send_datagram(
     let mut bytes = Vec::with_capacity(128);
     let mut packet = PacketWriter::new(&mut bytes, ctx.cluster_tag, &message, max_bytes);
     // A note is sent whole or not at all. Without it, the next leader waits longer.
-    let mut pieces = attached.chunks(if is_note { usize::MAX } else { MAX_PIECE_BYTES });
-    if !pieces.all(|piece| packet.push(&Record::Piece(piece.into()))) && !is_note {
+    let piece_bytes = if is_note { usize::MAX } else { MAX_PIECE_BYTES };
+    let is_complete =
+        attached.chunks(piece_bytes).all(|piece| packet.push(&Record::Piece(piece.into())));
+    if !is_complete && !is_note {
         return;
     }
     ctx.stats.election_sent += 1;

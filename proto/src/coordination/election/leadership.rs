@@ -91,6 +91,7 @@ impl Leadership {
         self.store_announcement(io, announcement);
     }
 
+    /// Stores the latest announcement, reports its leader to the application, and gossips a new leader.
     pub(super) fn store_announcement(
         &mut self,
         io: &mut ElectionIo<'_>,
@@ -129,6 +130,7 @@ impl Leadership {
         Ok(Some(Arc::clone(&member.identity.name)))
     }
 
+    /// Returns `not_leader`, with the name of the leader, unless this node leads.
     pub(super) fn check_may_change_list(&self, ctx: &Context) -> Result<()> {
         if self.is_leading() {
             return Ok(());

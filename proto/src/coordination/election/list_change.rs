@@ -1,4 +1,4 @@
-//! The rule for changes of the list of lighthouses: each change adds one lighthouse or removes one.
+//! The rule for changes of the voter list: each change adds one voter or removes one.
 
 use crate::api::lighthouses::LighthouseEntry;
 
@@ -15,7 +15,7 @@ pub(super) enum ListChange<'a> {
 
 /// Returns the difference between two lists, if the new one may follow the old one.
 ///
-/// With at most one lighthouse added or removed, every majority of the old list shares a lighthouse
+/// With at most one voter added or removed, every majority of the old list shares a voter
 /// with every majority of the new one.
 ///
 /// # Errors
@@ -28,7 +28,7 @@ pub(super) fn compare<'a>(
         all.iter().filter(|entry| !others.contains(entry)).collect()
     };
     let names = |entries: &[&LighthouseEntry]| -> String {
-        Vec::from_iter(entries.iter().map(|entry| entry.name.as_str())).join(", ")
+        entries.iter().map(|entry| entry.name.as_str()).collect::<Vec<_>>().join(", ")
     };
     let (added, removed) = (without(new, old), without(old, new));
     match (&added[..], &removed[..]) {

@@ -1,4 +1,4 @@
-//! The file in which a node stores a list of lighthouses that was changed at run time.
+//! The file in which a node stores a voter list that was changed at run time.
 
 use std::sync::Arc;
 
@@ -9,7 +9,7 @@ use crate::api::lighthouses::LighthouseEntry;
 /// The first line: the kind of file and the version of its format.
 const TITLE: &str = "seafoam list 1";
 
-/// A list that a lighthouse accepted. It follows the present one if a majority accepts it.
+/// A list that a voter accepted. It follows the present one if a majority accepts it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct AcceptedList {
     /// The term of the leader that proposed it.
@@ -32,12 +32,13 @@ pub struct ListFile {
 }
 
 impl ListFile {
-    /// Returns the text of the file. It has the name of the cluster, so that a node refuses the
-    /// folder of another one.
+    /// Returns the text of the file. It has the name of the cluster, so that a node rejects the
+    /// directory of another one.
     #[must_use]
     pub fn render(&self, cluster: &str) -> String {
         let Self { version, list, before, accepted } = self;
-        let (term, next) = accepted.as_ref().map_or((0, ""), |it| (it.term, &*it.list));
+        let (term, next) =
+            accepted.as_ref().map_or((0, ""), |accepted| (accepted.term, &*accepted.list));
         with_checksum(&format!(
             "{TITLE}\ncluster {cluster:?}\nversion {version}\nlist {list}\nbefore {before:016x}\nterm \
              {term}\nnext {next}\n"
@@ -60,6 +61,7 @@ impl ListFile {
             let before = u64::from_str_radix(field("before")?, 16).ok()?;
             let term = field("term")?.parse().ok()?;
             let next: Arc<str> = field("next")?.into();
+            // The lists are kept as text. They are parsed here only to detect a damaged file.
             parse(&list)?;
             let accepted = (term > 0).then_some(AcceptedList { term, list: next });
             if let Some(accepted) = &accepted {
@@ -87,8 +89,10 @@ pub(super) fn render(entries: &[LighthouseEntry]) -> Arc<str> {
 /// Parses the text of a list. Returns `None` if it is malformed or too long.
 pub(super) fn parse(text: &str) -> Option<Vec<LighthouseEntry>> {
     let items: Vec<_> = text.split(',').collect();
-    let fits = items.len() <= crate::limits::LIGHTHOUSES;
-    LighthouseEntry::parse_all(&items).filter(|_| fits)
+    if items.len() > crate::limits::LIGHTHOUSES {
+        return None;
+    }
+    LighthouseEntry::parse_all(&items)
 }
 
 #[cfg(test)]

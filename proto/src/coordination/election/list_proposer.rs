@@ -62,7 +62,7 @@ pub(super) struct ListProposer {
     /// Those of them that have a disk.
     durable: u16,
     /// Voters, as bits, that have answered an Accept. They use the present list, even if they
-    /// refuse the ballot and therefore ignore the query.
+    /// reject the ballot and therefore ignore the query.
     voting: u16,
     /// The list that an earlier leader proposed in the highest term.
     found: Option<AcceptedList>,
@@ -130,13 +130,16 @@ impl ListProposer {
             ListChange::Removed(entry) => voters.matching(|name| name == entry.name),
         };
         check_size(ctx, new)?;
-        // Several voters may be lost, and each removal must be possible without the others.
+        // A voter that is being removed need not confirm the present list. If it is lost, the other lost
+        // voters need not either: otherwise two lost voters would each prevent the removal of the other.
         let lost = voters.lost(ctx);
         let is_confirmed = removed & (self.answered | self.voting) != 0;
-        let excused = match removed {
-            _ if removed & lost != 0 => lost,
-            _ if is_confirmed => 0,
-            _ => removed,
+        let excused = if removed & lost != 0 {
+            lost
+        } else if is_confirmed {
+            0
+        } else {
+            removed
         };
         self.check_settled(view, excused)?;
         self.check_disks(voters)?;
@@ -154,7 +157,9 @@ impl ListProposer {
         let unanswered = voters.all() & !self.answered;
         // Every voter has the configured list from its start.
         let is_unconfirmed = voters.version > 0 && unanswered & !self.voting & !excused != 0;
-        if (self.answered.count_ones() as usize) < voters.quorum() || is_unconfirmed {
+        // Only the responses of a majority show that no earlier leader has left a proposal.
+        let has_quorum = self.answered.count_ones() as usize >= voters.quorum();
+        if !has_quorum || is_unconfirmed {
             return Err(busy(format!(
                 "these lighthouses have not confirmed the present list yet: {} (if one is lost, remove \
                  it first)",
@@ -165,7 +170,8 @@ impl ListProposer {
         let copying = voters.matching(|name| view.may_lack_claims(name));
         let lost = voters.lost(ctx);
         let copied = ((self.answered | self.voting) & !copying).count_ones() as usize;
-        if copying & !lost & !excused != 0 || copied < voters.quorum() {
+        let awaited = copying & !lost & !excused;
+        if awaited != 0 || copied < voters.quorum() {
             let names = voters.names_of(copying);
             return Err(busy(format!("these lighthouses have not copied the claims yet: {names}")));
         }
@@ -198,9 +204,12 @@ impl ListProposer {
         if has_quorum && self.proposed.is_none() {
             self.proposed = self.found.as_ref().map(|found| Arc::clone(&found.list));
         }
+        // Nothing is proposed before a majority has reported what it accepted.
         let proposed = self.proposed.clone().filter(|_| has_quorum);
         let not_accepted = all & !self.accepted;
         let ballot = Ballot { counter: self.query, owner: own_owner(io.ctx) };
+        // Nothing is urgent now. The remaining voters are still asked, because the next change needs their
+        // confirmation.
         if has_quorum && proposed.is_none() {
             match unanswered {
                 0 => self.resend.stop(),
@@ -223,16 +232,21 @@ impl ListProposer {
         index: u8,
         ListReply { ballot, durable, written, term, list }: ListReply<'_>,
     ) -> Option<Arc<str>> {
+        // The response is for an earlier process or generation of this node.
         if ballot.owner != own_owner(io.ctx) {
             return None;
         }
         let is_own = term == own_term && self.proposed.as_deref() == Some(list);
+        // An acceptance counts only once it is on disk, because a restart would otherwise undo it.
         if is_own && written {
             self.accepted |= bit(index);
         }
         if ballot.counter == self.query {
             self.answered |= bit(index);
-            self.durable |= if durable { bit(index) } else { 0 };
+            if durable {
+                self.durable |= bit(index);
+            }
+            // As in Paxos, the leader must complete the proposal with the highest term.
             let highest = self.found.as_ref().map_or(0, |found| found.term);
             if term > highest && !is_own {
                 self.found = Some(AcceptedList { term, list: list.into() });
@@ -262,11 +276,13 @@ fn check_size(ctx: &Context, new: &[LighthouseEntry]) -> Result<()> {
     )))
 }
 
+/// Returns the error for a change that is invalid.
 pub(crate) fn refused(why: impl std::fmt::Display) -> Error {
     let text = format!("lighthouses: {why}; nothing was changed");
     Error::invalid(text)
 }
 
+/// Returns the error for a change that can succeed later.
 fn busy(why: impl std::fmt::Display) -> Error {
     Error::busy(format!("lighthouses: {why}; try again later"))
 }

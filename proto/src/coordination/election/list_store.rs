@@ -43,6 +43,7 @@ impl ListStore {
         Self { accepted: None, has_disk: false, is_written: true, writes, rewrite_at: Time::NEVER }
     }
 
+    /// Restores the accepted list from the file, if there is one.
     pub(super) fn restore(&mut self, has_disk: bool, file: Option<&ListFile>) {
         self.has_disk = has_disk;
         self.accepted = file.and_then(|file| file.accepted.clone());
@@ -65,6 +66,7 @@ impl ListStore {
         self.persist_list(io);
     }
 
+    /// Returns what the file must contain now.
     fn file(&self, voters: &VoterList) -> ListFile {
         ListFile {
             version: voters.version,
@@ -103,6 +105,7 @@ impl ListStore {
             && self.accepted.as_ref().is_some_and(|accepted| accepted.term == record.term)
             && let Some(leader) = member_of(io.ctx, record.ballot.owner)
         {
+            // Queries are numbered from 1, so this does not count as the response to a query.
             self.reply_list(io, voter, leader, Ballot { counter: 0, ..record.ballot });
         }
         true
@@ -142,6 +145,7 @@ impl ListStore {
         if !voter.is_active(io.local) || !voter.has_disk || !is_leader {
             return;
         }
+        // A list that differs by more than one voter could have a majority apart from the present one.
         let present = &io.voters.entries;
         let follows = |next: Vec<_>| compare(present, &next).is_ok();
         if !parse(list).is_some_and(follows) {
@@ -149,6 +153,7 @@ impl ListStore {
             return;
         }
         let accepted = AcceptedList { term, list: list.into() };
+        // The response to a new proposal waits for the write: see `on_written`.
         if self.accepted.as_ref() != Some(&accepted) {
             self.accepted = Some(accepted);
             self.persist_list(io);

@@ -27,6 +27,7 @@ impl Participant {
         sender: MemberId,
         Incoming { configuration, message, attached }: Incoming<'_>,
     ) {
+        // Lists are exchanged regardless of the digest, because that is how different configurations meet.
         if let ElectionMessage::ListNews { ballot, version } = *message {
             let list = std::str::from_utf8(attached).unwrap_or_default();
             self.on_list_update(io, sender, version, list);
@@ -35,6 +36,7 @@ impl Participant {
         } else if io.voters.configuration != configuration {
             // Majorities of different configurations need not overlap, so their votes never count together.
             self.list_updates.send_changed_list(io, sender);
+            // The sender has only missed the last change, which needs no warning.
             if io.voters.is_previous(configuration) {
                 return;
             }
@@ -48,6 +50,8 @@ impl Participant {
         }
     }
 
+    /// Stores the list and the state that a member has published, and responds if it asked for those of this
+    /// node.
     fn on_published(
         &mut self,
         io: &mut ElectionIo<'_>,
@@ -63,6 +67,8 @@ impl Participant {
         if publication.wants_response {
             self.peers.publish(io, sender, self.own_state(io.now, io.local), false);
         }
+        // The leader does not transfer the lead to a node with another configuration. The warning explains
+        // why.
         if head.configuration != io.voters.configuration && is_transfer_due(io, sender) {
             self.ignored.on_other_configuration(io, &mut self.peers, sender, head.configuration);
         }
@@ -107,6 +113,8 @@ impl Participant {
         }
     }
 
+    /// Passes a message of this node's configuration to its role. A node that is no voter ignores requests
+    /// to voters.
     fn dispatch(
         &mut self,
         io: &mut ElectionIo<'_>,
@@ -147,7 +155,9 @@ impl Participant {
             }
             (ElectionMessage::Accepted { place, grant, durable }, _) => {
                 self.campaign.on_accepted(io, place, &grant, durable);
-                if self.campaign.leadership.own_term().is_some_and(|term| Some(term) != own_term) {
+                let term_now = self.campaign.leadership.own_term();
+                let is_elected = term_now.is_some() && term_now != own_term;
+                if is_elected {
                     self.peers.next = io.now; // a leader watches the states of the voters
                 }
             }
@@ -185,6 +195,7 @@ fn may_send(io: &ElectionIo<'_>, sender: MemberId, message: &ElectionMessage) ->
     let index = io.voters.index_of_member(io.ctx, sender);
     let has_exited = |member: &Member| io.candidates.has_exited(member.short_id);
     match *message {
+        // A late Accept of a process that has exited would restore the record that its will has cleared.
         ElectionMessage::Accept(_) => {
             is_owner && !io.ctx.members.get(sender).is_some_and(has_exited)
         }

@@ -97,6 +97,7 @@ impl Election {
     /// [`restore_terms`](Self::restore_terms). The settings already have that list
     /// ([`ListFile::apply`]).
     pub(crate) fn restore_list(&mut self, ctx: &Context, has_disk: bool, file: Option<&ListFile>) {
+        // If each datacenter elects its own leader, the list is fixed at the start.
         let file = file.filter(|_| self.voters.is_for_cluster());
         self.node.list_store.restore(has_disk, file);
         let Some(file) = file else { return };
@@ -159,6 +160,7 @@ impl Election {
         self.node.voter.as_mut()
     }
 
+    /// Returns the number of job leases that this node records as a voter.
     pub(crate) fn job_records(&self) -> usize {
         self.node.voter.as_ref().map_or(0, |voter| voter.jobs.len())
     }
@@ -248,6 +250,7 @@ impl Election {
             self.node.campaign.may_move_up = true;
             ctx.timers.arm(now, CoordinationTimer::Election);
         }
+        // A leader needs the configuration of a waiting member before it can transfer the lead to it.
         let may_succeed = self.node.campaign.leadership.is_leading()
             && ctx.members.get(id).is_some_and(|member| member.candidacy.seeks);
         if may_succeed || self.node.peers.is_of_interest(ctx, id) {
@@ -262,6 +265,7 @@ impl Election {
         self.node.arm_timer(ctx, now, &self.voters.timing);
     }
 
+    /// Publishes that another process on this host may take the port and the vote of this one.
     pub(crate) fn share_port(&mut self, ctx: &mut Context, now: Time) {
         self.node.peers.share_own_port(now);
         self.node.arm_timer(ctx, now, &self.voters.timing);

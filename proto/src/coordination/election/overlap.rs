@@ -14,7 +14,7 @@ use super::rules::majority;
 
 /// The list with which a named voter runs, as far as this node knows.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Runs {
+pub(super) enum ListInUse {
     /// It is not a healthy member, or has not sent its list.
     Unknown,
     /// The list of this node.
@@ -25,12 +25,14 @@ pub(super) enum Runs {
     Neither,
 }
 
+/// Returns the number of names that are in both lists.
 fn shared(one: &[Arc<str>], other: &[Arc<str>]) -> usize {
     one.iter().filter(|name| other.contains(name)).count()
 }
 
 /// Returns whether the two lists have majorities without a common voter.
 pub(super) fn is_unsafe(one: &[Arc<str>], other: &[Arc<str>]) -> bool {
+    // Two majorities can be disjoint if the lists together have enough different names for both.
     let names = one.len() + other.len() - shared(one, other);
     !one.is_empty() && !other.is_empty() && majority(one.len()) + majority(other.len()) <= names
 }
@@ -41,33 +43,41 @@ pub(super) fn differ_by_one(one: &[Arc<str>], other: &[Arc<str>]) -> bool {
 }
 
 /// Returns whether a node with the list `own` must stop because of the list `other`.
-pub(super) fn blocks(own: &[Arc<str>], other: &[Arc<str>], runs: impl Fn(&str) -> Runs) -> bool {
+pub(super) fn blocks(
+    own: &[Arc<str>],
+    other: &[Arc<str>],
+    list_of: impl Fn(&str) -> ListInUse,
+) -> bool {
     if !is_unsafe(own, other) {
         return false;
     }
     let (mut own_starts, mut other_starts) = (Vec::new(), Vec::new());
     for name in own {
-        if let Runs::Own { generation } = runs(name) {
+        if let ListInUse::Own { generation } = list_of(name) {
             own_starts.push(generation);
         }
     }
     let (mut unknown, mut stopped) = (0, 0);
     for name in other {
-        match runs(name) {
-            Runs::Unknown => unknown += 1,
-            Runs::Other { generation, has_stopped } => {
+        match list_of(name) {
+            ListInUse::Unknown => unknown += 1,
+            ListInUse::Other { generation, has_stopped } => {
                 other_starts.push(generation);
                 stopped += usize::from(has_stopped);
             }
-            Runs::Own { .. } | Runs::Neither => {}
+            ListInUse::Own { .. } | ListInUse::Neither => {}
         }
     }
+    // A generation is the start time of a process, so this compares the oldest voters of the two lists.
     let is_later = other_starts.iter().min() > own_starts.iter().min();
     let is_stray = other.len() < own.len() && shared(own, other) == 0 && is_later;
     let has_precedence = own_starts.len() >= majority(own.len())
         && (other_starts.len() < majority(other.len()) || is_stray);
+    // Without precedence, stopped voters count as voting. Otherwise both sides could resume together, each
+    // because the other has stopped.
     let stopped = if has_precedence { stopped } else { 0 };
     let voting = other_starts.len() - stopped;
+    // Voters that this node knows nothing about may complete the majority of the other list.
     voting > 0 && voting + unknown >= majority(other.len())
 }
 
@@ -107,11 +117,12 @@ mod tests {
             for (first, second) in sides.filter(|(a, b)| a & b == 0) {
                 let view = |own: u32, others: u32| {
                     move |name: &str| {
-                        let generation = NAMES.iter().position(|it| *it == name).unwrap() as u64;
+                        let generation =
+                            NAMES.iter().position(|other| *other == name).unwrap() as u64;
                         match (own >> generation & 1, others >> generation & 1) {
-                            (1, _) => Runs::Own { generation },
-                            (_, 1) => Runs::Other { generation, has_stopped: true },
-                            _ => Runs::Unknown,
+                            (1, _) => ListInUse::Own { generation },
+                            (_, 1) => ListInUse::Other { generation, has_stopped: true },
+                            _ => ListInUse::Unknown,
                         }
                     }
                 };
@@ -128,8 +139,8 @@ mod tests {
     fn a_stray_voter_is_ignored_only_after_it_has_stopped() {
         let blocks = |generation, has_stopped| {
             blocks(&list(0b111), &list(0b1000), |name| match name {
-                "d" => Runs::Other { generation, has_stopped },
-                _ => Runs::Own { generation: 5 },
+                "d" => ListInUse::Other { generation, has_stopped },
+                _ => ListInUse::Own { generation: 5 },
             })
         };
         assert!(!blocks(6, true));

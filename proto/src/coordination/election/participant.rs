@@ -50,6 +50,8 @@ impl Participant {
         let voter = self.voter.as_ref().map_or(Time::NEVER, |voter| voter.next(now));
         let campaign = self.campaign.next(now, timing);
         let list = self.list_store.next().min(self.list_updates.next).min(self.peers.next).max(now);
+        // The timer also runs without a deadline, because it is what notices that an announcement has
+        // expired.
         let at = voter.min(campaign).min(list).min(now + timing.lease / 3);
         ctx.timers.arm(at, CoordinationTimer::Election);
     }
@@ -61,7 +63,10 @@ impl Participant {
         }
     }
 
-    /// Returns the state of this node, if it is in its own list.
+    /// Returns the state of this node as a voter. If several apply, the first one below is reported.
+    ///
+    /// The result has a meaning only if this node is in its own list. It then lacks a `Voter` only because
+    /// it has no disk for a changed list.
     pub(super) fn own_state(&self, now: Time, local: ElectionConditions) -> VoteState {
         let Some(voter) = &self.voter else { return VoteState::NoStateDir };
         let files = [voter.writes, self.list_store.writes, local.claim_writes];
@@ -70,7 +75,7 @@ impl Participant {
             _ if self.conflicts.description().is_some() => VoteState::ListConflict,
             _ if local.name_taken => VoteState::NameInDoubt,
             _ if voter.acceptor.is_silent(now) => VoteState::Silent,
-            _ if files.iter().any(|it| it.is_failing(now, voter.timing.lease)) => {
+            _ if files.iter().any(|writes| writes.is_failing(now, voter.timing.lease)) => {
                 VoteState::DiskError
             }
             Some(state) => state,

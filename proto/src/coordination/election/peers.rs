@@ -5,8 +5,8 @@
 //! Other nodes ask only after a sign of another list. A voter that cannot
 //! vote is polled until it can, so a cluster at rest sends nothing. If its disk fails, it informs those that have asked.
 //!
-//! Requests and responses are LIST_NEWS messages with the sender's list. Released versions do not
-//! respond. The counter of the ballot, which they set to 0, holds:
+//! Requests and responses are LIST_NEWS messages with the sender's list. Version 0.1.0 does not
+//! respond. The counter of the ballot, which that version sets to 0, holds:
 //!
 //! | bits | content |
 //! | --- | --- |
@@ -41,17 +41,17 @@ const HAS_CLAIMS: u8 = 1 << 2;
 const SHARES_PORT: u8 = 1 << 3;
 
 /// Interval between the first requests to a member.
-const RETRY: Duration = Duration::from_millis(250);
-/// Number of requests without a response after which a member counts as a released version.
+const RETRY_INTERVAL: Duration = Duration::from_millis(250);
+/// Number of requests without a response after which a member is assumed to run version 0.1.0.
 const TRIES: u8 = 6;
 /// Number of times that the interval doubles after that, to about a minute.
 const DOUBLINGS: u8 = 8;
 /// Interval between two requests to a voter whose state is expected to change.
-const POLL: Duration = Duration::from_secs(1);
+const POLL_INTERVAL: Duration = Duration::from_secs(1);
 /// Maximum number of requests at one time. Their responses fit into the smallest receive buffers.
 const REQUESTS_PER_ROUND: usize = 64;
 /// Interval between two such rounds.
-const ROUND: Duration = Duration::from_millis(25);
+const ROUND_INTERVAL: Duration = Duration::from_millis(25);
 
 /// The voter list of a member.
 #[derive(Debug, PartialEq, Eq)]
@@ -127,11 +127,14 @@ impl ListSource {
         self.is_open && self.tries <= TRIES
     }
 
+    /// Returns when the next request is due. `is_polled` is whether to ask again after a response.
     fn next_request(&self, is_polled: bool) -> Time {
         match (self.is_open, self.tries) {
             (true, 0) => Time::ZERO,
-            (true, tries) => self.at + RETRY * (1 << tries.saturating_sub(TRIES).min(DOUBLINGS)),
-            (false, _) if is_polled => self.at + POLL,
+            (true, tries) => {
+                self.at + RETRY_INTERVAL * (1 << tries.saturating_sub(TRIES).min(DOUBLINGS))
+            }
+            (false, _) if is_polled => self.at + POLL_INTERVAL,
             (false, _) => Time::NEVER,
         }
     }
@@ -194,6 +197,8 @@ impl Peers {
         all.filter_map(|(id, peer)| Some((healthy(ctx, *id, peer)?, peer.published.as_ref()?)))
     }
 
+    /// Returns the entry of a member. A new process of the member gets a new entry, because its list may
+    /// differ.
     fn entry(&mut self, now: Time, id: MemberId, member: &Member) -> &mut ListSource {
         let peer = self.known.get_or_insert_with(id, || ListSource::new(member.short_id, now));
         if peer.short_id != member.short_id {
@@ -206,7 +211,7 @@ impl Peers {
     pub(super) fn refresh(&mut self, ctx: &Context, now: Time, id: MemberId) {
         let Some(member) = ctx.members.get(id).filter(|_| id != SELF) else { return };
         let peer = self.entry(now, id, member);
-        peer.is_open |= now.since(peer.at) >= RETRY;
+        peer.is_open |= now.since(peer.at) >= RETRY_INTERVAL;
         self.next = peer.next_request(false).min(self.next);
     }
 
@@ -215,6 +220,7 @@ impl Peers {
         member.is_lighthouse && !self.own.names.contains(&member.identity.name)
     }
 
+    /// Returns whether a member is a voter by its own list or by that of this node.
     fn is_voter(&self, member: &Member) -> bool {
         member.is_lighthouse || self.own.names.contains(&member.identity.name)
     }
@@ -289,6 +295,7 @@ impl Peers {
             || ctx.members.healthy_others().any(|(_, member)| self.is_outsider(member));
         let watches = leads || self.is_watched || ctx.settings.admin_address.is_some();
         let passes_lead = leads && !ctx.me().candidacy.seeks;
+        // Other nodes ask nobody, so a voter does not get a request from every member.
         if votes || watches || is_mixed || self.shares_port {
             for (id, member) in ctx.members.healthy_others() {
                 if self.is_voter(member) || (passes_lead && member.candidacy.seeks) {
@@ -304,8 +311,10 @@ impl Peers {
                 let is_unready = watches && !published.state.can_vote();
                 // A member does not report that it has adopted the list, and a response can arrive late.
                 let may_be_outdated = published.list.configuration != self.own.configuration;
-                (member.is_lighthouse && (is_unready || self.own.may_conflict(&published.list)))
-                    || (passes_lead && member.candidacy.seeks && may_be_outdated)
+                let is_unsettled_voter =
+                    member.is_lighthouse && (is_unready || self.own.may_conflict(&published.list));
+                let is_successor = passes_lead && member.candidacy.seeks;
+                is_unsettled_voter || (is_successor && may_be_outdated)
             });
             if peer.next_request(is_polled) <= now && due.len() < REQUESTS_PER_ROUND {
                 peer.is_open = true;
@@ -313,7 +322,7 @@ impl Peers {
                 peer.at = now;
                 due.push(*id);
             }
-            next = next.min(peer.next_request(is_polled).max(now + ROUND));
+            next = next.min(peer.next_request(is_polled).max(now + ROUND_INTERVAL));
         }
         self.next = next;
         due
@@ -334,6 +343,7 @@ impl Peers {
             | flag(SHARES_PORT, self.shares_port);
         let counter = u32::from_le_bytes([flags, state.number(), io.voters.scope, 0]);
         let ballot = Ballot { counter, owner: own_owner(io.ctx) };
+        // Claims need the voters of all datacenters, and `io.voters` has only those of this scope.
         let list = match io.voters.scope {
             NO_DATACENTER => io.voters.text(),
             _ => render(&io.ctx.settings.lighthouse_entries()),
@@ -351,6 +361,7 @@ impl Peers {
         list: &str,
     ) -> Option<Publication> {
         let [flags, state, scope, _] = counter.to_le_bytes();
+        // Without the flag, the message only spreads a changed list, and has no state.
         if flags & PUBLISHES == 0 || sender == SELF {
             return None;
         }
@@ -359,6 +370,7 @@ impl Peers {
             return None;
         };
         let list = PeerList::new(&entries, version, scope, configuration);
+        // Most members have this node's list, and share its memory.
         let list = if list == self.own { Arc::clone(&self.own) } else { list };
         let has_other_lease = scope == self.own.scope
             && configuration != self.own.configuration
@@ -366,10 +378,11 @@ impl Peers {
         let state = VoteState::from_number(state);
         let has_claims = flags & HAS_CLAIMS != 0;
         let is_voter = self.is_voter(member);
-        // Any member can send a request. Its list is rarely worth the memory, but a voter must know who watches it.
-        let is_watcher = self.own.names.contains(&io.ctx.name());
+        // Any member can send a request, and its list is rarely worth the memory. But a voter stores each
+        // sender, so that it can inform them if its disk fails.
+        let is_self_voter = self.own.names.contains(&io.ctx.name());
         if is_voter
-            || is_watcher
+            || is_self_voter
             || list.names != self.own.names
             || self.known.contains_key(&sender)
         {
@@ -384,8 +397,9 @@ impl Peers {
             peer.tries = 0;
             peer.at = io.now;
         }
+        // The new state decides whether the member must be polled.
         if is_voter || (member.candidacy.seeks && configuration != self.own.configuration) {
-            self.next = self.next.min(io.now + ROUND);
+            self.next = self.next.min(io.now + ROUND_INTERVAL);
         }
         Some(Publication {
             is_from_voter: is_voter,

@@ -4,8 +4,12 @@
 //! otherwise be used twice. It does not vote before it has a file again. So every voter of a
 //! majority that voted has a file, and at most a minority ever has to ask.
 //!
+//! It takes the highest term that a majority reports. At the first start of the cluster, all voters must
+//! respond. With fewer than three voters, a damaged file prevents the start.
+//!
 //! The exception is a configured list that has at least doubled. The earlier voters recognize that by their
 //! files, and report it. A new voter then needs the responses of all voters, which include the whole earlier list.
+//! An earlier voter responds only after its silence, and attaches the byte [`LIST_HAS_DOUBLED`].
 
 use std::time::Duration;
 
@@ -47,7 +51,7 @@ pub(super) struct TermRecovery {
     answers: [Option<Option<HighestTerm>>; 16],
     /// Whether a response had [`LIST_HAS_DOUBLED`].
     has_list_doubled: bool,
-    /// Number of the last query. Answers to earlier ones do not count.
+    /// Number of the last query. Responses to earlier ones do not count.
     query: u32,
     resends_left: u8,
     resend: Retransmit,
@@ -97,13 +101,14 @@ impl TermRecovery {
         self.resend.deadline()
     }
 
-    /// Returns the highest term, or `None` while too few voters have answered.
+    /// Returns the highest term, or `None` while too few voters have responded.
     fn highest_term(&self) -> Option<HighestTerm> {
         let reports = || self.answers.iter().flatten().flatten().copied();
         let others = self.voters - 1;
         let answered = self.answers.iter().flatten().count();
         let highest = HighestTerm::from_reports(reports(), Flaws::default());
         if let Some(own) = self.own {
+            // This voter still knows its own term, so it counts towards the majority.
             let is_enough = reports().count() + 1 >= majority(self.voters);
             return is_enough.then_some(if highest.term > own.term { highest } else { own });
         }
@@ -113,9 +118,12 @@ impl TermRecovery {
             let is_enough = reports().count() >= self.voters.div_ceil(2);
             return is_enough.then_some(highest);
         }
+        // The configured list. Each majority that granted a term includes one of these voters, unless it
+        // consists of this voter alone. With two voters, the other one suffices.
         if reports().count() >= majority(self.voters).min(others).max(1) {
             return Some(highest);
         }
+        // Only a minority can have a file, but all voters of the earlier list have responded.
         if self.has_list_doubled && answered >= others {
             return Some(highest);
         }
@@ -155,7 +163,9 @@ impl TermRecovery {
         write
     }
 
+    /// Asks the other voters for their highest terms, and warns if that has long been in vain.
     fn send_query(&mut self, io: &mut ElectionIo<'_>, own_index: u8) {
+        // A retransmission keeps the number of the query, so that a slow response still counts.
         if self.query > 0 && self.resends_left > 0 {
             self.resends_left -= 1;
         } else {
@@ -218,7 +228,7 @@ mod tests {
     use super::*;
     use crate::coordination::election::rules::Owner;
 
-    /// Returns the highest term after these answers. An answer is the index of a voter and its
+    /// Returns the highest term after these answers. A response is the index of a voter and its
     /// term, or `None` if it has no file.
     fn recovered(voters: usize, answers: &[(usize, Option<u64>)]) -> Option<HighestTerm> {
         let mut recovery = TermRecovery::new(voters);

@@ -69,6 +69,7 @@ pub struct Obstacle {
 }
 
 impl Election {
+    /// Returns the state of the voter with this name, as far as this node knows it.
     fn state_of(
         &self,
         ctx: &Context,
@@ -115,7 +116,8 @@ impl Election {
         }
     }
 
-    /// Leaves out lists of other versions, which differ only until a change has reached all members.
+    /// Returns the lists of other members that differ from this node's. Lists of other versions are left
+    /// out, because they differ only until a change has reached all members.
     fn other_lists(&self, ctx: &Context) -> Vec<OtherList> {
         let own = &self.node.peers.own;
         let mut lists: Vec<OtherList> = Vec::new();
@@ -142,9 +144,11 @@ impl Election {
         lists
     }
 
+    /// Returns why no leader can be elected, or `None` if one can.
     fn obstacle(&self, ctx: &Context, voters: &[VoterStatus]) -> Option<Obstacle> {
         let conflicts = &self.node.conflicts;
         if let Some(conflict) = conflicts.description().filter(|_| conflicts.is_stopped()) {
+            // `find_conflict` separates the cause from the fix with a semicolon.
             let (cause, fix) = conflict.split_once("; ")?;
             return Some(Obstacle { cause: cause.to_owned(), fix: Some(fix.to_owned()) });
         }
@@ -163,10 +167,11 @@ impl Election {
             });
         }
         let reasons = unable.iter().map(|voter| format!("{} {}", voter.name, voter.state.reason()));
-        let reasons = Vec::from_iter(reasons).join("; ");
+        let reasons = reasons.collect::<Vec<_>>().join("; ");
         let cause =
             format!("{able} of {} voters can vote, {needed} needed: {reasons}", voters.len());
         let mut fixes: Vec<_> = unable.iter().filter_map(|voter| voter.state.fix()).collect();
+        // An operator must act only if the voters that need no fix are no majority.
         let is_lasting = voters.len() - fixes.len() < needed;
         fixes.compact_sort();
         fixes.dedup();

@@ -1,6 +1,6 @@
 //! Carries the handover note of exclusive work from one leader to the next.
 //!
-//! A leader attaches the note to its release. The lighthouses attach it to their promises, so each
+//! A leader attaches the note to its release. The voters attach it to their promises, so each
 //! majority that elects a successor has it. The election does not interpret the note, apart from its
 //! first 8 bytes: the term of the tenure that it describes.
 
@@ -10,19 +10,20 @@ use std::time::Duration;
 use super::rules::Promise;
 use crate::time::Time;
 
+/// Returns the term of the tenure that a note describes, or `None` for an empty note.
 fn term_of(note: &[u8]) -> Option<u64> {
     note.first_chunk().map(|term| u64::from_le_bytes(*term))
 }
 
-/// What a lighthouse tells candidates about the permits of earlier leaders.
+/// What a voter tells candidates about the permits of earlier leaders.
 #[derive(Default)]
-pub(super) struct Legacy {
+pub(super) struct EarlierPermits {
     note: Arc<[u8]>,
     /// When the permits have expired that a leader with a longer lease may have given.
     pub(super) longer_permits: Time,
 }
 
-impl Legacy {
+impl EarlierPermits {
     /// Keeps a note, unless it has one of a later tenure.
     pub(super) fn keep(&mut self, note: &[u8]) {
         if term_of(note) > term_of(&self.note) {
@@ -56,8 +57,8 @@ pub(crate) struct Inheritance {
 pub(super) struct Succession {
     /// The highest term in which a node may have led.
     highest: u64,
-    legacy: Legacy,
-    /// For each answer in the open round: the lighthouse, and the last tenure that it knows.
+    earlier_permits: EarlierPermits,
+    /// For each response in the open round: the voter, and the last tenure that it knows.
     reports: Vec<(u8, u64)>,
 }
 
@@ -66,29 +67,33 @@ impl Succession {
         self.reports.clear();
     }
 
-    /// Notes the answer of the lighthouse at `index` in the open round.
+    /// Notes the response of the voter at `index` in the open round.
     pub(super) fn on_promise(&mut self, now: Time, index: u8, promise: &Promise, attached: &[u8]) {
+        // This node cannot have led in a term that it has only proposed. `inherit` records those in which it
+        // led.
         if !promise.term_is_yours {
             self.highest = self.highest.max(promise.term);
         }
         let (millis, note) = attached.split_first_chunk().unwrap_or((&[0; 4], &[]));
         let longer = now + Duration::from_millis(u32::from_le_bytes(*millis).into());
-        self.legacy.longer_permits = self.legacy.longer_permits.max(longer);
-        self.legacy.keep(note);
+        self.earlier_permits.longer_permits = self.earlier_permits.longer_permits.max(longer);
+        self.earlier_permits.keep(note);
+        // A voter counts once, even if its response is retransmitted.
         self.reports.retain(|(other, _)| *other != index);
         self.reports.push((index, term_of(note).unwrap_or(promise.term)));
     }
 
     /// Returns what this node takes over as the leader in `term`.
     ///
-    /// A majority must know the tenure of the note and no later term. A lighthouse without a disk forgets
+    /// A majority must know the tenure of the note and no later term. A voter without a disk forgets
     /// terms when it restarts, so it is not enough that none reports a later one.
     pub(super) fn inherit(&mut self, now: Time, term: u64, quorum: usize) -> Inheritance {
-        let note = std::mem::take(&mut self.legacy.note);
+        let note = std::mem::take(&mut self.earlier_permits.note);
+        // After a later term, another leader may have given permits that the note does not list.
         let last = term_of(&note).filter(|last| *last >= self.highest);
         let reporters = self.reports.iter().filter(|(_, known)| Some(*known) == last).count();
         self.highest = term;
-        let longer_permits = self.legacy.longer_permits.since(now);
+        let longer_permits = self.earlier_permits.longer_permits.since(now);
         Inheritance { note: (reporters >= quorum).then_some(note), longer_permits }
     }
 }
@@ -101,16 +106,16 @@ mod tests {
     const NOW: Time = Time(1_000_000);
 
     /// Returns whether a candidate uses the note of term 5 after these answers: the highest term of each
-    /// lighthouse, and whether it has the note.
+    /// voter, and whether it has the note.
     fn inherits(answers: &[(u64, bool)]) -> bool {
         let mut succession = Succession::default();
         for (index, (term, has_note)) in (0..).zip(answers) {
-            let mut legacy = Legacy::default();
-            legacy.keep(if *has_note { &[5, 0, 0, 0, 0, 0, 0, 0, 42] } else { &[] });
+            let mut earlier_permits = EarlierPermits::default();
+            earlier_permits.keep(if *has_note { &[5, 0, 0, 0, 0, 0, 0, 0, 42] } else { &[] });
             let (ballot, answer) = (Ballot::default(), Answer::Free { own: None });
             let promise =
                 Promise { ballot, pre_vote: false, answer, term: *term, term_is_yours: false };
-            succession.on_promise(NOW, index, &promise, &legacy.attachment(NOW, *term));
+            succession.on_promise(NOW, index, &promise, &earlier_permits.attachment(NOW, *term));
         }
         succession.inherit(NOW, 9000, 2).note.is_some()
     }
@@ -127,15 +132,16 @@ mod tests {
     #[test]
     fn a_candidate_learns_of_the_permits_of_a_longer_lease() {
         let longer = Duration::from_secs(9);
-        let legacy = Legacy { longer_permits: NOW + longer, ..Legacy::default() };
+        let earlier_permits =
+            EarlierPermits { longer_permits: NOW + longer, ..EarlierPermits::default() };
         let (ballot, answer) = (Ballot::default(), Answer::Free { own: None });
         let promise = Promise { ballot, pre_vote: false, answer, term: 5, term_is_yours: false };
         let mut succession = Succession::default();
-        succession.on_promise(NOW, 0, &promise, &legacy.attachment(NOW, 5));
+        succession.on_promise(NOW, 0, &promise, &earlier_permits.attachment(NOW, 5));
         assert_eq!(
             succession.inherit(NOW, 9000, 1),
             Inheritance { note: None, longer_permits: longer }
         );
-        assert!(legacy.attachment(NOW + longer, 5).is_empty());
+        assert!(earlier_permits.attachment(NOW + longer, 5).is_empty());
     }
 }

@@ -1,4 +1,4 @@
-//! The file in which a lighthouse stores the highest term. It changes once for each term.
+//! The file in which a voter stores the highest term. It changes once for each term.
 
 use std::str::Lines;
 use std::time::Duration;
@@ -26,21 +26,21 @@ pub(super) fn checked_lines<'a>(text: &'a str, title: &str) -> Result<Lines<'a>,
     Ok(lines)
 }
 
-/// The highest term that a lighthouse knows, and the configuration in which it was used.
+/// The highest term that a voter knows, and the configuration in which it was used.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct TermFile {
     /// Digest of the configuration of the election.
     pub configuration: u64,
-    /// Time for which a lighthouse with that configuration does not answer after it lost its state.
+    /// Time for which a voter with that configuration does not answer after it lost its state.
     pub silence: Duration,
     /// The highest term and its owner.
     pub floor: HighestTerm,
 }
 
-/// The content of a lighthouse's disk at its start.
+/// The content of a voter's disk at its start.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum StoredTerm {
-    /// This lighthouse has no disk. New terms follow the wall clock.
+    /// This voter has no disk. New terms follow the wall clock.
     NoDisk,
     /// There is no file: this is the first start, or the file was lost.
     Missing,

@@ -23,7 +23,7 @@ const VALID: ElectionConditions = ElectionConditions {
     claim_writes: WriteWatch::IDLE,
 };
 
-/// The only lighthouse of a cluster, and what its engine would hold.
+/// The only voter of a cluster, and what its engine would hold.
 struct Node {
     election: Election,
     ctx: Context,
@@ -83,7 +83,7 @@ impl Node {
         self.ctx.timers.when(MembershipTimer::Gossip).is_some()
     }
 
-    /// Returns the last lease that the host program learned of.
+    /// Returns the last lease that the application learned of.
     fn lease(&mut self) -> Option<u64> {
         let leases = self.ctx.notices.drain(..).filter_map(|notice| {
             let Notice::Lease(lease) = notice else { return None };

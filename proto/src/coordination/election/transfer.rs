@@ -1,8 +1,11 @@
 //! Resignation and leadership transfer: the leader gives its lease back, and can name its
 //! successor.
 //!
+//! The leader notifies its application before it releases the lease. In a transfer, the voters then respond
+//! only to the successor for 2 s.
+//!
 //! A leader whose application does not wait for leadership also transfers it to a node whose application
-//! does.
+//! does, if that node has the same configuration. It retries a failed transfer after [`TRANSFER_PAUSE`].
 
 use std::sync::Arc;
 
@@ -61,6 +64,7 @@ impl LeaseRelease {
         self.resend.map_or(Time::NEVER, |resend| resend.deadline().min(self.until))
     }
 
+    /// Sends the release at this time, and then retransmits it.
     const fn send_at(&mut self, at: Time) {
         self.resend = Some(Retransmit::every(RESEND).starting_at(at));
     }
@@ -83,6 +87,7 @@ pub(super) struct LeadershipTransfer {
 }
 
 impl LeadershipTransfer {
+    /// Notes that another leader has named this node as its successor.
     pub(super) const fn on_handoff(&mut self, now: Time) {
         self.received = Some(now);
     }
@@ -90,6 +95,8 @@ impl LeadershipTransfer {
     /// Notes that this node leads. `wants` is whether its application waits for leadership.
     pub(super) fn begin_leadership(&mut self, now: Time, wants: bool) {
         let received = self.received.take().is_some_and(|at| now.since(at) <= SUCCESSOR_TIMEOUT);
+        // The lead was transferred here on purpose, so it does not move straight on to a node that waits for
+        // it.
         if received && !wants {
             self.not_before = now + TRANSFER_PAUSE;
         }
@@ -165,6 +172,8 @@ impl LeadershipTransfer {
         let LeaseRelease { ballot, unacknowledged, until, .. } = *release;
         let is_free = release.is_free();
         let successor = release.resignation.successor.clone();
+        // A resignation has succeeded once the lease is free or has expired. A transfer that ends here has
+        // failed: it succeeds in `on_new_leader`.
         if io.now >= until || (is_free && successor.is_none()) {
             self.end_release(io.ctx, successor.is_none());
             return;
@@ -174,6 +183,7 @@ impl LeadershipTransfer {
         let message = ElectionMessage::Release { ballot, successor: short_id };
         let note = if io.now < release.note_expires { &*release.note } else { &[] };
         io.send_to_voters_with(unacknowledged, message, note);
+        // Before a majority has released the lease, the voters would reject the successor.
         if let Some(id) = id.filter(|_| is_free) {
             let ballot = Ballot { owner: own_owner(io.ctx), ..ballot };
             io.send(id, ElectionMessage::Handoff(ballot));
@@ -208,6 +218,7 @@ impl LeadershipTransfer {
             return;
         };
         let done = successor == leader;
+        // The pause is only for the retry of a failed transfer.
         if done {
             self.not_before = io.now;
         }

@@ -15,18 +15,18 @@ pub struct ElectionView {
     pub configuration: u64,
     /// The datacenter that elects the leader, or 255 for the whole cluster.
     pub scope: u8,
-    /// Number of lighthouses in the list.
+    /// Number of voters in the list.
     pub voters: usize,
     /// Whether the node has a quorum for its election, and is eligible.
     pub may_lead: bool,
-    /// The state as a lighthouse, or `None` if the node is not one.
+    /// The state as a voter, or `None` if the node is not one.
     pub voter: Option<VoterView>,
 }
 
-/// The state of one lighthouse.
+/// The state of one voter.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct VoterView {
-    /// The time before which it does not answer.
+    /// The time before which it does not respond.
     pub silent_until: Time,
     /// The lease that it granted, if it has not expired.
     pub record: Option<Record>,

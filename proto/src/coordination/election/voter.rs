@@ -1,4 +1,18 @@
 //! This node as a voter: it responds to candidates, and stores the highest term on disk.
+//!
+//! [`Acceptor`] decides about each Prepare, Accept and release. This module adds the following rules:
+//!
+//! - A voter that starts, adopts a list, or learns of a predecessor at another address keeps only the
+//!   highest term, and is silent for as long as a record lasts.
+//! - After a pause of over half a lease, it prolongs its records and its silence by the pause.
+//! - Apart from the leader, only healthy members get a response to a Prepare, at a limited rate.
+//! - A voter without a record that gets a Prepare responds to no other candidate until it gets an Accept,
+//!   or no further Prepare for a quarter of a lease.
+//! - A voter that has started without a file `term` can learn of a longer lease than its own. It is then
+//!   silent for that lease from its start, and makes new leaders wait for the permits. Members send it the
+//!   last announcement, which states leases above 3 s. If only the digest of a voter or the leader shows
+//!   another lease, it assumes 3 s, or its own lease in whole seconds if that is longer.
+//! - A voter that has lost its file `term` asks the others: see [`recovery`](super::recovery).
 
 use std::time::Duration;
 
@@ -9,7 +23,7 @@ use super::recovery::{LIST_HAS_DOUBLED, TermRecovery};
 use super::rules::{
     Accept, AcceptOutcome, Acceptor, Ballot, Flaws, HighestTerm, LAST_COUNTER, Prepare, Timing,
 };
-use super::succession::Legacy;
+use super::succession::EarlierPermits;
 use super::term_file::{StoredTerm, TermFile};
 use super::voter_list::VoterList;
 use crate::context::Context;
@@ -30,10 +44,10 @@ const PREPARES_PER_SECOND: u32 = 50;
 /// Time for which the successor of a leader is the only one that gets promises.
 const RESERVATION: Duration = Duration::from_secs(2);
 
-/// Part of a lease after a Prepare for which its candidate is the only one that gets responses: 1/4.
-/// Between datacenters, its rounds take longer than the next candidate waits. If each of the two got a
-/// record at some voter, both would have to wait for a lease.
-const HEAD_START: u32 = 4;
+/// After a Prepare, only its candidate gets responses for the lease divided by this number. Between
+/// datacenters, its rounds take longer than the next candidate waits. If each of the two got a record at
+/// some voter, both would have to wait for a lease.
+const HEAD_START_DIVISOR: u32 = 4;
 
 /// The successor that a leader has named, or a candidate in its rounds. Others get no promise meanwhile.
 #[derive(Clone, Copy)]
@@ -64,11 +78,12 @@ pub(crate) struct Voter {
     pub(super) recovery: Option<TermRecovery>,
     /// Whether the stored term is from a list whose voters are no majority of the present one.
     has_list_doubled: bool,
-    legacy: Legacy,
+    earlier_permits: EarlierPermits,
     /// The silence in the file, if it is longer than that of the present lease.
     longer_silence: Duration,
-    /// The start of this process, unless it knows the length of the leases that were granted under its name before.
-    blank_since: Option<Time>,
+    /// When this process started, if it found no file `term`. It then does not know the length of the leases
+    /// that were granted under its name before.
+    started_without_file: Option<Time>,
 }
 
 impl Voter {
@@ -87,9 +102,9 @@ impl Voter {
             reserved: None,
             recovery: None,
             has_list_doubled: false,
-            legacy: Legacy::default(),
+            earlier_permits: EarlierPermits::default(),
             longer_silence: Duration::ZERO,
-            blank_since: Some(now),
+            started_without_file: Some(now),
         }
     }
 
@@ -97,14 +112,15 @@ impl Voter {
     pub(super) fn added(now: Time, index: u8, voters: &VoterList) -> Self {
         Self {
             has_disk: true,
-            blank_since: None,
+            started_without_file: None,
             acceptor: Acceptor::new(now, &voters.timing, Some(HighestTerm::default())),
             recovery: Some(TermRecovery::after_change(voters.len(), None)),
             ..Self::new(now, index, &voters.timing)
         }
     }
 
-    /// Takes what the disk holds.
+    /// Restores the highest term from the file `term`, or begins its recovery if the file is missing or
+    /// belongs to an earlier list.
     pub(super) fn restore(
         &mut self,
         ctx: &Context,
@@ -125,10 +141,11 @@ impl Voter {
                 Some(HighestTerm::default())
             }
             StoredTerm::Found(file) => {
-                self.blank_since = None;
+                self.started_without_file = None;
                 // A file of the present configuration exists only after the recovery that follows a
                 // change of the list.
                 if list_changed && !voters.is_of_present_list(ctx, &file) {
+                    // The stored term counts as a response only if it is from the list directly before.
                     let own = voters.is_previous(file.configuration).then_some(file.floor);
                     self.recovery = Some(TermRecovery::after_change(voters.len(), own));
                 } else {
@@ -140,6 +157,8 @@ impl Voter {
                     timing.silence = file.silence;
                     self.longer_silence = file.silence;
                 }
+                // `job_leases` may just have been switched on, or the lease lowered. The permits of the last
+                // leader with the old setting can outlast its lease.
                 let may_be_switched =
                     voters.has_job_leases && file.configuration != voters.configuration;
                 if may_be_switched || file.silence > self.timing.silence {
@@ -155,7 +174,8 @@ impl Voter {
     /// Makes the next leaders wait for permits that a leader with another configuration may have given.
     /// Until then, the file has a longer silence than `timing`, so that a restart does not end the wait.
     fn expect_permits(&mut self, until: Time) {
-        self.legacy.longer_permits = self.legacy.longer_permits.max(until);
+        self.earlier_permits.longer_permits = self.earlier_permits.longer_permits.max(until);
+        // The file has whole milliseconds, and its silence must still be longer after the rounding.
         self.longer_silence =
             self.longer_silence.max(self.timing.silence + Duration::from_millis(2));
     }
@@ -171,7 +191,9 @@ impl Voter {
     /// Notes that a node had a lease of up to this length at the time `seen`. The previous process of this voter
     /// may have granted it, so a voter without a file waits as it would with the file of that process.
     pub(super) fn on_other_lease(&mut self, ctx: &mut Context, seen: Time, lease: Duration) {
-        let Some(started) = self.blank_since.filter(|_| lease > self.timing.lease) else { return };
+        let Some(started) = self.started_without_file.filter(|_| lease > self.timing.lease) else {
+            return;
+        };
         let silence = Timing::of(lease).silence;
         self.longer_silence = self.longer_silence.max(silence);
         self.expect_permits(seen + silence + hold_of(silence));
@@ -188,6 +210,7 @@ impl Voter {
 
     /// Changes to another voter list. It does not vote before the recovery is complete.
     pub(super) fn change_list(&mut self, now: Time, index: u8, voters: &VoterList) {
+        // During a recovery, the acceptor may know less than this voter once granted.
         let own = match &self.recovery {
             Some(recovery) => recovery.own(),
             None => Some(self.acceptor.highest_term()),
@@ -244,6 +267,8 @@ impl Voter {
         local.may_vote() && self.recovery.is_none()
     }
 
+    /// Responds to a pre-vote or a Prepare. A voter that must not vote, or is reserved for another
+    /// candidate, does not respond.
     pub(super) fn on_prepare(
         &mut self,
         io: &mut ElectionIo<'_>,
@@ -254,6 +279,7 @@ impl Voter {
         if !self.is_active(io.local) || self.is_reserved_for_other(io.now, short_id) {
             return;
         }
+        // The counters are used up. The voter drops its promise, which is safe only with a new silence.
         if prepare.ballot.counter == LAST_COUNTER && !prepare.pre_vote {
             // Retransmissions must not prolong the silence.
             if !self.acceptor.is_silent(io.now) {
@@ -264,23 +290,27 @@ impl Voter {
         let record = self.acceptor.live_record(io.now);
         let is_leader = record.is_some_and(|record| record.ballot.owner == prepare.ballot.owner);
         // Candidates in a lost datacenter that can still send would use up the limit with their retransmissions.
-        if !(is_leader || io.ctx.is_healthy(short_id) && self.prepares.take(io.now)) {
+        let is_admitted = is_leader || (io.ctx.is_healthy(short_id) && self.prepares.take(io.now));
+        if !is_admitted {
             io.ctx.stats.election_ignored += 1;
             return;
         }
         let place = self.index;
         if let Some(vote) = self.acceptor.on_prepare(io.now, prepare, Flaws::default()) {
-            let is_needed = !prepare.pre_vote && !is_leader;
-            if is_needed && record.is_none() {
-                let until = io.now + self.timing.lease / HEAD_START;
+            let may_become_leader = !prepare.pre_vote && !is_leader;
+            if may_become_leader && record.is_none() {
+                let until = io.now + self.timing.lease / HEAD_START_DIVISOR;
                 self.reserved = Some(Reservation { short_id, until });
             }
-            let attached = is_needed.then(|| self.legacy.attachment(io.now, vote.term));
+            // Only a new leader needs to learn of the permits of its predecessors.
+            let attached =
+                may_become_leader.then(|| self.earlier_permits.attachment(io.now, vote.term));
             let message = ElectionMessage::Promise { place, vote };
             io.send_with(sender, message, attached.as_deref().unwrap_or_default());
         }
     }
 
+    /// Responds to an Accept. For a new term, the response waits until that is on disk.
     pub(super) fn on_accept(&mut self, io: &mut ElectionIo<'_>, sender: MemberId, accept: &Accept) {
         if !self.is_active(io.local) {
             return;
@@ -308,7 +338,7 @@ impl Voter {
     fn persist_term(&mut self, io: &mut ElectionIo<'_>, highest: HighestTerm) {
         self.writes.begin(io.now);
         // After another restart, this voter must still know of the permits of a longer lease.
-        let expects_permits = io.now < self.legacy.longer_permits;
+        let expects_permits = io.now < self.earlier_permits.longer_permits;
         let silence = if expects_permits { self.longer_silence } else { self.timing.silence };
         let configuration = io.voters.configuration;
         let file = TermFile { configuration, silence, floor: highest };
@@ -345,9 +375,14 @@ impl Voter {
         }
         self.has_list_doubled = false;
         // With the file of an earlier list, a restart would begin the recovery again.
-        if io.voters.configuration == file.configuration
-            && self.recovery.take_if(|recovery| recovery.on_written(io.ctx, file.floor)).is_some()
+        let is_of_present_list = io.voters.configuration == file.configuration;
+        if is_of_present_list
+            && self
+                .recovery
+                .as_ref()
+                .is_some_and(|recovery| recovery.on_written(io.ctx, file.floor))
         {
+            self.recovery = None;
             self.acceptor.recover(file.floor);
         }
         if self.recovery.is_none() {
@@ -369,7 +404,7 @@ impl Voter {
     /// that it has forgotten.
     pub(super) fn keep_note(&mut self, now: Time, local: ElectionConditions, note: &[u8]) {
         if local.may_vote() && (self.has_disk || !self.acceptor.is_silent(now)) {
-            self.legacy.keep(note);
+            self.earlier_permits.keep(note);
         }
     }
 
@@ -393,6 +428,7 @@ impl Voter {
             self.reserved = Some(Reservation { short_id: successor, until: io.now + RESERVATION });
         }
         io.send(sender, ElectionMessage::Released { place, ballot });
+        // The first candidates need not wait until the lease would have expired.
         if cleared && successor == 0 {
             for id in io.candidates.first_except(io.ctx, sender) {
                 io.send(id, ElectionMessage::Free(ballot));
@@ -473,6 +509,8 @@ impl Voter {
         );
     }
 
+    /// Handles another voter's response to the query for the highest term, and writes the result once it is
+    /// known.
     pub(super) fn on_term_reply(
         &mut self,
         io: &mut ElectionIo<'_>,
@@ -481,6 +519,7 @@ impl Voter {
         highest: Option<HighestTerm>,
         attached: &[u8],
     ) {
+        // A response during the silence could lack a term that a candidate is still about to use.
         if index != self.index
             && !self.acceptor.is_silent(io.now)
             && let Some(recovery) = &mut self.recovery

@@ -65,6 +65,7 @@ impl VoterList {
         self.update_configuration(ctx);
     }
 
+    /// Changes to another list, and updates the setting `lighthouses` to match.
     pub(super) fn replace_entries(
         &mut self,
         ctx: &mut Context,
@@ -79,6 +80,7 @@ impl VoterList {
         ctx.settings.lighthouses = entries.iter().map(LighthouseEntry::render).collect();
     }
 
+    /// Computes the digest again after a change of one of its inputs.
     pub(super) fn update_configuration(&mut self, ctx: &Context) {
         let leases =
             Leases { millis: ctx.settings.leader_lease_millis, for_jobs: self.has_job_leases };
@@ -102,15 +104,14 @@ impl VoterList {
         if self.version > 0 || self.is_of_present_list(ctx, file) {
             return false;
         }
-        // The file has only a digest of its list, which included this voter.
+        // The file has only a digest of its list, so this tries each minority that includes this voter.
         let own = self.index_of(&ctx.name()).map_or(0, bit);
-        let is_candidate =
-            |set: &u16| set & own != 0 && (set.count_ones() as usize) < self.quorum();
-        (1..self.all())
-            .filter(is_candidate)
-            .any(|set| self.is_of_list(ctx, file, &self.select(set)))
+        let is_minority = |set: &u16| set & own != 0 && (set.count_ones() as usize) < self.quorum();
+        (1..self.all()).filter(is_minority).any(|set| self.is_of_list(ctx, file, &self.select(set)))
     }
 
+    /// Returns whether a file was written under a list with these names, with this node's lease or the
+    /// file's own, and with either value of `job_leases`.
     fn is_of_list(&self, ctx: &Context, file: &TermFile, names: &[Arc<str>]) -> bool {
         // The file does not have its lease, but the silence that follows from it.
         let stored = Timing::lease_millis_of(file.silence);
@@ -157,6 +158,7 @@ impl VoterList {
         self.scope == NO_DATACENTER
     }
 
+    /// Returns what the rules of job leases need to count grants.
     pub(crate) fn electorate(&self) -> Electorate {
         Electorate { configuration: self.configuration, quorum: self.quorum() }
     }
@@ -212,6 +214,7 @@ impl VoterList {
         self.select(voters).join(", ")
     }
 
+    /// Returns the names of the voters whose bits are set.
     fn select(&self, voters: u16) -> Vec<Arc<str>> {
         let all = self.names.iter().enumerate().filter(|(index, _)| voters >> index & 1 != 0);
         all.map(|(_, name)| Arc::clone(name)).collect()
@@ -252,6 +255,7 @@ fn configuration(
     let scope = scope.to_string();
     let change = format!("change {version}"); // no name has a space
     let first = [settings.cluster_name.as_str(), &scope, &lease];
+    // Both suffixes are omitted by default, so that the digest equals that of versions without them.
     let last = (version > 0).then_some(&*change).into_iter();
     let last = last.chain(leases.for_jobs.then_some("job leases"));
     hash::configuration(first.into_iter().chain(voters.iter().map(AsRef::as_ref)).chain(last))

@@ -1,7 +1,36 @@
 //! The setting `job_leases`: the holder of a job also needs a short lease from a majority of the voters.
 //!
 //! The leader still chooses the holder. But the voters exclude all others, so the leader need not wait
-//! for long permits to expire. `docs/internals/election.md` describes the protocol.
+//! for long permits to expire.
+//!
+//! 1. The leader *nominates* a candidate if the holder has been silent for 0.7 leases. A new leader does
+//!    so after 100 ms.
+//! 2. The nominee asks all voters. A voter grants the request unless it has a live record of another
+//!    process. Its record lasts as long as that of a leader. It is silent for jobs whenever it is for
+//!    leaders, so it stores nothing on disk.
+//! 3. With a majority, the nominee works until 0.8 leases after its request, and renews eight times per
+//!    lease. After the end of a tenure, it keeps renewing until its work has stopped, and then releases
+//!    the lease. A last will releases it too.
+//!
+//! Terms rise, because a nomination expires after 0.8 leases, and a voter rejects a new holder whose
+//! version is below one that it has granted within a lease. The holder keeps its job even if another node
+//! was nominated meanwhile, because the leader renews each permit that has a lease. A candidate that
+//! reaches no majority of the voters reports that to the leader, and is not nominated.
+//!
+//! # Switching the setting
+//!
+//! The setting is part of the election's configuration, so a voter never accepts a leader with the other
+//! value. Each permit states whether it needs a lease, and a node that takes no leases gets no job.
+//!
+//! - After it is switched on, permits without a lease can be valid for 7/3 leases after the last leader.
+//!   A voter makes candidates wait for them if its file `term` has another configuration, or if it has
+//!   received a Prepare with one.
+//! - After it is switched off, the usual wait covers all holders, because they have permits too. A
+//!   handover note lists the holders of leased jobs as unknown.
+//!
+//! `cargo test -p seafoam-model --test job_leases` explores the rules of voters and holders. The switch is
+//! not modelled. The simulator's scenarios `workers` and `jobs` perform it, and so does
+//! `testing/compat/test_jobs.py` with released processes.
 
 pub(crate) mod rules;
 
@@ -22,9 +51,9 @@ const RENEWALS: u32 = 8;
 /// Interval of the retries while a request has no majority, if the lease is long enough.
 const RETRY: Duration = Duration::from_millis(100);
 /// Number of times per lease that a process without a lease checks whether it reaches the voters.
-const PROBES: u32 = 3;
+const PROBES_PER_LEASE: u32 = 3;
 /// Number of times that a release is sent. Voters do not acknowledge it.
-const RELEASES: u8 = 3;
+const RELEASE_TRANSMITS: u8 = 3;
 
 /// What a process tells the leader about its lease for a job.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -58,6 +87,7 @@ impl JobRecords {
     ) -> bool {
         if !self.0.contains_key(&row.job) {
             self.0.retain(|_, record| record.is_live(now));
+            // A live record is never evicted, because its holder may still work.
             if self.0.len() >= limits::JOB_RECORDS {
                 return false;
             }
@@ -106,11 +136,12 @@ impl JobLeaseRequests {
         !was_reachable && self.reaches_voters(now)
     }
 
+    /// Queues the release of a lease.
     pub(crate) fn release(&mut self, row: JobLeaseRow) {
         if self.releases.len() >= limits::JOBS {
             self.releases.pop_front(); // its records expire
         }
-        self.releases.push_back((row, RELEASES));
+        self.releases.push_back((row, RELEASE_TRANSMITS));
     }
 
     /// Returns the rows to send to all voters now, or `None` if nothing is due, and sets the timer. `leases`
@@ -125,11 +156,12 @@ impl JobLeaseRequests {
     ) -> Option<Vec<JobLeaseRow>> {
         let lease = ctx.lease();
         let is_idle = leases.is_empty() && self.reaches_voters(now);
-        let interval = lease / if is_idle { PROBES } else { RENEWALS };
+        let interval = lease / if is_idle { PROBES_PER_LEASE } else { RENEWALS };
         let is_due = has_jobs && (now >= self.renewed + interval || self.renewed == Time::ZERO);
         if is_due {
             self.renewed = now;
         }
+        // Between two renewals, only the leases are retried that the last renewal has not extended yet.
         let wanted = self.renewed + working_part_of(lease);
         let open = leases.iter().filter(|(_, until)| is_due || *until < wanted);
         let releases = self.releases.iter_mut().map(|(row, left)| {

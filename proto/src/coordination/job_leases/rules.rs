@@ -41,13 +41,18 @@ impl JobRecord {
         }
         let is_own = self.holder == Some(holder);
         if intent == Intent::Release {
-            self.holder.take_if(|_| is_own && self.version == version);
+            // A delayed release must not end a later lease of the same process.
+            if is_own && self.version == version {
+                self.holder = None;
+            }
             return false;
         }
+        // A delayed request must not restore the version that was released.
         let is_free = self.holder.is_none() && self.version != version;
         // Terms must rise, so an earlier nomination cannot begin after a later one may have.
         let is_overtaken = intent == Intent::Begin && version < self.highest;
-        if !(is_free || is_own && version >= self.version) || is_overtaken {
+        let is_renewal = is_own && version >= self.version;
+        if !(is_free || is_renewal) || is_overtaken {
             return false;
         }
         let highest = self.highest.max(version);
@@ -87,6 +92,7 @@ pub(super) struct VoterTimes {
 impl VoterTimes {
     /// Raises the time of one voter. Returns the latest time that a majority has reached.
     pub(super) fn raise(&mut self, voters: Electorate, index: u8, time: Time) -> Time {
+        // The votes of different configurations never count together.
         if self.configuration != voters.configuration {
             *self = Self { configuration: voters.configuration, ..Self::default() };
         }
@@ -112,8 +118,9 @@ pub struct Lessee {
 }
 
 impl Lessee {
-    /// `asked` is when the process sent the request that the leader has answered with this version. Any
-    /// higher version is granted later, so the voters remember it for longer than this nomination lasts.
+    /// Returns a nomination, which expires `length` after `asked`. That is when the process sent the request
+    /// to which the leader responded with this version. Any higher version is granted later, so the voters
+    /// remember it for longer than this nomination lasts.
     #[must_use]
     pub fn new(version: u64, asked: Time, length: Duration) -> Self {
         let grants = VoterTimes::default();
@@ -146,6 +153,8 @@ impl Lessee {
 
     /// Counts the grant of the voter at `index` for the request that was sent at `sent`.
     pub fn on_grant(&mut self, now: Time, voters: Electorate, index: u8, sent: Time) {
+        // After the expiry, another process may have held the job. A grant counts from its request, so a
+        // time in the future would extend the lease beyond the voter's record.
         if self.has_expired(now) || sent > now {
             return;
         }

@@ -19,7 +19,7 @@ pub enum Next {
     Wait,
     /// A majority would give a promise: start a round with [`Candidate::prepare`].
     Campaign,
-    /// A majority gave its promise: send this to every lighthouse.
+    /// A majority gave its promise: send this to every voter.
     Accept(Accept),
     /// The candidate is the leader, in a new term.
     Elected {
@@ -46,7 +46,7 @@ struct Lease {
     until: Time,
 }
 
-/// One round. A set of lighthouses has one bit for each index in the list.
+/// One round. A set of voters has one bit for each index in the list.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 struct Round {
     ballot: Ballot,
@@ -55,18 +55,18 @@ struct Round {
     pre_vote: bool,
     /// The ballot of the lease that this round renews.
     renews: Option<Ballot>,
-    /// Lighthouses that gave their promise.
+    /// Voters that gave their promise.
     promises: u16,
     /// The proposed term. It is set when a majority has given its promise.
     proposed: Option<u64>,
-    /// Lighthouses that granted the lease.
+    /// Voters that granted the lease.
     accepted: u16,
     rejections: u16,
-    /// The highest term that a lighthouse reported, and whether another candidate used it.
+    /// The highest term that a voter reported, and whether another candidate used it.
     term: u64,
     foreign_term: bool,
     /// The latest end of another owner's record. This is a moment and not a duration, because the
-    /// round can stay open long after the answer.
+    /// round can stay open long after the response.
     held_until: Option<Time>,
     /// Number of messages that were counted. Only two of the [`Flaws`] use it.
     messages: u16,
@@ -76,7 +76,7 @@ struct Round {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Candidate {
     owner: Owner,
-    /// Number of lighthouses.
+    /// Number of voters.
     lighthouses: u8,
     /// The highest counter that it used or that others reported. Each renewal raises it, and each successor
     /// inherits it. A newcomer is therefore behind by the age of the cluster, and must catch up in one step.
@@ -90,7 +90,7 @@ pub struct Candidate {
 }
 
 impl Candidate {
-    /// Returns a candidate without a lease. There are 1 to 15 lighthouses.
+    /// Returns a candidate without a lease. There are 1 to 15 voters.
     #[must_use]
     pub const fn new(owner: Owner, lighthouses: u8) -> Self {
         Self { owner, lighthouses, counter: 0, term: 0, term_step: 1, round: None, lease: None }
@@ -116,6 +116,7 @@ impl Candidate {
         self.active_lease(now, timing).map(|lease| (lease.term, lease.until - timing.guard))
     }
 
+    /// Returns the lease if this candidate still leads under it.
     fn active_lease(&self, now: Time, timing: &Timing) -> Option<Lease> {
         self.lease.filter(|lease| now < lease.until - timing.guard)
     }
@@ -135,7 +136,7 @@ impl Candidate {
         Some((Prepare { ballot: round.ballot, pre_vote: round.pre_vote }, accept))
     }
 
-    /// Returns the lighthouses, as bits, that have not answered the last message of the open round.
+    /// Returns the voters, as bits, that have not answered the last message of the open round.
     #[must_use]
     pub fn unanswered(&self) -> u16 {
         let all = (1_u16 << self.lighthouses) - 1;
@@ -158,7 +159,7 @@ impl Candidate {
     }
 
     /// Starts a pre-vote: it asks whether a majority would give a promise, and changes no state of
-    /// a lighthouse.
+    /// a voter.
     pub fn pre_vote(&mut self, now: Time, timing: &Timing) -> Prepare {
         self.start_round(now, timing, true)
     }
@@ -188,7 +189,7 @@ impl Candidate {
         Prepare { ballot, pre_vote }
     }
 
-    /// Takes the answer of a lighthouse to Prepare. `index` is the lighthouse's index in the list.
+    /// Takes the response of a voter to Prepare. `index` is the voter's index in the list.
     /// `wall_term` is the lowest term that the wall clock allows for a new leader.
     pub fn on_promise(
         &mut self,
@@ -201,13 +202,12 @@ impl Candidate {
     ) -> Next {
         let active = self.active_lease(now, timing);
         let Some(bit) = self.bit(index) else { return Next::Wait };
-        let Some(round) = self.round.as_mut().filter(|round| {
-            let same = round.ballot == promise.ballot && round.pre_vote == promise.pre_vote;
-            same && round.proposed.is_none() && now < round.deadline
-        }) else {
+        let Some(round) = self.round.as_mut() else { return Next::Wait };
+        let is_for_round = round.ballot == promise.ballot && round.pre_vote == promise.pre_vote;
+        if !is_for_round || round.proposed.is_some() || now >= round.deadline {
             return Next::Wait;
-        };
-        // The reported term counts even if the lighthouse refuses its promise.
+        }
+        // The reported term counts even if the voter refuses its promise.
         if promise.term > round.term {
             (round.term, round.foreign_term) = (promise.term, !promise.term_is_yours);
         } else if promise.term == round.term {
@@ -216,6 +216,8 @@ impl Candidate {
         let renews = round.renews.filter(|_| active.is_some());
         let promised = match promise.answer {
             Answer::Free { own: None } => true,
+            // The voter has a record of this candidate, which counts only in a renewal. It may be of any
+            // round: a renewal whose grants were lost leaves later records, which would lock the leader out.
             Answer::Free { own: Some(counter) } => renews
                 .is_some_and(|lease| lease.counter == counter || !flaws.renewal_of_exact_ballot()),
             Answer::Held { remaining, .. } => {
@@ -228,6 +230,8 @@ impl Candidate {
             }
         };
         if !promised {
+            // A voter that has promised in this round stays counted, whatever it responds to a
+            // retransmission.
             round.rejections |= bit & !round.promises;
             return self.abandon_if_lost(now);
         }
@@ -253,15 +257,17 @@ impl Candidate {
     fn propose(&mut self, wall_term: u64, active: Option<Lease>, flaws: Flaws) -> Next {
         let Some(round) = self.round.as_mut() else { return Next::Wait };
         let renewed = active.filter(|lease| round.renews == Some(lease.ballot));
-        let own = renewed.map(|lease| lease.term).filter(|own| {
-            let used = round.term > *own || (round.term == *own && round.foreign_term);
-            !used || flaws.renewal_keeps_term()
+        // A renewal keeps its term, unless another candidate has proposed that term or a higher one. Voters that
+        // know of this would reject every renewal in the old term.
+        let kept_term = renewed.map(|lease| lease.term).filter(|own| {
+            let is_used = round.term > *own || (round.term == *own && round.foreign_term);
+            !is_used || flaws.renewal_keeps_term()
         });
         let before = self.term;
         self.term = raise_term(before.max(wall_term), round.term);
         // The step counts from the last term, not from the clock, which terms should not overtake.
         let stepped = before.max(round.term.min(self.term)).saturating_add(self.term_step);
-        let term = own.unwrap_or_else(|| self.term.saturating_add(1).max(stepped));
+        let term = kept_term.unwrap_or_else(|| self.term.saturating_add(1).max(stepped));
         self.term = self.term.max(term);
         // The first phase is over. Clearing its results makes more states of the model equal.
         *round = Round { proposed: Some(term), promises: 0, rejections: 0, ..*round };
@@ -269,7 +275,7 @@ impl Candidate {
         Next::Accept(Accept { ballot: round.ballot, term })
     }
 
-    /// Takes the answer of a lighthouse to Accept. `index` is the lighthouse's index in the list.
+    /// Takes the response of a voter to Accept. `index` is the voter's index in the list.
     pub fn on_accepted(
         &mut self,
         now: Time,
@@ -306,6 +312,8 @@ impl Candidate {
             return Next::Wait;
         }
         let (ballot, renews) = (round.ballot, round.renews);
+        // The lease counts from before the Prepare. Counted from now, it could outlast the records of the
+        // voters.
         let until = if flaws.lease_from_accepted() { now + timing.lease } else { round.deadline };
         self.round = None;
         // If the lease expired before the renewal was complete, nobody may lead in that term again:
@@ -317,13 +325,15 @@ impl Candidate {
         if renews.is_some() { Next::Renewed { term } } else { Next::Elected { term } }
     }
 
-    /// Abandons the open round if so many lighthouses refused that a majority is no longer
+    /// Abandons the open round if so many voters rejected that a majority is no longer
     /// possible.
     fn abandon_if_lost(&mut self, now: Time) -> Next {
         let count = usize::from(self.lighthouses);
-        let most = count - majority(count);
+        let dispensable = count - majority(count);
         match self.round {
-            Some(round) if round.rejections.count_ones() as usize > most => self.abandon(now),
+            Some(round) if round.rejections.count_ones() as usize > dispensable => {
+                self.abandon(now)
+            }
             Some(_) | None => Next::Wait,
         }
     }
@@ -337,8 +347,8 @@ impl Candidate {
         }
     }
 
-    /// Returns true if a lighthouse refused its promise in the open round, and no term has been
-    /// proposed yet. The lighthouses that have not answered may be dead, and then a new ballot
+    /// Returns true if a voter refused its promise in the open round, and no term has been
+    /// proposed yet. The voters that have not responded may be dead, and then a new ballot
     /// succeeds sooner than this round.
     #[must_use]
     pub fn is_refused(&self) -> bool {
@@ -353,7 +363,7 @@ impl Candidate {
         }
     }
 
-    /// Changes to another list of lighthouses. The lease ends, because the lighthouses of the old
+    /// Changes to another voter list. The lease ends, because the voters of the old
     /// list granted it. The counter and the term stay, because they must never be used again.
     pub fn change_list(&mut self, lighthouses: u8) {
         self.round = None;
@@ -362,7 +372,7 @@ impl Candidate {
     }
 
     /// Stops campaigning and leading. If there was a lease, returns the ballot to release at every
-    /// lighthouse.
+    /// voter.
     ///
     /// The ballot is higher than all that this candidate used: abandoned rounds, and rounds whose
     /// answers are still on their way, left records as well.
@@ -373,6 +383,7 @@ impl Candidate {
         Some(Ballot { counter: self.counter, owner: self.owner })
     }
 
+    /// Returns the bit of the voter at `index`, or `None` if the list has no such voter.
     fn bit(&self, index: u8) -> Option<u16> {
         (index < self.lighthouses).then(|| 1 << index)
     }
@@ -407,7 +418,7 @@ impl Candidate {
         }
     }
 
-    /// Returns what the open round has from the lighthouse at `index`: 1 for a promise, 2 for a
+    /// Returns what the open round has from the voter at `index`: 1 for a promise, 2 for a
     /// grant, 4 for a rejection.
     #[must_use]
     pub fn bits_of(&self, index: u8) -> u8 {
@@ -416,7 +427,7 @@ impl Candidate {
         bit(round.promises, 1) | bit(round.accepted, 2) | bit(round.rejections, 4)
     }
 
-    /// Puts the lighthouses into another order: `order[new] = old`.
+    /// Puts the voters into another order: `order[new] = old`.
     pub fn reorder(&mut self, order: &[usize]) {
         let Some(round) = &mut self.round else { return };
         let moved = |set: u16| {

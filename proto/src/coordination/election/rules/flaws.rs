@@ -31,13 +31,13 @@ flaws! {
     lease_from_accepted,
     /// An Accept replaces a live record of another owner.
     accept_replaces_foreign,
-    /// A lighthouse gives a promise although it has a live record of another owner.
+    /// A voter gives a promise although it has a live record of another owner.
     prepare_ignores_foreign,
     /// A release clears every record of its owner.
     release_by_owner,
-    /// Promises are counted by message, not by lighthouse.
+    /// Promises are counted by message, not by voter.
     promises_by_message,
-    /// Accepted messages are counted by message, not by lighthouse.
+    /// Accepted messages are counted by message, not by voter.
     accepted_by_message,
     /// The highest term is granted again to any owner.
     equal_term_of_any_owner,
@@ -47,12 +47,12 @@ flaws! {
     accept_ignores_promise,
     /// A renewal counts although the lease expired meanwhile.
     renewal_after_expiry,
-    /// A renewal keeps its term whatever the lighthouses report.
+    /// A renewal keeps its term whatever the voters report.
     renewal_keeps_term,
     /// A renewal counts only records of exactly the ballot that it renews.
     renewal_of_exact_ballot,
-    /// A lighthouse sends Accepted before the term is on disk.
+    /// A voter sends Accepted before the term is on disk.
     accepted_before_write,
-    /// A lighthouse that lost its disk takes the owner of the highest term from one report.
+    /// A voter that lost its disk takes the owner of the highest term from one report.
     owner_of_one_report,
 }

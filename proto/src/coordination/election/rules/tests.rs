@@ -21,12 +21,12 @@ fn no_flaws() -> Flaws {
     Flaws::default()
 }
 
-/// Lighthouses whose silence is over.
+/// Voters whose silence is over.
 fn acceptors(count: usize) -> Vec<Acceptor> {
     vec![Acceptor::new(Time::ZERO, &Timing::of(LEASE), None); count]
 }
 
-/// Sends Prepare to all lighthouses and their answers back. Returns the last result other than
+/// Sends Prepare to all voters and their answers back. Returns the last result other than
 /// `Wait`.
 fn prepare_all(
     candidate: &mut Candidate,
@@ -44,7 +44,7 @@ fn prepare_all(
     last
 }
 
-/// Sends Accept to all lighthouses and their answers back. Returns the last result other than
+/// Sends Accept to all voters and their answers back. Returns the last result other than
 /// `Wait`.
 fn accept_all(candidate: &mut Candidate, all: &mut [Acceptor], now: Time, accept: &Accept) -> Next {
     let timing = Timing::of(LEASE);
@@ -74,7 +74,7 @@ fn the_wait_for_another_record_counts_from_the_answer() {
     let mut all = acceptors(3);
     let mut leader = Candidate::new(owner(1), 3);
     assert!(matches!(campaign(&mut leader, &mut all, START), Next::Elected { .. }));
-    // Only one lighthouse answers, so the round stays open until its deadline. The record has
+    // Only one voter answers, so the round stays open until its deadline. The record has
     // expired by then.
     let mut other = Candidate::new(owner(2), 3);
     let asked = START + LEASE / 2;
@@ -89,7 +89,7 @@ fn records_and_silences_outlast_the_lease_at_the_maximum_drift() {
     for millis in [500, 3000, 600_000] {
         let lease = Duration::from_millis(millis);
         let timing = Timing::of(lease);
-        // In real time: the leader's clock is slow by the maximum drift, and the lighthouse's clock
+        // In real time: the leader's clock is slow by the maximum drift, and the voter's clock
         // is fast.
         let longest = lease.as_secs_f64() / (1.0 - 1e-3);
         for duration in [timing.record, timing.silence] {
@@ -209,7 +209,7 @@ fn a_release_covers_a_renewal_in_flight() {
         }
     }
     let Next::Accept(accept) = next else { panic!("{next:?}") };
-    // The first lighthouse grants the renewal before the release, the second gets it later, the
+    // The first voter grants the renewal before the release, the second gets it later, the
     // third never.
     assert!(all[0].on_accept(START, &accept, &timing, no_flaws()).is_some());
     let ballot = leader.step_down().expect("a lease");
@@ -232,7 +232,7 @@ fn a_refused_round_is_abandoned_early_and_the_next_one_succeeds() {
     let mut all = acceptors(5);
     let (mut one, mut other) = (Candidate::new(owner(1), 5), Candidate::new(owner(2), 5));
     let (low, high) = (one.prepare(START, &timing), other.prepare(START, &timing));
-    // Two lighthouses get the higher ballot first, and two the lower one. The fifth is dead.
+    // Two voters get the higher ballot first, and two the lower one. The fifth is dead.
     for (index, acceptor) in (0..4).zip(&mut all) {
         let (first, then) = if index < 2 { (&high, &low) } else { (&low, &high) };
         for prepare in [first, then] {
@@ -281,7 +281,7 @@ fn accepted_waits_for_the_disk_and_only_the_owner_gets_an_equal_term() {
         panic!("granted before the write")
     };
     assert_eq!(acceptor.persisted_term(), Some(HighestTerm::default()));
-    // A repeated Accept does not get an answer before the write either.
+    // A repeated Accept does not get a response before the write either.
     let again = acceptor.on_accept(START, &first, &timing, no_flaws());
     assert_eq!(again, Some(AcceptOutcome::Persist(highest)));
     let granted = Accepted { ballot: first.ballot, verdict: Verdict::Granted };

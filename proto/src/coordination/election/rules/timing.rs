@@ -8,7 +8,7 @@ const MAX_DRIFT_PPM: u64 = 1000;
 /// Time by which a record outlasts what the drift alone demands, because reading a clock takes
 /// time.
 const MARGIN: Duration = Duration::from_millis(20);
-/// Time between the end of leadership and the end of the lease. A program that has just read
+/// Time between the end of leadership and the end of the lease. An application that has just read
 /// `is_leader()` has this much time to act.
 const GUARD: Duration = Duration::from_millis(50);
 
@@ -18,9 +18,9 @@ pub struct Timing {
     /// Duration of a lease, from the moment at which the candidate sends Prepare, by the leader's
     /// clock.
     pub lease: Duration,
-    /// Duration of a lighthouse's record, from the receipt of Accept, by the lighthouse's clock.
+    /// Duration of a voter's record, from the receipt of Accept, by the voter's clock.
     pub record: Duration,
-    /// Time for which a lighthouse that lost its state does not answer, by its own clock.
+    /// Time for which a voter that lost its state does not respond, by its own clock.
     pub silence: Duration,
     /// Time before the end of the lease at which the leader stops leading.
     pub guard: Duration,
@@ -28,7 +28,7 @@ pub struct Timing {
 
 impl Timing {
     /// Returns the durations for a lease of this length. A record and a silence outlast the lease
-    /// even if the leader's clock is slow and the lighthouse's clock is fast by the maximum drift.
+    /// even if the leader's clock is slow and the voter's clock is fast by the maximum drift.
     #[must_use]
     pub fn of(lease: Duration) -> Self {
         let micros = whole_micros(lease);
