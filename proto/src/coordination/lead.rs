@@ -27,7 +27,7 @@ pub(super) const MAX_TERM_JUMP: u64 = TERMS_PER_MILLI << 42;
 pub(crate) trait Decider {
     /// Returns the short id and the term of the leader that the application knows.
     fn reported(&self) -> Option<(u32, u64)>;
-    /// Returns the same for the node that workers ask.
+    /// Returns the short id and the term of the node that assigns work.
     fn assigning(&self) -> Option<(u32, u64)>;
     /// Returns the term if this node may assign work at this moment.
     fn work_tenure(&self, now: Time) -> Option<u64>;
@@ -61,7 +61,8 @@ pub(crate) struct LeaseChanges(pub(super) Vec<Option<GrantedLease>>);
 impl LeaseChanges {
     /// Reports the lease to the application, and records it for the holds.
     pub(super) fn report(&mut self, ctx: &mut Context, lease: Option<GrantedLease>) {
-        ctx.notices.push_back(Notice::Lease(lease.map(|it| (it.token, it.until, it.quality))));
+        ctx.notices
+            .push_back(Notice::Lease(lease.map(|lease| (lease.token, lease.until, lease.quality))));
         self.0.push(lease);
     }
 }
@@ -98,10 +99,11 @@ impl PendingResignation {
     }
 
     pub(super) fn deadline(&self) -> Time {
-        self.0.as_ref().map_or(Time::NEVER, |it| it.deadline)
+        self.0.as_ref().map_or(Time::NEVER, |call| call.deadline)
     }
 
-    /// Ends the wait, because this node leads, or nobody (0) has done so in time.
+    /// Ends the wait, because the member with the short id `leader` leads. 0 means that nobody does. A
+    /// transfer has succeeded only if that member is its successor.
     pub(super) fn on_leader(&mut self, ctx: &mut Context, leader: u32) {
         if let Some(ResignCall { ticket, successor, .. }) = self.0.take() {
             report_resigned(ctx, ticket, successor.is_none_or(|short_id| short_id == leader));
@@ -110,7 +112,7 @@ impl PendingResignation {
 
     /// Ends the wait unless it is for a successor.
     pub(super) fn on_released(&mut self, ctx: &mut Context) {
-        if self.0.as_ref().is_some_and(|it| it.successor.is_none()) {
+        if self.0.as_ref().is_some_and(|call| call.successor.is_none()) {
             self.on_leader(ctx, 0);
         }
     }
@@ -122,6 +124,7 @@ impl PendingResignation {
     }
 }
 
+/// Completes the application's call to resign or transfer. `done` is whether it has succeeded.
 pub(super) fn report_resigned(ctx: &mut Context, ticket: Ticket, done: bool) {
     ctx.notices.push_back(Notice::Resigned { ticket: ticket.0, done });
 }
@@ -145,7 +148,7 @@ pub(super) fn find_successor<'a>(ctx: &'a Context, node: &str) -> Result<(Member
     })
 }
 
-/// `more` continues the list of conditions.
+/// Returns the error for a successor that cannot lead. `more` continues the list of conditions.
 pub(super) fn cannot_lead(node: &str, more: &str) -> Error {
     Error::invalid(format!("{node:?} cannot lead now: it must be alive and eligible{more}"))
 }

@@ -174,6 +174,8 @@ pub(crate) struct MapReading {
 }
 
 impl MapRequest {
+    /// Applies the request to the stored register. Returns the content to write, if any, and the result for
+    /// the caller.
     pub(crate) fn apply(
         &self,
         ctx: &Context,
@@ -181,6 +183,7 @@ impl MapRequest {
         label: &Arc<str>,
         stored: StoredMap,
     ) -> (Option<Content>, MapReading) {
+        // The caller knows a later record than the store, so the store has lost writes.
         let is_lost = stored.record.serial < self.known.serial;
         let held = (!is_lost).then_some(found.content.held);
         let mut record = if self.known.is_newer_than(&stored.record) {
@@ -206,9 +209,11 @@ impl MapRequest {
                 if may_change && held.is_none_or(|held| held <= *most_held) =>
             {
                 (record.serial, record.epoch) = (token, token);
+                // The new generation begins above every version that the old one can have used.
                 record.generation = record.reserved_version.max(token);
                 record.copies = vec![ListedCopy::local(ctx)];
             }
+            // If the primary's change is not possible, it still renews its lease.
             MapIntent::Renew | MapIntent::Change(_) | MapIntent::Restart { .. }
                 if record.primary() == Some(ctx.short_id()) => {}
             MapIntent::Read

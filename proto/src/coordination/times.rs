@@ -11,11 +11,12 @@ use crate::time::{Time, from_millis, whole_micros};
 /// Time for which a node still asks for the lead after the application has stopped waiting for it. It
 /// covers the pauses of an application that resigns after each piece of work.
 pub(crate) const LEAD_WANTED_FOR: Duration = Duration::from_secs(3);
-/// The same for a job. It covers the gaps of an application that waits in short intervals.
+/// Time for which a node still asks for a job after the application has stopped waiting for it. It covers
+/// the gaps of an application that waits in short intervals.
 pub(crate) const JOB_WANTED_FOR: Duration = Duration::from_millis(50);
 
-/// Returns the end of a lease that is reserved for stopping the work. It also covers clocks that run at
-/// different speeds.
+/// Returns the length of the last part of a lease, which is reserved for stopping the work. It also covers
+/// clocks that run at different speeds.
 pub(crate) fn stopping_part_of(lease: Duration) -> Duration {
     lease / 5
 }

@@ -19,6 +19,7 @@ impl WriteWatch {
     pub(super) const IDLE: Self =
         Self { since: None, has_failed: false, was_slow: false, slow_until: Time::ZERO };
 
+    /// Notes the start of a write. If one is still pending, its start counts.
     pub(super) fn begin(&mut self, now: Time) {
         self.since.get_or_insert(now);
     }
@@ -27,8 +28,11 @@ impl WriteWatch {
         (self.since, self.has_failed) = (None, !is_written);
     }
 
-    /// Ends a write of the term. A lease counts from before that write, so after a slow one it is over when it is won.
-    /// The next election follows within two leases, and repeats the write. A single stall stops nothing.
+    /// Ends a write of the term. Two successive writes of over half a lease count as a failure for three
+    /// leases.
+    ///
+    /// A lease counts from before that write, so after a slow one little of it is left. The next election
+    /// follows within two leases, and repeats the write. A single stall stops nothing.
     pub(super) fn end_for_term(&mut self, now: Time, lease: Duration, is_written: bool) {
         let is_slow = self.since.is_some_and(|since| now.since(since) > lease / 2);
         let is_repeated = std::mem::replace(&mut self.was_slow, is_slow) && is_slow;

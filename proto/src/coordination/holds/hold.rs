@@ -66,6 +66,7 @@ pub(super) enum Patience {
 }
 
 impl Patience {
+    /// Returns the patience for work in this state.
     pub(super) fn of(policy: Policy, key: &HoldKey, work: WorkState) -> Self {
         let is_unlimited = match work {
             WorkState::NotStarted => false,
@@ -94,6 +95,7 @@ struct Stopping {
     is_overdue: bool,
 }
 
+/// The state of one hold on this node.
 #[derive(Default)]
 pub(super) struct LocalHold {
     /// Whether the application waits for a token.
@@ -113,6 +115,7 @@ pub(super) struct LocalHold {
 }
 
 impl LocalHold {
+    /// Returns the lease if it has not expired.
     pub(super) fn lease(&self, now: Time) -> Option<GrantedLease> {
         self.lease.filter(|lease| now < lease.until)
     }
@@ -174,19 +177,23 @@ impl LocalHold {
         if !self.has_ended(lease.token) {
             self.lease = Some(lease);
         } else if self.stopping_under(lease.token).is_none() {
+            // The decider has renewed a token that has ended here and has no work, so it gets the token
+            // back.
             self.released.push(lease.token);
         }
     }
 
+    /// Returns the stopping work if it belongs to this token.
     fn stopping_under(&mut self, token: u64) -> Option<&mut Stopping> {
         self.stopping.as_mut().filter(|stopping| stopping.token == token)
     }
 
     /// Stores the state of the work under a token. Returns whether it has changed.
     pub(super) fn set_work(&mut self, token: u64, work: WorkState) -> bool {
-        let stored = match self.has_token(token) {
-            true => Some(&mut self.work),
-            false => self.stopping_under(token).map(|stopping| &mut stopping.work),
+        let stored = if self.has_token(token) {
+            Some(&mut self.work)
+        } else {
+            self.stopping_under(token).map(|stopping| &mut stopping.work)
         };
         stored.is_some_and(|stored| std::mem::replace(stored, work) != work)
     }
@@ -198,7 +205,8 @@ impl LocalHold {
         self.ended = self.ended.max(token);
         let work = std::mem::take(&mut self.work);
         if work == WorkState::NotStarted {
-            return self.released.push(token);
+            self.released.push(token);
+            return;
         }
         let next = Stopping {
             token,
@@ -209,7 +217,10 @@ impl LocalHold {
             is_awaited: true,
             is_overdue: false,
         };
-        self.released.extend(self.stopping.replace(next).map(|earlier| earlier.token));
+        // Only one token stops at a time. The later token has superseded an earlier one.
+        if let Some(earlier) = self.stopping.replace(next) {
+            self.released.push(earlier.token);
+        }
     }
 
     /// Ends a token that has expired, or that the decider has taken away.
@@ -228,8 +239,9 @@ impl LocalHold {
             stopping.earliest = since + stop_time;
         }
         // The deciders log why they end the lead.
-        if lease.until <= now || *key != HoldKey::Lead {
-            let why = if lease.until <= now { "was not renewed in time" } else { "was revoked" };
+        let has_expired = lease.until <= now;
+        if has_expired || *key != HoldKey::Lead {
+            let why = if has_expired { "was not renewed in time" } else { "was revoked" };
             let text = format!("the work of {key} must stop: term {} {why}", lease.token);
             ctx.warn(text);
         }
@@ -289,7 +301,8 @@ impl LocalHold {
 }
 
 impl Stopping {
-    /// Returns whether another node can begin. Warns if that is only because the time is up.
+    /// Returns whether the node stops waiting for this work, so that another node can begin. Warns if the
+    /// time is up, and marks work as overdue for which the node keeps the hold anyway.
     fn is_over(
         &mut self,
         ctx: &mut Context,
@@ -299,7 +312,8 @@ impl Stopping {
     ) -> bool {
         let is_running = self.work.is_running();
         if self.is_awaited && Patience::of(ctx.policy, key, self.work) == Patience::Unlimited {
-            // A wait for work that cannot continue meanwhile would be in vain.
+            // Work that has returned without ending its run or lock cannot continue while the node waits for
+            // it, so it is overdue immediately.
             if !self.is_overdue && (self.latest <= now || !is_running) {
                 self.is_overdue = true;
                 ctx.warn(format!(

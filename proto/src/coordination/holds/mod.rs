@@ -27,7 +27,7 @@ use crate::time::Time;
 use crate::timers::CoordinationTimer;
 
 /// Number of holds from which on unused jobs are forgotten.
-const REMEMBERED: usize = 2 * limits::JOBS;
+const MAX_REMEMBERED_HOLDS: usize = 2 * limits::JOBS;
 
 /// An end of the lead while its lease is still valid.
 #[derive(Default)]
@@ -88,10 +88,12 @@ impl Holds {
         self.holds.get(key)?.lease(now).filter(|_| !self.is_ending(key))
     }
 
+    /// Returns whether the node is about to release a hold, because it shuts down or resigns.
     fn is_ending(&self, key: &HoldKey) -> bool {
         self.shutdown_deadline.is_some() || (*key == HoldKey::Lead && self.resignation.is_some())
     }
 
+    /// Returns whether a token is offered, held or stopping.
     pub(crate) fn follows(&self, key: &HoldKey, token: u64) -> bool {
         self.holds.get(key).is_some_and(|hold| hold.follows(token))
     }
@@ -114,7 +116,7 @@ impl Holds {
         self.holds.values().any(LocalHold::is_overdue)
     }
 
-    /// Returns the holds with running work for which the node keeps them without a time limit.
+    /// Returns the holds that the node keeps for running work without a time limit.
     pub(crate) fn kept(&self, ctx: &Context) -> impl Iterator<Item = &HoldKey> {
         let policy = ctx.policy;
         self.holds
@@ -137,7 +139,8 @@ impl Holds {
         self.shutdown_deadline.is_some_and(|deadline| now < deadline)
     }
 
-    /// Returns whether only locks have work that were acquired after the shutdown began.
+    /// Returns whether no hold from before the shutdown has work. Any remaining work is then that of later
+    /// locks.
     pub(crate) fn has_only_later_work(&self) -> bool {
         let mut earlier = self.before_shutdown.iter().filter_map(|key| self.holds.get(key));
         !earlier.any(LocalHold::is_working)
@@ -149,12 +152,15 @@ impl Holds {
             && self.holds.get(key).is_none_or(|hold| !hold.is_requested)
     }
 
+    /// Sets whether the application waits for a hold. A node that shuts down ignores this.
     pub(crate) fn set_wanted(&mut self, key: &HoldKey, is_wanted: bool) {
         let was_wanted = self.holds.get(key).is_some_and(|hold| hold.is_wanted);
         if was_wanted == is_wanted || self.shutdown_deadline.is_some() {
             return;
         }
-        if self.holds.len() >= REMEMBERED && !self.holds.contains_key(key) {
+        // An unused job is kept only for the highest token that has ended, so it is dropped if there are too
+        // many.
+        if self.holds.len() >= MAX_REMEMBERED_HOLDS && !self.holds.contains_key(key) {
             self.holds.retain(|other, hold| hold.is_requested || !matches!(other, HoldKey::Job(_)));
         }
         let hold = self.edit(key);
@@ -162,6 +168,7 @@ impl Holds {
         hold.is_requested |= is_wanted;
     }
 
+    /// Applies a grant, a renewal or a loss that a decider reports.
     pub(crate) fn on_lease(
         &mut self,
         ctx: &mut Context,
@@ -171,12 +178,15 @@ impl Holds {
     ) {
         if *key == HoldKey::Lead {
             self.lead = lease;
-            lease.iter_mut().for_each(|lease| lease.until = lease.until - self.lead_margin);
+            if let Some(lease) = &mut lease {
+                lease.until = lease.until - self.lead_margin;
+            }
         }
         let stop_time = PermitTimes::of(ctx, self.has_arbiter).stop_time();
         self.edit(key).on_lease(ctx, now, key, stop_time, lease);
     }
 
+    /// Stores the state of the application's work under a token.
     pub(crate) fn set_work(&mut self, key: &HoldKey, token: u64, work: WorkState) {
         if self.holds.get_mut(key).is_some_and(|hold| hold.set_work(token, work)) {
             self.due.insert(key.clone());
@@ -204,6 +214,7 @@ impl Holds {
         self.due.insert(key);
     }
 
+    /// Ends a token at the application's request.
     pub(crate) fn release(&mut self, ctx: &Context, now: Time, key: &HoldKey, token: u64) {
         if self.holds.contains_key(key) {
             self.edit(key).release(ctx, now, key, token);
@@ -233,11 +244,12 @@ impl Holds {
         self.mark_all_due();
     }
 
-    /// Lets a shutdown wait for open releases as it does for work.
+    /// Makes a shutdown wait, until its deadline, while the end of a run, lock or job is not recorded yet.
     pub(crate) fn on_releases(&mut self, ctx: &mut Context, now: Time, are_open: bool) {
         let Some(deadline) = self.shutdown_deadline else { return };
         let waits = are_open && now < deadline;
-        if std::mem::replace(&mut self.awaits_releases, waits) != waits {
+        if self.awaits_releases != waits {
+            self.awaits_releases = waits;
             self.due.insert(HoldKey::Lead);
         }
         if waits && deadline != Time::NEVER {
@@ -249,21 +261,22 @@ impl Holds {
         self.due.extend(self.holds.keys().cloned());
     }
 
-    /// Advances one hold that is due. Returns its key, and the orders that follow.
+    /// Advances one hold that is due. Returns its key, and the actions that follow.
     pub(crate) fn advance(
         &mut self,
         ctx: &mut Context,
         now: Time,
     ) -> Option<(HoldKey, Vec<HoldAction>)> {
         let key = self.due.pop_first()?;
-        let orders = self.advance_hold(ctx, now, &key);
-        Some((key, orders))
+        let actions = self.advance_hold(ctx, now, &key);
+        Some((key, actions))
     }
 
+    /// Makes the due transitions of one hold, arms the timer, and returns what the deciders must do.
     fn advance_hold(&mut self, ctx: &mut Context, now: Time, key: &HoldKey) -> Vec<HoldAction> {
-        let mut orders = Vec::new();
+        let mut actions = Vec::new();
         let is_ending = self.is_ending(key);
-        let Some(hold) = self.holds.get_mut(key) else { return orders };
+        let Some(hold) = self.holds.get_mut(key) else { return actions };
         // Tasks and locks remain held for the application. A lock that stopping work takes shares the deadline.
         if is_ending && hold.lease(now).is_some() {
             hold.stop(now, self.shutdown_deadline.unwrap_or(now));
@@ -271,26 +284,29 @@ impl Holds {
         let is_leaving = self.shutdown_deadline.is_some();
         let stop_time = PermitTimes::of(ctx, self.has_arbiter).stop_time();
         if hold.advance(ctx, now, key, stop_time, is_leaving) {
-            orders.push(HoldAction::Withdraw(key.clone()));
+            actions.push(HoldAction::Withdraw(key.clone()));
         }
         let released = std::mem::take(&mut hold.released).into_iter();
         match key {
             HoldKey::Job(name) => {
-                orders.extend(
+                actions.extend(
                     released.map(|token| HoldAction::ReleaseJob { name: Arc::clone(name), token }),
                 );
             }
             HoldKey::Lead if !hold.is_stopping() => {
-                // A node that shuts down keeps the lead, with which it moves its own jobs and keys.
-                let is_useless =
+                // A tenure that has expired for the application never resumes, so the node resigns a lease
+                // that is still valid. But a node that shuts down keeps the lead, with which it moves its
+                // own jobs and keys.
+                let is_valid_but_ended =
                     |lease: GrantedLease| now < lease.until && hold.has_ended(lease.token);
-                let expiry = (!is_leaving && self.lead.is_some_and(is_useless))
+                let expiry = (!is_leaving && self.lead.is_some_and(is_valid_but_ended))
                     .then(|| Resignation { is_expiry: true, ..Resignation::default() });
-                orders.extend(self.resignation.take().or(expiry).map(HoldAction::Resign));
+                actions.extend(self.resignation.take().or(expiry).map(HoldAction::Resign));
             }
             HoldKey::Lead if hold.is_overdue() && ctx.policy.keep_holds_for_work => {
                 // The work may be the caller of `resign`, and then ends only after that call.
-                let ticket = self.resignation.as_mut().and_then(|it| it.ticket.take());
+                let ticket =
+                    self.resignation.as_mut().and_then(|resignation| resignation.ticket.take());
                 ctx.notices.extend(ticket.map(|ticket| Notice::Resigned { ticket, done: false }));
             }
             HoldKey::Lead | HoldKey::Run(_) => {}
@@ -300,6 +316,6 @@ impl Holds {
         if next != Time::NEVER {
             ctx.timers.arm_by(next, CoordinationTimer::Holds);
         }
-        orders
+        actions
     }
 }

@@ -31,7 +31,8 @@ impl Coordination {
         let interest =
             self.work.jobs.update_locks(&mut self.tasks, io, &mut self.work.outputs, &view);
         self.tasks.take_responses(io);
-        if std::mem::replace(&mut arbiter.job_view.interest, interest) < interest {
+        let before = std::mem::replace(&mut arbiter.job_view.interest, interest);
+        if interest > before {
             ctx.timers.arm(now, CoordinationTimer::Arbiter);
         }
     }
@@ -49,7 +50,10 @@ impl Coordination {
         let leader = &mut self.work.leader;
         let has_changed = leader.term() != term;
         if has_changed {
-            leader.note(now).into_iter().for_each(|note| arbiter.holder.keep_note(note));
+            // The tenure that ends leaves its permits to the next leader, which may be this node.
+            if let Some(note) = leader.note(now) {
+                arbiter.holder.keep_note(note);
+            }
             leader.end();
             if let Some(term) = term {
                 let (note, expiry) = arbiter.holder.take_inheritance(now);

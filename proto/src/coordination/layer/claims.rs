@@ -17,7 +17,7 @@ use crate::wire::registers::RegisterMessage;
 /// Interval at which a voter that has left checks whether other members still need it.
 const HOLDERS_INTERVAL: Duration = Duration::from_millis(100);
 
-const STAYS: &str = "most voters have left: this voter stays until the other members have ended \
+const STAY_MESSAGE: &str = "most voters have left: this voter stays until the other members have ended \
     their runs and locks, within work_timeout_millis";
 
 impl Coordination {
@@ -39,10 +39,13 @@ impl Coordination {
         self.with_claims(ctx, now, |_, _| ());
     }
 
+    /// Passes the version and the state of the voter list to the claims.
     pub(super) fn follow_voters(&mut self, ctx: &mut Context) {
         let is_stored = self.election.as_ref().is_none_or(|election| election.is_list_stored());
-        let is_unlisted =
-            self.election.as_ref().is_some_and(|it| it.conflicts().is_unlisted_by_voter);
+        let is_unlisted = self
+            .election
+            .as_ref()
+            .is_some_and(|election| election.conflicts().is_unlisted_by_voter);
         self.claims.follow_list(ctx, self.list_version(), is_stored, is_unlisted);
     }
 
@@ -68,10 +71,9 @@ impl Coordination {
                 claims.call(ctx, now, name, Ticket(ticket), remember, timeout)
             });
         };
-        arbiter
-            .claims
-            .call(&mut membership.ctx, now, name, Ticket(ticket), remember, timeout)
-            .map(|()| self.update_arbiter(membership, now))
+        arbiter.claims.call(&mut membership.ctx, now, name, Ticket(ticket), remember, timeout)?;
+        self.update_arbiter(membership, now);
+        Ok(())
     }
 
     /// Returns false while this node is a voter that has not copied and stored the claims for its
@@ -87,6 +89,7 @@ impl Coordination {
         now: Time,
         request: &[u8],
     ) -> Option<Vec<u8>> {
+        // Two processes with the name of one voter must not both act as its keeper.
         if membership.name_taken {
             return None;
         }
@@ -116,12 +119,13 @@ impl Coordination {
                     tasks.on_entry(io, message.key, message.sent, rank);
                 });
             }
-            self.with_claims(ctx, now, |it, ctx| {
-                it.on_register_message(ctx, now, sender, message);
+            self.with_claims(ctx, now, |claims, ctx| {
+                claims.on_register_message(ctx, now, sender, message);
             });
         }
     }
 
+    /// Returns whether this node may delay its exit for the runs and locks of other members.
     pub(crate) fn may_stay_for_holders(&self, now: Time) -> bool {
         self.tasks.awaits_releases()
             && self.holds.has_shutdown_time(now)
@@ -141,7 +145,7 @@ impl Coordination {
             && now < self.stay_deadline
             && (owes_votes || self.claims.has_active_holder(ctx, now));
         if stays && !self.stays_for_holders {
-            ctx.info(STAYS);
+            ctx.info(STAY_MESSAGE);
         }
         if stays {
             ctx.timers.arm(now + HOLDERS_INTERVAL, MembershipTimer::Leave);

@@ -42,6 +42,7 @@ impl Coordination {
         Some(result)
     }
 
+    /// Applies what an input of the election has caused to the work, the quorum and the record of this node.
     fn apply_election_effects(
         &mut self,
         membership: &mut Membership,
@@ -66,6 +67,7 @@ impl Coordination {
             }
             self.require_will(&mut membership.ctx, now);
         }
+        // The versions of permits follow from the term, so this node hands the work over to itself.
         if let Some(term) = effects.continued {
             let note = self.end_work_tenure(now);
             self.begin_work_tenure(&mut membership.ctx, now, term, note.as_deref(), Duration::ZERO);
@@ -124,6 +126,7 @@ impl Coordination {
         (!election.voters().is_for_cluster()).then_some(election)
     }
 
+    /// Returns the state of the other components that decides whether this node may vote and lead.
     pub(crate) fn local_state(&self, membership: &Membership) -> ElectionConditions {
         ElectionConditions {
             has_quorum: match self.independent_election(&membership.ctx) {
@@ -141,6 +144,7 @@ impl Coordination {
         }
     }
 
+    /// Returns the component that decides who leads, if there is one.
     pub(super) fn decider(&self) -> Option<&dyn Decider> {
         match (&self.arbiter, &self.machine) {
             (Some(arbiter), _) => Some(&**arbiter),
@@ -179,11 +183,12 @@ impl Coordination {
         ticket: u64,
     ) -> Result<()> {
         let ticket = Ticket(ticket);
-        if let Some(result) =
-            self.with_election(membership, now, |it, io| it.resign(io, node, ticket))
+        if let Some(result) = self
+            .with_election(membership, now, |participant, io| participant.resign(io, node, ticket))
         {
             return result;
         }
+        // The first update ends a tenure that has expired, and the second one carries the resignation out.
         self.update_arbiter(membership, now);
         if let Some(arbiter) = &mut self.arbiter {
             arbiter.resign(&mut membership.ctx, now, node, ticket)?;
@@ -207,16 +212,12 @@ impl Coordination {
         let Some(new) = LighthouseEntry::parse_all(items) else {
             return Err(refused("an entry is malformed, or a name occurs twice"));
         };
-        self.with_election(membership, now, |node, io| node.change_voters(io, &new)).unwrap_or_else(
-            || {
-                let why =
-                    "this node was started without a list of lighthouses; restart it with one";
-                Err(refused(why))
-            },
-        )
+        let result = self.with_election(membership, now, |node, io| node.change_voters(io, &new));
+        let why = "this node was started without a list of lighthouses; restart it with one";
+        result.unwrap_or_else(|| Err(refused(why)))
     }
 
-    /// Sets whether the program of this node waits for leadership, or leads.
+    /// Sets whether the application of this node waits for leadership, or leads.
     pub(crate) fn set_wants_leadership(
         &mut self,
         membership: &mut Membership,
@@ -260,8 +261,9 @@ impl Coordination {
         incoming: Incoming<'_>,
     ) {
         let Some(sender) = sender else { return };
-        // As with ACKs, only a member that sends from its own address gets an answer.
+        // As with ACKs, only a member that sends from its own address gets a response.
         let is_own_address = membership.speaks_at(sender, from);
+        // Any member may be asked for its list, so that is no sign of a wrong configuration.
         if self.election.is_none() && !matches!(incoming.message, ElectionMessage::ListNews { .. })
         {
             membership.ctx.stats.election_ignored += 1;
@@ -286,10 +288,9 @@ impl Coordination {
         piece: &[u8],
     ) {
         self.with_election(membership, now, |node, io| node.on_announcement(io, announcement));
-        let arbiter = self.arbiter.as_mut();
         let store_id = piece.first_chunk().copied().map(u64::from_le_bytes);
-        if arbiter
-            .is_some_and(|it| it.on_announcement(&mut membership.ctx, now, announcement, store_id))
+        if let Some(arbiter) = &mut self.arbiter
+            && arbiter.on_announcement(&mut membership.ctx, now, announcement, store_id)
         {
             self.update_arbiter(membership, now);
         }

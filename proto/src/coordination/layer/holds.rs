@@ -17,19 +17,23 @@ use crate::wire::Candidacy;
 const NO_TICKET: u64 = u64::MAX;
 
 impl Coordination {
+    /// Passes the changes of leases, runs and locks from the deciders to the holds.
     pub(crate) fn read_deciders(&mut self, ctx: &mut Context, now: Time) {
-        for (key, lease) in
-            self.work.outputs.leases.as_mut().map(std::mem::take).unwrap_or_default()
-        {
+        let changes = self.work.outputs.leases.as_mut().map(std::mem::take).unwrap_or_default();
+        for (key, lease) in changes {
             self.holds.on_lease(ctx, now, &key, lease);
         }
         while let Some(id) = self.tasks.poll_change() {
             self.holds.on_run_changed(HoldKey::Run(id), self.tasks.is_working(id));
         }
-        // If the voters have left, the whole cluster is probably shutting down.
+        // A shutdown does not wait for releases that cannot be recorded: the voters reject this node's list,
+        // or they have left, probably because the whole cluster is shutting down.
         let are_open = self.tasks.has_open_releases()
             && !self.claims.have_voters_left(ctx)
-            && !self.election.as_ref().is_some_and(|it| it.conflicts().is_list_rejected);
+            && !self
+                .election
+                .as_ref()
+                .is_some_and(|election| election.conflicts().is_list_rejected);
         self.holds.on_releases(ctx, now, are_open);
     }
 
@@ -65,10 +69,13 @@ impl Coordination {
         ticket: u64,
         is_patient: bool,
     ) -> Result<()> {
-        self.holds.lease(now, &HoldKey::Lead).ok_or_else(not_leader)?;
+        if self.holds.lease(now, &HoldKey::Lead).is_none() {
+            return Err(not_leader());
+        }
         if let Some(node) = successor
             && self.decider().ok_or_else(not_leader)?.is_own_successor(&membership.ctx, node)?
         {
+            // A transfer to this node itself changes nothing, so the work continues.
             return self.resign(membership, now, successor, ticket);
         }
         let limit = if is_patient {
@@ -95,9 +102,13 @@ impl Coordination {
     /// Keeps a leader eligible until its work has stopped. Call this after a change of the settings.
     pub(crate) fn defer_retirement(&mut self, ctx: &mut Context, now: Time) {
         if ctx.settings.leader_eligible {
-            self.holds.resignation.iter_mut().for_each(|resignation| resignation.retires = false);
+            if let Some(resignation) = &mut self.holds.resignation {
+                resignation.retires = false;
+            }
         } else if let Some(resignation) = self.defer_resignation(ctx, now) {
             resignation.retires = true;
+            // The deciders release the lead of an ineligible node immediately. `complete_resignation`
+            // applies the setting.
             ctx.settings.leader_eligible = true;
         }
     }
@@ -113,6 +124,7 @@ impl Coordination {
         yields && self.resign(membership, now, None, NO_TICKET).is_ok()
     }
 
+    /// Gives up the lead at the decider, after the leader's work has stopped.
     pub(crate) fn complete_resignation(
         &mut self,
         membership: &mut Membership,

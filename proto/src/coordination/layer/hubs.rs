@@ -18,7 +18,7 @@ const SMALL_CLUSTER: usize = 32;
 const MEMBERS_PER_HUB: usize = 64;
 
 /// Value of [`Hub::failures`] that shows that the hub has not helped.
-const FAILURES: u8 = 2;
+const MAX_FAILURES: u8 = 2;
 
 #[derive(Default)]
 pub(super) struct Hub {
@@ -29,6 +29,7 @@ pub(super) struct Hub {
 }
 
 impl Coordination {
+    /// Returns whether the cluster is large enough for hubs, and has beacons at the default interval.
     fn uses_hubs(&self, membership: &Membership) -> bool {
         // Within one datacenter, gossip takes fewer datagrams than a single hub.
         let most = if membership.is_split() { SMALL_CLUSTER } else { MEMBERS_PER_HUB };
@@ -49,11 +50,10 @@ impl Coordination {
         if self.quorum.len() == 0 {
             return true;
         }
-        let has_route = match self.uses_hubs(membership) {
-            true => self.hub.failures < FAILURES,
-            false => {
-                !membership.is_split() && beacon_interval(&membership.ctx.settings) == MIN_INTERVAL
-            }
+        let has_route = if self.uses_hubs(membership) {
+            self.hub.failures < MAX_FAILURES
+        } else {
+            !membership.is_split() && beacon_interval(&membership.ctx.settings) == MIN_INTERVAL
         };
         has_route && self.quorum.validity().missing.is_empty()
     }
@@ -78,32 +78,35 @@ impl Coordination {
         self.hub.failures = if is_old { self.hub.failures.saturating_add(1) } else { 0 };
         let hub = self.find_hub(membership);
         let sources = if self.has_hub(membership) {
-            Vec::from_iter(
-                is_old.then_some(hub).filter(|_| is_calm && self.allows_rest(membership)),
-            )
+            if is_old && is_calm && self.allows_rest(membership) { vec![hub] } else { Vec::new() }
         } else if self.quorum.is_lighthouse() {
             self.quorum.lighthouses_with_newer_beacons(&membership.ctx, now)
         } else {
+            // A hub or the leader pings one random voter, in its own datacenter if there is one.
             let mut voters = self.quorum.alive_lighthouses(&membership.ctx);
             membership.ctx.shuffle(&mut voters);
-            Vec::from_iter(voters.into_iter().min_by_key(|id| membership.far_of(*id).is_some()))
+            let nearest = voters.into_iter().min_by_key(|id| membership.far_of(*id).is_some());
+            nearest.into_iter().collect()
         };
-        (sources, self.hub.failures >= FAILURES)
+        (sources, self.hub.failures >= MAX_FAILURES)
     }
 
-    /// Returns the first member in this node's segment of its datacenter's ring.
+    /// Returns the hub of this node, which can be the node itself: the first ALIVE member in its segment of
+    /// the datacenter's ring. The segments are equal, with at most [`MEMBERS_PER_HUB`] members on average.
     fn find_hub(&mut self, membership: &mut Membership) -> MemberId {
         let stamp = membership.ctx.members.stamp;
         if let Some((_, id)) = self.hub.found.filter(|(of, _)| *of == stamp) {
             return id;
         }
-        let mine = membership.ctx.members.get(SELF).map_or(0, |me| me.ring);
-        let length = u64::MAX / membership.near().div_ceil(MEMBERS_PER_HUB).max(1) as u64;
-        let before = mine - mine % length..mine;
+        let own_position = membership.ctx.members.get(SELF).map_or(0, |me| me.ring);
+        let segment_length = u64::MAX / membership.near().div_ceil(MEMBERS_PER_HUB).max(1) as u64;
+        let before = own_position - own_position % segment_length..own_position;
         let fits =
             |member: &Member| member.status == Status::Alive && before.contains(&member.ring);
-        let first =
-            membership.near_others().filter(|(_, it)| fits(it)).min_by_key(|(_, it)| it.ring);
+        let first = membership
+            .near_others()
+            .filter(|(_, member)| fits(member))
+            .min_by_key(|(_, member)| member.ring);
         let id = first.map_or(SELF, |(id, _)| id);
         self.hub.found = Some((stamp, id));
         id
@@ -142,9 +145,13 @@ impl Coordination {
         {
             election.write_request(&membership.ctx, now, packet);
         }
-        let of_election =
-            self.election.as_mut().and_then(|it| it.announcements_for(member.datacenter));
-        if let Some(all) = of_election.or(self.arbiter.as_mut().map(|it| &mut it.announcements)) {
+        let of_election = self
+            .election
+            .as_mut()
+            .and_then(|election| election.announcements_for(member.datacenter));
+        if let Some(all) =
+            of_election.or(self.arbiter.as_mut().map(|arbiter| &mut arbiter.announcements))
+        {
             all.write(now, always, packet);
         }
     }

@@ -13,6 +13,7 @@ use crate::wire::job_leases::{JOB_LEASE_ROWS, JobLeaseMessage};
 impl Coordination {
     /// Returns what to tell the leader about this node's lease for a group or job.
     pub(super) fn job_standing(&self, ctx: &Context, now: Time, name: &str) -> LeaseStanding {
+        // With an arbiter, the job's lock takes the place of the lease.
         if let Some(arbiter) = &self.arbiter {
             let is_holder = job_of(name).is_some_and(|job| self.work.job_term(now, job).is_some());
             if is_holder || arbiter.can_lock(ctx, now) {
@@ -45,15 +46,17 @@ impl Coordination {
         let Some(rows) = round else { return };
         let (voters, parts) =
             (election.voters().members(&membership.ctx), rows.len().div_ceil(JOB_LEASE_ROWS));
+        // A request without rows is sent too: it tests whether the voters respond.
         for part in 0..parts.max(1) {
             let rows = rows.iter().skip(part * JOB_LEASE_ROWS).take(JOB_LEASE_ROWS).copied();
             let request = JobLeaseMessage { is_response: false, sent: now, rows: rows.collect() };
-            voters
-                .iter()
-                .for_each(|voter| self.send_job_lease(membership, now, *voter, request.clone()));
+            for voter in &voters {
+                self.send_job_lease(membership, now, *voter, request.clone());
+            }
         }
     }
 
+    /// Sends a message to a member. A message to this node is handled immediately.
     fn send_job_lease(
         &mut self,
         membership: &mut Membership,
@@ -91,6 +94,7 @@ impl Coordination {
         }
     }
 
+    /// Responds to a request as a voter, or counts the grants in the response of a voter.
     fn handle_job_lease(
         &mut self,
         membership: &mut Membership,
@@ -115,11 +119,12 @@ impl Coordination {
         } else if let Some(index) = election.voters().index_of_member(ctx, sender) {
             let voters = election.voters().electorate();
             if self.job_lease_requests.on_response(ctx, now, voters, index) {
+                // The leader nominates this node only after it has learned that the node reaches the voters.
                 self.work.hurry(ctx, now, None);
             }
             for row in rows {
-                self.work.jobs.on_grant(ctx, &mut self.work.outputs, now, row, |it| {
-                    it.on_grant(now, voters, index, sent);
+                self.work.jobs.on_grant(ctx, &mut self.work.outputs, now, row, |lessee| {
+                    lessee.on_grant(now, voters, index, sent);
                 });
             }
         }

@@ -77,7 +77,8 @@ impl Coordination {
         )
     }
 
-    /// Like [`handle_machine`](Self::handle_machine), for [`LockSockets`](crate::LockSockets).
+    /// Applies the observations of [`LockSockets`](crate::LockSockets), and returns the plan for the
+    /// sockets.
     pub(crate) fn handle_lock(
         &mut self,
         membership: &mut Membership,
@@ -100,9 +101,12 @@ impl Coordination {
         }
     }
 
+    /// Lets the kernel lock do what is due, and applies the effects to the work.
     pub(crate) fn update_machine(&mut self, membership: &mut Membership, now: Time) {
         let is_staying = !membership.has_left() && !membership.may_lack_name();
-        let Some(machine) = self.machine.as_mut().filter(|it| it.has_slot()) else { return };
+        let Some(machine) = self.machine.as_mut().filter(|machine| machine.has_slot()) else {
+            return;
+        };
         let effects =
             machine.update(&mut membership.ctx, now, is_staying, self.work.permit_names());
         self.work.outputs.report_lead(effects.leases);

@@ -89,7 +89,7 @@ impl Coordination {
         }
     }
 
-    /// Applies the keys that `Settings` lacks, before any input.
+    /// Applies the settings that the released type `Settings` has no field for. Call this before any input.
     pub(crate) fn apply_later_settings(&mut self, ctx: &Context, settings: &AllSettings) {
         self.store_policy = StorePolicy::of(settings);
         self.tasks.apply_settings(settings);
@@ -108,6 +108,7 @@ impl Coordination {
         self.tasks.host = host;
     }
 
+    /// Passes an event of membership to the components that it concerns.
     #[inline]
     pub(crate) fn on_event(
         &mut self,
@@ -130,6 +131,7 @@ impl Coordination {
                 self.advance_claims(&mut membership.ctx, now);
                 self.update_arbiter(membership, now);
             }
+            // An earlier process with this name may have granted leases until now.
             MembershipEvent::PredecessorSeen => self.restart_silence(now),
             MembershipEvent::NameWaitEnded => {
                 self.with_claims(ctx, now, |claims, _| claims.restart_search(now));
@@ -172,9 +174,9 @@ impl Coordination {
     ) {
         let ForeignMessage { from, sender, message, records, payload } = incoming;
         // As with ACKs, only a member that sends from its own address is trusted.
-        let speaker = || sender.filter(|id| membership.speaks_at(*id, from));
+        let trusted_sender = || sender.filter(|id| membership.speaks_at(*id, from));
         // Two processes with the name of one voter must not both vote.
-        let voter = || speaker().filter(|_| !membership.name_taken);
+        let voter = || trusted_sender().filter(|_| !membership.name_taken);
         match *message {
             Message::Claim { message, .. } => {
                 if let Some(sender) = voter() {
@@ -188,7 +190,13 @@ impl Coordination {
                 self.on_register_message(&mut membership.ctx, now, sender, payload);
             }
             Message::JobLease { configuration, .. } => {
-                self.on_job_lease_message(membership, now, speaker(), configuration, payload);
+                self.on_job_lease_message(
+                    membership,
+                    now,
+                    trusted_sender(),
+                    configuration,
+                    payload,
+                );
             }
             Message::WorkAsk { .. } | Message::WorkTell { .. } => {
                 self.on_work_message(
@@ -201,7 +209,14 @@ impl Coordination {
                 );
             }
             Message::Ended { .. } | Message::EndedAck { .. } => {
-                self.on_will_message(membership, now, from, speaker().is_some(), message, payload);
+                self.on_will_message(
+                    membership,
+                    now,
+                    from,
+                    trusted_sender().is_some(),
+                    message,
+                    payload,
+                );
             }
             Message::Elect { configuration, word, .. } => {
                 let input = Incoming { configuration, message: &word, attached: payload };
@@ -261,7 +276,7 @@ impl Coordination {
             | CoordinationTimer::ClaimReport(_)
             | CoordinationTimer::ClaimCopies
             | CoordinationTimer::Register(_) => {
-                self.with_claims(ctx, now, |it, ctx| it.on_timer(ctx, now, timer));
+                self.with_claims(ctx, now, |claims, ctx| claims.on_timer(ctx, now, timer));
             }
             CoordinationTimer::GroupWork(id) => {
                 self.key_work_timer(ctx, now, id, groups, GroupKeys::division_timer);

@@ -41,10 +41,13 @@ impl Coordination {
         self.quorum.schedule_update(&mut membership.ctx, now);
     }
 
-    /// The election reacts before the program receives the event.
+    /// Informs the election and then the application of a change, so that a leader has stepped down before
+    /// the event.
     fn on_quorum_change(&mut self, membership: &mut Membership, now: Time, change: QuorumChange) {
         let concerns_election = match change {
             QuorumChange::None => false,
+            // The election of one datacenter depends on which voters are reachable, not on the state of the
+            // whole cluster.
             QuorumChange::Lighthouses => self.independent_election(&membership.ctx).is_some(),
             QuorumChange::State => true,
         };

@@ -57,13 +57,14 @@ impl Coordination {
         {
             self.claims.warn_of_repetition(&mut membership.ctx, task, scheduled);
         }
+        // The holds track a run only if the driver reports the application's work.
         if self.work.outputs.leases.is_some() && self.tasks.is_working(id) {
             self.holds.on_run_started(&mut membership.ctx, now, &HoldKey::Run(id), grant.token);
         }
         Some(grant)
     }
 
-    /// Looks up a claim, and frees its name if `releases` is set, as [`list_tasks`](Self::list_tasks) does.
+    /// Looks up a claim, and frees its name if `releases` is set.
     pub(crate) fn inspect_claim(
         &mut self,
         ctx: &mut Context,
@@ -72,6 +73,7 @@ impl Coordination {
         releases: bool,
         ticket: u64,
     ) -> Result<()> {
+        // This checks only the name: the other arguments are valid constants.
         crate::coordination::claims::check_call(
             name,
             limits::CLAIM_REMEMBER,
@@ -86,6 +88,7 @@ impl Coordination {
         )
     }
 
+    /// Starts an operator's request about tasks, locks or a claim. Returns `busy` if too many are open.
     pub(crate) fn inspect(
         &mut self,
         ctx: &mut Context,

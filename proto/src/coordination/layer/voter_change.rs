@@ -49,7 +49,7 @@ impl Coordination {
             return Err(refused("this node was started without voters; restart it with a list"));
         }
         let requests = &mut self.voter_requests.0;
-        requests.retain(|_, it| now.since(it.began) < 2 * limits::STREAM_TIME); // abandoned
+        requests.retain(|_, request| now.since(request.began) < 2 * limits::STREAM_TIME); // abandoned
         if requests.len() >= limits::SURVEYS {
             let most = limits::SURVEYS;
             let text = format!("{most} changes of voters wait for the leader, which is the limit");
@@ -130,6 +130,8 @@ impl Coordination {
         Ok(encode_progress(&self.apply_voter_change(membership, now, &change)))
     }
 
+    /// Proposes the changed list if this node leads, and returns the progress. A retry of the same change is
+    /// harmless.
     fn apply_voter_change(
         &mut self,
         membership: &mut Membership,
@@ -147,10 +149,11 @@ impl Coordination {
         let entries: Vec<_> = wanted.iter().map(LighthouseEntry::render).collect();
         let names = names(&wanted);
         let is_in_force = wanted == present;
-        let outcome = self.change_lighthouses(membership, now, &entries);
-        match outcome
-            .and_then(|()| if is_in_force { self.list_settled(membership) } else { Ok(()) })
-        {
+        let mut outcome = self.change_lighthouses(membership, now, &entries);
+        if outcome.is_ok() && is_in_force {
+            outcome = self.list_settled(membership);
+        }
+        match outcome {
             Ok(()) if is_in_force => {
                 Ok(VoterProgress { is_complete: true, message: format!("the voters are {names}") })
             }
@@ -199,7 +202,7 @@ fn changed(list: &[LighthouseEntry], change: &VoterChange) -> Result<Vec<Lightho
 }
 
 fn names(list: &[LighthouseEntry]) -> String {
-    Vec::from_iter(list.iter().map(|entry| entry.name.as_str())).join(", ")
+    list.iter().map(|entry| entry.name.as_str()).collect::<Vec<_>>().join(", ")
 }
 
 fn no_leader() -> VoterProgress {

@@ -14,7 +14,8 @@ use crate::wire::Message;
 const LEASES_SENT: u32 = 3;
 
 impl Coordination {
-    /// Lets this node give and keep wills.
+    /// Lets this node give and keep wills. Returns the name of its local socket, or `None` if it needs no
+    /// wills.
     pub(crate) fn enable_wills(&mut self, ctx: &mut Context, place: &str) -> Option<String> {
         if !ctx.settings.last_will || (self.election.is_none() && self.arbiter.is_none()) {
             return None;
@@ -45,6 +46,7 @@ impl Coordination {
         match place.write(ctx, channel.as_deref_mut(), &will, custodian) {
             Some(frame) => Some(WillAction::Write(frame)),
             None => {
+                // The custodian must not keep a will whose note is out of date.
                 own.revoke();
                 own.poll_action()
             }
@@ -71,6 +73,7 @@ impl Coordination {
         }
     }
 
+    /// Sends the wills that this node executes to the members that need them.
     pub(super) fn send_wills(&mut self, ctx: &mut Context, now: Time) {
         let receivers = match (&self.election, &self.arbiter) {
             (Some(election), _) => election.receivers_of_wills(ctx),
@@ -106,10 +109,11 @@ impl Coordination {
         }
     }
 
+    /// Frees the lead, the keys and the jobs of a process that has exited.
     fn apply_will(&mut self, membership: &mut Membership, now: Time, will: &Will) {
         // Short ids can collide, and permits name their holder by the short id alone.
         let member = membership.ctx.members.with_short_id(will.short_id);
-        let is_other = member.is_some_and(|it| it.identity.instance != will.owner.instance);
+        let is_other = member.is_some_and(|member| member.identity.instance != will.owner.instance);
         if is_other || will.owner == own_owner(&membership.ctx) {
             membership.ctx.stats.wills_refused += 1;
             return;

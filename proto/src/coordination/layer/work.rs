@@ -1,4 +1,4 @@
-//! Exclusive work and jobs: the calls of the host program, and the messages between workers and the
+//! Exclusive work and jobs: the calls of the application, and the messages between workers and the
 //! leader.
 
 use std::sync::Arc;
@@ -20,10 +20,11 @@ use crate::support::invariant::Invariant;
 use crate::time::Time;
 use crate::wire::Message;
 
-/// The time of the question in a message that requests a question instead of answering one.
+/// The time in a WORK_TELL that responds to nothing, and only makes the worker send a request.
 const UNASKED: Time = Time::ZERO;
 
 impl Coordination {
+    /// Calls the handler of a group's timer with the group's work and its members.
     pub(super) fn key_work_timer(
         &mut self,
         ctx: &mut Context,
@@ -52,7 +53,7 @@ impl Coordination {
         self.work.leader.begin(ctx, now, term, times, note, now + times.hold.max(unknown));
     }
 
-    /// Stops to assign work. Returns the note for the next leader.
+    /// Stops assigning work. Returns the note for the next leader.
     pub(super) fn end_work_tenure(&mut self, now: Time) -> Option<Vec<u8>> {
         let note = self.work.leader.note(now);
         self.work.leader.end();
@@ -66,7 +67,7 @@ impl Coordination {
         }
     }
 
-    /// Lets the workers of this node report to a new leader at once.
+    /// Lets the workers of this node report to a new leader immediately.
     pub(super) fn leader_changed(&mut self, ctx: &mut Context, now: Time) {
         self.work.hurry(ctx, now, None);
     }
@@ -86,6 +87,8 @@ impl Coordination {
         self.work_leader(ctx).is_some() || self.quorum.is_valid()
     }
 
+    /// Returns an error with a remedy unless the configuration provides a leader of the whole cluster.
+    /// `what` names the feature that needs one.
     pub(crate) fn check_work_leader(
         &self,
         ctx: &Context,
@@ -108,11 +111,12 @@ impl Coordination {
         Err(Error::new(code, format!("{what} needs a leader of the whole cluster: {why}")))
     }
 
-    /// Sends the next question about a group or job to the leader, or answers it if this node leads.
+    /// Sends the next request about a group or job to the leader, or answers it if this node leads.
     pub(super) fn group_lease_timer(&mut self, membership: &mut Membership, now: Time, id: u64) {
         self.require_will(&mut membership.ctx, now);
         let leader = self.work_leader(&membership.ctx);
-        let question = self.work.permit_timer(&mut membership.ctx, now, id, leader.map(|it| it.1));
+        let term = leader.map(|(_, term)| term);
+        let question = self.work.permit_timer(&mut membership.ctx, now, id, term);
         let (Some((name, ask)), Some((leader, _))) = (question, leader) else { return };
         let request = WorkRequest { ask, standing: self.job_standing(&membership.ctx, now, &name) };
         if leader == SELF {
@@ -153,6 +157,7 @@ impl Coordination {
         }
     }
 
+    /// Handles a message of the leader: a response, or its demand for a request.
     fn on_work_answer(&mut self, ctx: &mut Context, now: Time, name: &str, answer: &WorkResponse) {
         if answer.assignment.sent == UNASKED {
             self.work.hurry(ctx, now, Some(name));
@@ -161,7 +166,7 @@ impl Coordination {
         }
     }
 
-    /// Answers a worker, if this node leads.
+    /// Responds to a worker, if this node leads.
     fn answer_worker(
         &mut self,
         membership: &mut Membership,
@@ -171,6 +176,7 @@ impl Coordination {
         request: WorkRequest,
     ) {
         let ctx = &mut membership.ctx;
+        // Work is assigned only under a valid lease, and only from the tables of that lease's term.
         let term = self.work_tenure(now).filter(|term| Some(*term) == self.work.leader.term());
         let Some(short_id) = ctx.members.short_id_of(worker) else { return };
         let mut needs_term = false;
@@ -187,6 +193,7 @@ impl Coordination {
         }
         if let Some(mut answer) = self.work.leader.assign(ctx, now, short_id, name, request) {
             if let Some(arbiter) = &self.arbiter {
+                // With an arbiter, a permit must expire before another node can take the leader's record.
                 let permit = &mut answer.assignment.permit;
                 *permit = arbiter.holder.longest_permit(now, ctx.lease()).min(*permit);
             }
@@ -194,12 +201,13 @@ impl Coordination {
         }
         self.wake_workers(ctx, now, name);
         needs_term |= self.work.leader.is_running_out(name);
+        // A new term ends the tenure, so running work of the leader must stop first.
         if needs_term && self.defer_resignation(ctx, now).is_none() {
             self.renew_term(membership, now);
         }
     }
 
-    /// Requests a question from the workers whose keys can change now.
+    /// Makes the workers whose keys can change now send a request.
     pub(super) fn wake_workers(&mut self, ctx: &mut Context, now: Time, name: &str) {
         let (permit, keys) = (Duration::ZERO, KeySet::default());
         let assignment = Assignment { sent: UNASKED, permit, version: 0, keys };
@@ -211,6 +219,7 @@ impl Coordination {
         }
     }
 
+    /// Sends a response to a worker. A response to this node is handled immediately.
     fn tell_worker(
         &mut self,
         ctx: &mut Context,

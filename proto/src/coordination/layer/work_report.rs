@@ -1,4 +1,4 @@
-//! The report on the work of the cluster: the calls of the host program, the exchanges of its
+//! The report on the work of the cluster: the calls of the application, the exchanges of its
 //! surveys, and the leader's watch.
 
 use std::sync::Arc;
@@ -84,7 +84,7 @@ impl Coordination {
 
     /// Returns what the leader's table shows, and the jobs that it has lost with their last workers.
     fn coverages(&self, ctx: &Context, now: Time) -> PagedMap<WorkSubject, Coverage> {
-        let mut coverages = PagedMap::from_iter(self.work.coverages(ctx, now));
+        let mut coverages: PagedMap<_, _> = self.work.coverages(ctx, now).into_iter().collect();
         for job in self.work_reports.orphans.names() {
             let idle = Coverage { idle_slots: 1, may_be_idle: true };
             coverages.get_or_insert_with(WorkSubject::Job(Arc::clone(job)), || idle);
@@ -97,6 +97,7 @@ impl Coordination {
         Some(SurveyedMember { name, roles: ctx.roles_of(id) })
     }
 
+    /// Starts a survey of all healthy members. `ticket` is `None` for a survey of the leader's own watch.
     fn begin_work_survey(
         &mut self,
         membership: &mut Membership,
@@ -142,10 +143,11 @@ impl Coordination {
                     request.within,
                 );
             } else {
+                // The member is this node, or is no longer in the table.
                 let answer = id.map(|_| self.work_answer(now, &request.question));
                 survey
                     .on_answer(token, answer.as_deref())
-                    .unwrap_or_else(|it| membership.count_refused(it));
+                    .unwrap_or_else(|error| membership.count_refused(error));
             }
         }
         match (survey.finish(), ticket) {
@@ -175,7 +177,7 @@ impl Coordination {
             let payload = membership.read_report(answer);
             inquiry
                 .on_failure_response(now, token, payload.as_deref())
-                .unwrap_or_else(|it| membership.count_refused(it));
+                .unwrap_or_else(|error| membership.count_refused(error));
             return true;
         }
         let surveys = &mut self.work_reports.surveys;
@@ -186,12 +188,12 @@ impl Coordination {
         let payload = membership.read_report(answer);
         survey
             .on_answer(token, payload.as_deref())
-            .unwrap_or_else(|it| membership.count_refused(it));
+            .unwrap_or_else(|error| membership.count_refused(error));
         self.advance_work_survey(membership, now, ticket, survey);
         true
     }
 
-    /// Answers the question of a member. Returns `None` to close the stream without an answer.
+    /// Responds to the question of a member. Returns `None` to close the stream without a response.
     pub(crate) fn serve_work_report(
         &mut self,
         membership: &mut Membership,
@@ -201,7 +203,10 @@ impl Coordination {
         let read = from_stream(membership.ctx.cluster_tag, request);
         let (message, payload) = read.map_err(|error| membership.count_refused(error)).ok()?;
         let Message::ReportAsk { from, to } = message else { return None };
-        membership.ctx.members.by_short_id(from).filter(|_| to == membership.ctx.short_id())?;
+        let is_from_member = membership.ctx.members.by_short_id(from).is_some();
+        if !is_from_member || to != membership.ctx.short_id() {
+            return None;
+        }
         let answer = if VoterChange::is_one(&payload) {
             self.serve_voter_change(membership, now, &payload)
         } else if payload == [ROLES_REQUEST] {
@@ -213,11 +218,13 @@ impl Coordination {
         Some(to_stream(membership.ctx.cluster_tag, &Message::ReportTell { from: to }, &answer))
     }
 
+    /// Returns the encoded facts with which this node responds to a survey.
     pub(crate) fn work_answer(&self, now: Time, question: &Question) -> Vec<u8> {
         match question {
             Question::Work { name, after, known } => {
-                let is_wanted =
-                    |it: &str| it > &**after && name.as_deref().is_none_or(|name| name == it);
+                let is_wanted = |subject: &str| {
+                    subject > &**after && name.as_deref().is_none_or(|name| name == subject)
+                };
                 let mut facts = self.work.own_facts(now, &is_wanted, known);
                 if self.assigns_work(now) {
                     // The leader's table comes second, and so replaces these facts in the report.
@@ -230,7 +237,7 @@ impl Coordination {
                 encode_answer(facts)
             }
             Question::Jobs => {
-                let mut facts = Vec::from_iter(self.work.own_job_facts(now));
+                let mut facts: Vec<_> = self.work.own_job_facts(now).collect();
                 facts.extend(self.work_reports.failures.records.failure_facts(now));
                 if self.assigns_work(now) {
                     let assigned = self.work.leader_facts(now, &|_| true).into_iter();
@@ -251,7 +258,8 @@ impl Coordination {
         self.work_reports.failures.update_mark(membership, now);
         if !self.assigns_work(now) {
             self.work_reports.orphans.clear();
-            return self.work_reports.watch.stop();
+            self.work_reports.watch.stop();
+            return;
         }
         if !self.work_reports.watch.is_due(now) {
             return;
@@ -259,8 +267,10 @@ impl Coordination {
         let ctx = &mut membership.ctx;
         self.work_reports.orphans.update(ctx, now, self.work.last_candidates(now));
         let subjects = self.coverages(ctx, now);
+        // The watch runs one survey at a time.
         let may_survey = self.work_reports.surveys.iter().all(|(ticket, _)| ticket.is_some());
-        if let Some(query) = self.work_reports.watch.look(ctx, now, &subjects, may_survey) {
+        if let Some(query) = self.work_reports.watch.check_coverage(ctx, now, &subjects, may_survey)
+        {
             self.begin_work_survey(membership, now, None, query, WATCH_TIMEOUT);
         }
     }

@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use crate::context::Context;
 use crate::coordination::times::hold_of;
+use crate::membership::members::Member;
 use crate::time::Time;
 use crate::wire::Status;
 
@@ -22,7 +23,8 @@ pub(super) struct MachineAdmission {
 }
 
 impl MachineAdmission {
-    /// Returns whether this node may lead, or ask for work.
+    /// Returns whether this node may lead, or ask for work. After the first admission, doubts no longer
+    /// count.
     pub(super) fn admits(&mut self) -> bool {
         self.has_begun |= self.is_wanted && self.doubt.is_none();
         self.has_begun && self.ruled_out.is_none()
@@ -35,12 +37,14 @@ impl MachineAdmission {
     /// with another address may still run on another machine.
     pub(super) fn voter(&mut self, ctx: &Context, now: Time) -> Option<Arc<str>> {
         let members = ctx.members.iter().map(|(_, member)| member);
-        let voters = members.filter(|it| it.is_lighthouse && it.status != Status::Left);
-        let voter = voters.max_by_key(|it| it.is_healthy() || !it.address().ip().is_loopback());
-        let is_dead = voter.is_some_and(|it| !it.is_healthy() && it.address().ip().is_loopback());
-        self.voters_dead_since = is_dead.then(|| self.voters_dead_since.unwrap_or(now));
+        let voters = members.filter(|member| member.is_lighthouse && member.status != Status::Left);
+        let may_run = |member: &Member| member.is_healthy() || !member.address().ip().is_loopback();
+        // This prefers a voter that may run, so it finds a dead one only if all are dead.
+        let voter = voters.max_by_key(|member| may_run(member));
+        let are_all_dead = voter.is_some_and(|member| !may_run(member));
+        self.voters_dead_since = are_all_dead.then(|| self.voters_dead_since.unwrap_or(now));
         let lease = ctx.lease();
         let is_over = self.voters_dead_since.is_some_and(|at| now >= at + lease + hold_of(lease));
-        voter.filter(|_| !is_over).map(|it| Arc::clone(&it.identity.name))
+        voter.filter(|_| !is_over).map(|member| Arc::clone(&member.identity.name))
     }
 }

@@ -48,7 +48,7 @@ pub(super) struct Holding {
     /// The occupied slots, each with the last status from there.
     slots: SortedMap<u16, Option<LockStatus>>,
     assigns: bool,
-    /// Earliest time of a transfer to a node whose program waits for leadership.
+    /// Earliest time of a transfer to a node whose application waits for leadership.
     keeps_until: Time,
 }
 
@@ -75,7 +75,7 @@ impl Holding {
         self.leads && self.term().is_some()
     }
 
-    /// Returns the term if this node leads, as its program knows it.
+    /// Returns the term if this node leads, as its application knows it.
     pub(super) const fn lease_term(&self) -> Option<u64> {
         if self.leads { self.active_term() } else { None }
     }
@@ -110,11 +110,12 @@ impl Holding {
         self.slots.values().flatten()
     }
 
-    /// Returns the member with the highest priority whose program waits for leadership.
+    /// Returns the member with the highest priority whose application waits for leadership.
     fn first_waiting(&self, ctx: &Context) -> Option<u32> {
-        let waiting = self.occupants().filter(|it| it.candidacy.eligible && it.candidacy.seeks);
-        let waiting = waiting.filter(|it| ctx.is_healthy(it.short_id));
-        waiting.max_by_key(|it| it.candidacy.priority).map(|it| it.short_id)
+        let waiting =
+            self.occupants().filter(|status| status.candidacy.eligible && status.candidacy.seeks);
+        let waiting = waiting.filter(|status| ctx.is_healthy(status.short_id));
+        waiting.max_by_key(|status| status.candidacy.priority).map(|status| status.short_id)
     }
 }
 
@@ -128,7 +129,8 @@ impl Decider for MachineLock {
     }
 
     fn work_tenure(&self, now: Time) -> Option<u64> {
-        let holding = self.holding.as_ref().filter(|it| it.assigns)?;
+        let holding = self.holding.as_ref().filter(|holding| holding.assigns)?;
+        // After `authority_until`, a deputy may have begun to assign work.
         let Phase::Active { term, until } = holding.phase else { return None };
         (now < until.min(self.authority_until)).then_some(term)
     }
@@ -190,16 +192,19 @@ impl MachineLock {
     /// Stores the status of the node in a slot, or that the slot is vacant.
     pub(super) fn on_slot(&mut self, slot: u16, status: Option<LockStatus>) {
         let Some(holding) = &mut self.holding else { return };
-        let instance = status.as_ref().map(|it| it.instance);
+        let instance = status.as_ref().map(|status| status.instance);
         let before = match status {
             Some(_) => holding.slots.insert(slot, status),
             None => holding.slots.remove(&slot),
         };
-        // Another node can take a slot before this one has seen it vacant.
+        // Another node can take a slot before this one has seen it vacant. A node without a will does not
+        // count as ended, because its work may outlive its slot.
         let is_gone = |before: &LockStatus| instance != Some(before.instance) && !before.lacks_will;
-        self.effects.ended.extend(before.flatten().filter(is_gone).map(|it| it.short_id));
+        self.effects.ended.extend(before.flatten().filter(is_gone).map(|status| status.short_id));
     }
 
+    /// Handles a status of this node that was written to all slots. If it has the new term, no later holder
+    /// can miss that term, so this node may use it.
     pub(super) fn on_published(&mut self, ctx: &mut Context, now: Time, status: &LockStatus) {
         let Some(holding) = &mut self.holding else { return };
         let term = status.term;
@@ -207,6 +212,7 @@ impl MachineLock {
             holding.phase = Phase::Active { term, until: now + ctx.lease() };
             self.knows_last_term = true;
             if holding.is_deputy {
+                // Only from now on can the silent holder see that it has a deputy.
                 holding.since = now;
                 ctx.info(format!(
                     "{}: assigns keys and jobs while the leader is silent",
@@ -218,6 +224,7 @@ impl MachineLock {
         }
     }
 
+    /// Reports the lead to the application, and completes a transfer that waits for a leader.
     fn begin_leading(&mut self, ctx: &mut Context, now: Time, term: u64) {
         let Some(holding) = self.holding.as_mut().invariant("only a holder leads") else { return };
         debug_assert!(!holding.is_deputy, "a deputy never leads");
@@ -241,6 +248,8 @@ impl MachineLock {
         }
     }
 
+    /// Ends the period with the lock, after the driver has released it. Other nodes get the first chance to
+    /// take it.
     pub(super) fn on_unlocked(&mut self, ctx: &mut Context, now: Time) {
         self.holding = None;
         self.waiting.hold_back(now);
@@ -261,9 +270,10 @@ impl MachineLock {
         match holding.phase {
             Phase::Releasing { .. } => {}
             _ if obstacle.is_some() => {
-                self.release(ctx, 0, obstacle.map(|it| (LogLevel::Info, it)));
+                self.release(ctx, 0, obstacle.map(|why| (LogLevel::Info, why)));
             }
             Phase::Choosing { at, .. } if now < at => return at,
+            // The slots may have reported a higher term during the wait.
             Phase::Choosing { floor, .. } => {
                 self.term = floor.max(self.term.saturating_add(TERM_STEP));
                 let deadline = now + ctx.lease();
@@ -310,6 +320,8 @@ impl MachineLock {
             return Time::NEVER;
         };
         let lease = ctx.lease();
+        // The lead moves only to a node whose application waits for it, and only if this application does
+        // not.
         let keeps = !holding.leads || ctx.me().candidacy.seeks || now < holding.keeps_until;
         if let Some(successor) = holding.first_waiting(ctx).filter(|_| !keeps) {
             self.release(ctx, successor, Some((LogLevel::Info, "another program waits")));
@@ -329,7 +341,7 @@ impl MachineLock {
     /// reports nothing, so this happens at the latest when it has lost the authority to assign work
     /// itself. Returns the time of the next check.
     fn begin_assigning(&mut self, ctx: &Context, now: Time, term: u64) -> Time {
-        let Some(holding) = self.holding.as_mut().filter(|it| !it.assigns) else {
+        let Some(holding) = self.holding.as_mut().filter(|holding| !holding.assigns) else {
             return Time::NEVER;
         };
         // The holder that a deputy replaces may still give permits after a node has reported.
@@ -344,25 +356,32 @@ impl MachineLock {
             return deadline;
         }
         holding.assigns = true;
+        // A node without a will can have lost its slot and still have permits. Its work is unknown then, and
+        // the leader waits until all permits have expired.
         let is_present =
-            |id| id == ctx.short_id() || holding.occupants().any(|it| it.short_id == id);
+            |id| id == ctx.short_id() || holding.occupants().any(|status| status.short_id == id);
         let knows_all = is_complete && self.lingering.workers(now).all(is_present);
-        let others = holding.occupants().map(|it| (it.short_id, it.permits.clone()));
+        let others = holding.occupants().map(|status| (status.short_id, status.permits.clone()));
         let workers = others.chain([(ctx.short_id(), self.permits.clone())]);
-        let workers = knows_all.then(|| workers.filter(|(_, it)| !it.names.is_empty()).collect());
-        let hold = holding.occupants().map(|it| it.permits.hold).fold(self.permits.hold, Ord::max);
+        let workers =
+            knows_all.then(|| workers.filter(|(_, permits)| !permits.names.is_empty()).collect());
+        let hold =
+            holding.occupants().map(|status| status.permits.hold).fold(self.permits.hold, Ord::max);
         self.effects.assigns = Some(WorkTenure { term, workers, hold });
         Time::NEVER
     }
 
-    /// Ends the tenure. The application learns of it before the driver releases the lock.
+    /// Ends the tenure. The application learns of it before the driver releases the lock. `successor` is the
+    /// short id of the node that should lead next, or 0. `why` is logged if this node led.
     pub(super) fn release(
         &mut self,
         ctx: &mut Context,
         successor: u32,
         why: Option<(LogLevel, &str)>,
     ) {
-        let Some(holding) = self.holding.as_mut().filter(|it| it.keeps_lock()) else { return };
+        let Some(holding) = self.holding.as_mut().filter(|holding| holding.keeps_lock()) else {
+            return;
+        };
         self.effects.is_released |= holding.active_term().is_some();
         let term = holding.lease_term();
         holding.phase = Phase::Releasing { successor };
@@ -387,7 +406,9 @@ impl MachineLock {
         node: Option<&str>,
         ticket: Ticket,
     ) -> Result<()> {
-        self.holding.as_ref().and_then(Holding::lease_term).ok_or_else(not_leader)?;
+        if self.holding.as_ref().and_then(Holding::lease_term).is_none() {
+            return Err(not_leader());
+        }
         let successor = node.map(|node| self.successor(ctx, node)).transpose()?;
         if self.resignation.begin(ctx, now, ticket, successor, Time::NEVER) {
             self.release(ctx, successor.unwrap_or(0), None);
@@ -400,7 +421,7 @@ impl MachineLock {
         let holding = self.holding.as_ref().ok_or_else(not_leader)?;
         let (id, member) = find_successor(ctx, node)?;
         let is_candidate =
-            |it: &LockStatus| it.short_id == member.short_id && it.candidacy.eligible;
+            |status: &LockStatus| status.short_id == member.short_id && status.candidacy.eligible;
         // The slots may not have responded yet. A member whose application waits for the lead has one.
         let is_expected =
             !holding.is_complete() && member.candidacy.eligible && member.candidacy.seeks;

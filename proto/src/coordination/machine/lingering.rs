@@ -58,6 +58,7 @@ pub(super) struct Lingering {
 }
 
 impl Lingering {
+    /// Stores what the successor of this holder must wait for, and the nodes without a will that it lists.
     pub(super) fn on_holder(&mut self, now: Time, status: &LockStatus) {
         // The holder may renew its lease and permits until its next status.
         let end = now + super::beat_of(status.lease());
@@ -86,6 +87,7 @@ impl Lingering {
             Some((published, _)) if own == SuccessorWait::Children => published.max(own),
             Some((published, _)) => published,
         };
+        // No holder has reported, so a predecessor with this node's settings may have left work running.
         if self.lead.is_none() && own == SuccessorWait::Lease {
             self.workers.insert(UNKNOWN, now);
         }
@@ -95,6 +97,7 @@ impl Lingering {
 
     /// Records whether a node without a will may hold permits, which expire at `until`.
     pub(super) fn note_worker(&mut self, short_id: u32, until: Option<Time>) {
+        // Beyond the limit, the entry `UNKNOWN` makes the next leader wait for all permits.
         let is_full = self.workers.len() >= MAX_LISTED && !self.workers.contains_key(&short_id);
         match until {
             Some(until) => self.workers.insert(if is_full { UNKNOWN } else { short_id }, until),

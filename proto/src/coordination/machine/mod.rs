@@ -164,7 +164,7 @@ pub(crate) struct MachineEffects {
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) struct WorkTenure {
     pub(crate) term: u64,
-    /// All nodes that may hold permits, by their short ids, or `None` if a slot has not answered.
+    /// All nodes that may hold permits, by their short ids, or `None` if a slot has not responded.
     pub(crate) workers: Option<Vec<(u32, Permits)>>,
     /// The longest hold time of which this node knows.
     pub(crate) hold: Duration,
@@ -199,7 +199,7 @@ pub(crate) struct MachineLock {
     permits: Permits,
     /// Whether this node has known a leader that assigns work. Before that, it has asked none.
     has_asked: bool,
-    /// The leader that the program knows, and its term.
+    /// The leader that the application knows, and its term.
     reported: Option<(u32, u64)>,
     /// The node that assigns work, and its term.
     assigner: Option<(u32, u64)>,
@@ -312,6 +312,7 @@ impl MachineLock {
                 self.waiting.on_sign_of_life(now);
                 match self.receive(ctx, now, &bytes) {
                     Some(status) => self.on_holder(ctx, now, status),
+                    // The unreadable status may have had a higher term.
                     None => self.knows_last_term = false,
                 }
             }
@@ -335,7 +336,8 @@ impl MachineLock {
     fn receive(&mut self, ctx: &mut Context, now: Time, bytes: &[u8]) -> Option<LockStatus> {
         let clock = clock_term(ctx, now);
         let status = LockStatus::from_bytes(bytes);
-        let status = status.filter(|it| it.term <= clock.saturating_add(MAX_TERM_JUMP));
+        // One bad status must not use up all terms.
+        let status = status.filter(|status| status.term <= clock.saturating_add(MAX_TERM_JUMP));
         match &status {
             Some(status) => self.term = self.term.max(status.term),
             None => ctx.stats.dropped_malformed += 1,
@@ -343,7 +345,9 @@ impl MachineLock {
         status
     }
 
+    /// Handles a status that a holder or a deputy has written to the slot of this node.
     fn on_holder(&mut self, ctx: &mut Context, now: Time, status: LockStatus) {
+        // If this node holds the lock too, the sender has replaced it.
         if status.has_term {
             self.knows_last_term = true;
             let why = "a deputy has replaced it while its process was paused";
@@ -352,6 +356,7 @@ impl MachineLock {
         if status.leads {
             self.resignation.on_leader(ctx, status.short_id);
         }
+        // This holder's lease decides how long the permits of this node last.
         if status.assigns {
             self.permits.hold = self.permits.hold.max(hold_of(status.lease()));
         }
@@ -390,13 +395,19 @@ impl MachineLock {
             }
             None => {
                 let turn = self.waiting.turn(ctx);
+                // The name of a deputy includes the round, so a deputy that is paused too is replaced in the
+                // next one.
                 let (round, round_ends) = self.waiting.silent_periods(now, silence_of(lease));
-                next = next.min(round_ends).min(if turn > now { turn } else { Time::NEVER });
-                (may_lead && turn <= now, (may_lead && round > 0).then_some((self.term, round)))
+                next = next.min(round_ends);
+                if turn > now {
+                    next = next.min(turn);
+                }
+                let may_deputize = may_lead && round > 0;
+                (may_lead && turn <= now, may_deputize.then_some((self.term, round)))
             }
         };
         self.report_leader(ctx, is_admitted);
-        let has_lock = self.holding.as_ref().is_some_and(|it| !it.is_deputy());
+        let has_lock = self.holding.as_ref().is_some_and(|holding| !holding.is_deputy());
         if self.reported.is_none() && is_staying && self.admission.is_wanted && !has_lock {
             // An ineligible node has no leader for the same reason as all others, if there are any.
             let is_own = ctx.settings.leader_eligible || self.waiting.is_free();
@@ -451,9 +462,11 @@ impl MachineLock {
     fn note_workers_without_will(&mut self, ctx: &Context, now: Time) {
         let Some(holding) = &self.holding else { return };
         self.lingering.forget_expired(now);
-        let others = holding.occupants().filter(|it| it.lacks_will);
+        let others = holding.occupants().filter(|status| status.lacks_will);
         let own = (!ctx.settings.last_will).then_some((ctx.short_id(), &self.permits));
-        for (short_id, permits) in others.map(|it| (it.short_id, &it.permits)).chain(own) {
+        for (short_id, permits) in
+            others.map(|status| (status.short_id, &status.permits)).chain(own)
+        {
             let until = now + permits.hold + beat_of(ctx.lease());
             self.lingering.note_worker(short_id, (!permits.names.is_empty()).then_some(until));
         }
@@ -464,11 +477,13 @@ impl MachineLock {
         beat_number(self.checked_at, lease)
     }
 
+    /// Returns the time of the first heartbeat after the last check.
     fn next_beat(&self, lease: Duration) -> Time {
         let beat = whole_micros(beat_of(lease));
         Time((self.beats(lease) + 1).saturating_mul(beat))
     }
 
+    /// Returns the status that this node writes to its connections.
     fn status(&self, ctx: &Context, now: Time, candidacy: Candidacy) -> LockStatus {
         let holding = self.holding.as_ref();
         let leads = holding.is_some_and(Holding::leads);
@@ -485,7 +500,7 @@ impl MachineLock {
             instance: ctx.me().identity.instance,
             short_id: ctx.short_id(),
             term: self.term,
-            has_term: holding.is_some_and(|it| it.term().is_some()),
+            has_term: holding.is_some_and(|holding| holding.term().is_some()),
             leads,
             assigns: holding.is_some_and(Holding::assigns),
             candidacy,
@@ -503,21 +518,26 @@ impl MachineLock {
     /// changed.
     fn report_leader(&mut self, ctx: &mut Context, is_admitted: bool) {
         let holder = match &self.holding {
-            Some(it) => {
-                it.active_term().map(|term| (ctx.short_id(), term, it.leads(), it.assigns()))
+            Some(own) => {
+                own.active_term().map(|term| (ctx.short_id(), term, own.leads(), own.assigns()))
             }
             None => {
-                let holder = self.waiting.holder().filter(|it| it.has_term && is_admitted);
-                holder.map(|it| (it.short_id, it.term, it.leads, it.assigns))
+                let holder = self.waiting.holder().filter(|status| status.has_term && is_admitted);
+                holder.map(|status| (status.short_id, status.term, status.leads, status.assigns))
             }
         };
+        // A holder that is no healthy member may lead another cluster with the same name.
         let holder = holder.filter(|(short_id, ..)| ctx.is_healthy(*short_id));
         let assigner = holder.and_then(|(id, term, _, assigns)| assigns.then_some((id, term)));
         self.effects.assigner_changed |= mem::replace(&mut self.assigner, assigner) != assigner;
         self.has_asked |= assigner.is_some();
         let reported = holder.and_then(|(id, term, leads, _)| leads.then_some((id, term)));
         let before = mem::replace(&mut self.reported, reported);
-        let Some((_, term)) = reported.or(before).filter(|_| before != reported) else { return };
+        if before == reported {
+            return;
+        }
+        // The event that nobody leads has the term of the last leader.
+        let Some((_, term)) = reported.or(before) else { return };
         let mut mark = |leader: Option<(u32, u64)>, is_leader| {
             let id = ctx.members.by_short_id(leader?.0)?;
             ctx.members.update(id, |member| member.is_leader = is_leader);

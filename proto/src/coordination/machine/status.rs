@@ -117,11 +117,13 @@ impl LockStatus {
         let hold = Duration::from_millis(fields.u32()?.into());
         let names = (0..fields.u16()?).map(|_| fields.u64()).collect::<Result<_, _>>()?;
         let rest = fields.rest();
+        // A status of version 0.1.0 ends here. The later fields then count as zero.
         let mut later = Reader::new(if rest.is_empty() { &[0; 4] } else { rest });
         Ok(Self {
             instance,
             short_id,
             term,
+            // The term of a leader is always its own, even without the flag.
             has_term: has(HAS_TERM | LEADS),
             leads: has(LEADS),
             assigns: has(ASSIGNS),

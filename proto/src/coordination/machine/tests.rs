@@ -39,7 +39,7 @@ impl Node {
         Self { ctx, lock, now: Time::ZERO, ended: Vec::new(), assigns: None }
     }
 
-    /// Returns a node that leads, and whose slots 1 and 2 are occupied and have not answered.
+    /// Returns a node that leads, and whose slots 1 and 2 are occupied and have not responded.
     fn leading() -> Self {
         let mut node = Self::new();
         node.lock(&[1, 2]);
@@ -66,7 +66,7 @@ impl Node {
         self.input(MachineInput::Locked { wall_millis, slots: slots.to_vec() });
     }
 
-    /// Confirms the status of the plan, and returns the term of the lease that the program knows.
+    /// Confirms the status of the plan, and returns the term of the lease that the application knows.
     fn publish(&mut self) -> Option<u64> {
         self.input(MachineInput::Published(self.plan().status));
         self.lease()

@@ -42,6 +42,7 @@ impl Waiting {
         self.free_since.get_or_insert(now);
     }
 
+    /// Notes that the process `by` has the lock. Its silence counts from now.
     pub(super) fn on_taken(&mut self, now: Time, by: String) {
         (self.free_since, self.taken_by) = (None, Some(by));
         (self.heard_at, self.shares_with_old_node) = (now, false);
@@ -73,6 +74,7 @@ impl Waiting {
         named_at.is_some_and(|at| now.since(at) <= HOLD_BACK)
     }
 
+    /// Stores the status of the holder. If that names another node as its successor, this node holds back.
     pub(super) fn on_holder(&mut self, ctx: &Context, now: Time, status: LockStatus) {
         self.named_at = (status.successor == ctx.short_id()).then_some(now);
         self.held_back_until = Time::ZERO;
@@ -98,19 +100,23 @@ impl Waiting {
         self.holder.as_ref().and_then(|(status, is_open)| is_open.then_some(status))
     }
 
-    /// Returns the time from which this node tries to take the lock. Members whose programs wait
+    /// Returns the time from which this node tries to take the lock. Members whose applications wait
     /// for leadership come first, and then those with a higher priority.
     pub(super) fn turn(&self, ctx: &Context) -> Time {
         let Some(free_since) = self.free_since else { return Time::NEVER };
         if self.named_at.is_some() {
             return free_since;
         }
+        // The last holder has exited or resigned, so it gets no head start.
         let last = self.holder.as_ref().map(|(status, _)| status.short_id);
         let own = ctx.me().candidacy;
         let others = ctx.members.healthy_others().map(|(_, member)| member);
-        let others = others.filter(|it| it.candidacy.eligible && Some(it.short_id) != last);
-        let classes = others.map(|it| (it.candidacy.seeks, it.candidacy.priority));
-        let better: PagedSet<_> = classes.filter(|it| *it > (own.seeks, own.priority)).collect();
+        let others =
+            others.filter(|member| member.candidacy.eligible && Some(member.short_id) != last);
+        // Members of equal standing share one head start.
+        let classes = others.map(|member| (member.candidacy.seeks, member.candidacy.priority));
+        let better: PagedSet<_> =
+            classes.filter(|class| *class > (own.seeks, own.priority)).collect();
         let rank = u32::try_from(better.len().min(MAX_RANK)).unwrap_or(0);
         (free_since + RANK_DELAY * rank).max(self.held_back_until)
     }

@@ -33,7 +33,7 @@ const AGE_UNIT: Duration = Duration::from_millis(10);
 /// lighthouse in each interval.
 const SILENT_INTERVALS: u32 = 3;
 /// Expected number of members on each side that probe a silent lighthouse. Each of them passes on
-/// the beacon that it receives with the answer.
+/// the beacon that it receives with the response.
 const SEARCHERS: u64 = 32;
 /// Delay of the probe tick from which on the process counts as paused. The age of a beacon is then
 /// unknown, because its datagram may have waited in the socket.
@@ -179,11 +179,13 @@ impl Quorum {
 
     /// Returns the included lighthouses that must have counted a beacon since the one that this node has.
     pub(crate) fn lighthouses_with_newer_beacons(&self, ctx: &Context, now: Time) -> Vec<MemberId> {
-        let outdated =
-            self.included().filter(|it| it.is_older(now, it.interval.unwrap_or(MIN_INTERVAL)));
+        let outdated = self
+            .included()
+            .filter(|beacon| beacon.is_older(now, beacon.interval.unwrap_or(MIN_INTERVAL)));
         outdated.filter_map(|beacon| ctx.members.by_short_id(beacon.short_id)).collect()
     }
 
+    /// Returns the beacons of the voters that count towards the quorum.
     fn included(&self) -> impl Iterator<Item = &BeaconState> {
         self.validity.seen.iter().filter_map(|name| self.lighthouses.get(name))
     }
@@ -210,7 +212,7 @@ impl Quorum {
     }
 
     /// Selects lighthouses without a recent beacon for this node to probe. They include DEAD ones,
-    /// because the answer to a probe carries a beacon. In a large cluster, each member selects a
+    /// because the response to a probe carries a beacon. In a large cluster, each member selects a
     /// lighthouse only with a certain probability.
     pub(crate) fn silent_lighthouses(&self, ctx: &mut Context, now: Time) -> Vec<MemberId> {
         let silent = self.lighthouses.iter().filter(|(_, beacon)| beacon.is_silent(ctx, now));
@@ -225,7 +227,7 @@ impl Quorum {
     }
 
     /// Writes beacons into a datagram to `to`. A lighthouse always writes its own beacon, so that
-    /// each of its answers carries one. With `all`, the number of copies has no limit. A node that leaves must not
+    /// each of its responses carries one. With `all`, the number of copies has no limit. A node that leaves must not
     /// call this.
     pub(crate) fn write_beacons(
         &mut self,
@@ -297,13 +299,12 @@ impl Quorum {
             beacon.interval = interval;
             return self.update(ctx, now, leaving);
         }
+        // The time of a beacon never moves back, even if a later one arrives with a higher age.
         let before = beacon.newest_of(short_id);
         // After a pause, the beacon may be much older than its record states. It must neither
         // prolong the quorum here, nor be passed on as fresh.
-        let (counted, copies_left) = match was_paused {
-            true => (before, 0),
-            false => (before.max(Some(now - AGE_UNIT * age)), COPIES),
-        };
+        let (counted, copies_left) =
+            if was_paused { (before, 0) } else { (before.max(Some(now - AGE_UNIT * age)), COPIES) };
         let interval = interval.or(beacon.interval);
         *beacon = BeaconState {
             short_id,

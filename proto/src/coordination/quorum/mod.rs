@@ -90,15 +90,12 @@ struct Count {
 }
 
 impl Quorum {
-    /// `own_name` is the name of the local node.
+    /// Returns the quorum before its start. `own_name` is the name of the local node.
     pub(crate) fn new(settings: &Settings, own_name: &Arc<str>) -> Self {
         let entries = settings.lighthouse_entries();
         let is_listed = entries.iter().any(|entry| entry.name == **own_name);
         let is_lighthouse = settings.is_lighthouse || is_listed;
-        let basis = match entries.is_empty() {
-            true => ValidityBasis::Learned,
-            false => ValidityBasis::Listed,
-        };
+        let basis = if entries.is_empty() { ValidityBasis::Learned } else { ValidityBasis::Listed };
         let names = entries.into_iter().map(|entry| Arc::from(entry.name));
         let mut lighthouses: SortedMap<_, _> =
             names.map(|name| (name, BeaconState::default())).collect();
@@ -202,7 +199,7 @@ impl Quorum {
         self.basis == ValidityBasis::Listed || matches!(self.rule, ValidityRule::Number(_))
     }
 
-    /// A node that has never been VALID is still forming.
+    /// Returns the state with too few voters: INVALID, or FORMING if the node has never been VALID.
     fn state_without_quorum(&self) -> ValidityState {
         match self.validity.state {
             ValidityState::Valid | ValidityState::Invalid => ValidityState::Invalid,
@@ -294,6 +291,7 @@ impl Quorum {
         count
     }
 
+    /// Stores the new validity, and returns what has changed.
     fn set_validity(&mut self, state: ValidityState, count: Count, needed: usize) -> QuorumChange {
         let validity = match state {
             ValidityState::Fallback => Validity::fallback(),

@@ -52,7 +52,8 @@ impl BeaconState {
 
     /// Whether the probe ticks of this node are too rare for this lighthouse.
     pub(super) fn needs_watch(&self, ctx: &Context) -> bool {
-        let is_faster = self.interval.is_some_and(|it| it < beacon_interval(&ctx.settings));
+        let is_faster =
+            self.interval.is_some_and(|interval| interval < beacon_interval(&ctx.settings));
         // A lighthouse of a released version never sends its interval, so the questions must end.
         is_faster || (self.has_unknown_interval(ctx) && self.questions < QUESTIONS)
     }
@@ -108,7 +109,9 @@ impl Quorum {
             return;
         };
         let beacon = self.lighthouses.get(&member.identity.name);
-        if beacon.is_some_and(|it| it.short_id == member.short_id && it.has_unknown_interval(ctx)) {
+        if beacon.is_some_and(|beacon| {
+            beacon.short_id == member.short_id && beacon.has_unknown_interval(ctx)
+        }) {
             packet.push(&record(member.short_id, QUESTION, 0, None));
         }
     }

@@ -60,7 +60,7 @@ impl Executions {
 
     /// Notes that the member `by` has received the will of `short_id`.
     pub(crate) fn on_acknowledged(&mut self, short_id: u32, by: u32) {
-        for execution in self.0.iter_mut().filter(|it| it.will.short_id == short_id) {
+        for execution in self.0.iter_mut().filter(|execution| execution.will.short_id == short_id) {
             let acknowledged = &mut execution.acknowledged;
             if !acknowledged.contains(&by) && acknowledged.len() < limits::WILL_RECEIVERS {
                 acknowledged.push(by);

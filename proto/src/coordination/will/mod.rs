@@ -18,7 +18,7 @@
 //! 5. A voter releases the record of that instance, as if it had resigned. The leader gives the keys
 //!    and jobs of the instance to others.
 //!
-//! A node that closes without leaving, or whose engine panics, revokes its will, because the program
+//! A node that closes without leaving, or whose engine panics, revokes its will, because the application
 //! may still be working. A forked child closes its copy of the connection. After an exec, only a
 //! custodian with a pidfd knows that the process still runs: that needs Linux 5.3, or 6.5 across PID
 //! namespaces. With keys, a will is encrypted for one custodian, so a stranger on the host can neither

@@ -75,7 +75,11 @@ impl OwnWill {
         ctx.timers.arm(now + CHECK_INTERVAL, CoordinationTimer::Will);
         if let Link::Open { custodian: (id, instance), .. } = &self.link {
             let is_same = |member: &Member| member.identity.instance == *instance;
-            if !ctx.members.get(*id).is_some_and(|it| is_same(it) && it.status == Status::Alive) {
+            if !ctx
+                .members
+                .get(*id)
+                .is_some_and(|member| is_same(member) && member.status == Status::Alive)
+            {
                 self.revoke();
             }
         }
@@ -83,6 +87,7 @@ impl OwnWill {
             self.refused.clear();
             (self.searched, self.retry_at) = (None, now + SEARCH_INTERVAL);
         }
+        // A search is repeated only after a change of the member table, or after `SEARCH_INTERVAL`.
         let digest = Some(ctx.members.digest());
         if matches!(self.link, Link::Missing) && self.searched != digest {
             self.searched = digest;
@@ -156,6 +161,11 @@ impl OwnWill {
     /// note. The caller writes that will.
     pub(crate) fn update(&mut self, revision: u64) -> Option<u64> {
         let Link::Open { custodian, written } = &mut self.link else { return None };
-        (written.replace(revision) != Some(revision)).then_some(custodian.1)
+        if *written == Some(revision) {
+            return None;
+        }
+        *written = Some(revision);
+        let (_, instance) = *custodian;
+        Some(instance)
     }
 }

@@ -1,8 +1,8 @@
 //! The rules of exclusive work: the leader gives every key to one worker at a time. These are pure
 //! state machines, which the model checker explores.
 //!
-//! A worker asks the leader regularly, and says which keys it holds. An answer gives it a permit, whose
-//! length the answer states and which counts from the moment of the question. The leader gives a key
+//! A worker asks the leader regularly, and says which keys it holds. A response gives it a permit, whose
+//! length the response states and which counts from the moment of the request. The leader gives a key
 //! to another worker only when the former one no longer holds it, or when its permit has certainly
 //! expired. A new leader gives nothing away while a permit of a predecessor can be valid whose holder
 //! has not reported to it.
@@ -50,10 +50,10 @@ pub struct Offer {
 /// What a worker tells the leader.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub struct Ask {
-    /// Time of the question by the worker's clock. The answer repeats it.
+    /// Time of the request by the worker's clock. The response repeats it.
     pub sent: Time,
-    /// Term of the leader that the question is for, or 0 if the worker does not say. The worker accepts
-    /// no answers of earlier leaders any more.
+    /// Term of the leader that the request is for, or 0 if the worker does not say. The worker accepts
+    /// no responses of earlier leaders any more.
     pub term: u64,
     /// Version of the last assignment that the worker has received.
     pub version: u64,
@@ -61,14 +61,14 @@ pub struct Ask {
     pub offer: Offer,
     /// The keys on which the worker works.
     pub keys: KeySet,
-    /// The keys that its program may not have stopped to work on.
+    /// The keys that its application may not have stopped working on.
     pub stopping: KeySet,
 }
 
 /// What the leader answers.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub struct Assignment {
-    /// Time of the question.
+    /// Time of the request.
     pub sent: Time,
     /// Duration of the permit, from that time on.
     pub permit: Duration,
@@ -81,9 +81,9 @@ pub struct Assignment {
 /// The keys that a worker gained and lost.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct Change {
-    /// Keys on which the program may work from now on.
+    /// Keys on which the application may work from now on.
     pub added: KeySet,
-    /// Keys on which it must stop to work.
+    /// Keys on which it must stop working.
     pub removed: KeySet,
 }
 
@@ -92,18 +92,18 @@ pub struct Change {
 pub struct Worker {
     version: u64,
     keys: KeySet,
-    /// Keys that the program was told to stop, by the id under which it confirms that.
+    /// Keys that the application was told to stop, by the id under which it confirms that.
     stopping: Vec<(u64, KeySet)>,
-    /// Answers to questions up to this time do not count.
+    /// Responses to requests up to this time do not count.
     answered: Time,
-    /// Time and term of the last question.
+    /// Time and term of the last request.
     asked: (Time, u64),
     /// End of the permit.
     until: Time,
 }
 
 impl Worker {
-    /// Returns a worker that begins at this moment. It ignores answers to earlier questions: they are
+    /// Returns a worker that begins at this moment. It ignores responses to earlier requests: they are
     /// for its work before it left the group, which another worker may have by now.
     #[must_use]
     pub const fn new(now: Time) -> Self {
@@ -111,26 +111,28 @@ impl Worker {
         Self { version: 0, keys, stopping: Vec::new(), answered: now, asked: (now, 0), until: now }
     }
 
-    /// Returns the question for the leader of `term`. `now` must be later than [`asked`](Self::asked).
+    /// Returns the request for the leader of `term`. `now` must be later than [`asked`](Self::asked).
     pub fn ask(&mut self, now: Time, term: u64, offer: Offer) -> Ask {
         let (before, earlier_term) = mem::replace(&mut self.asked, (now, term));
         if term != earlier_term {
-            // The new leader relies on this report, so a late answer of the last one must add no keys.
+            // The new leader relies on this report, so a late response of the last one must add no keys.
             self.answered = before;
         }
         let stopping = self.stopping();
+        // Rounding up is safe: the leader then keeps more keys from other workers, never fewer.
         let stopping = if stopping.is_small() { stopping } else { stopping.rounded_up() };
         Ask { sent: now, term, version: self.version, offer, keys: self.keys.clone(), stopping }
     }
 
-    /// Returns whether an answer of the leader counts.
+    /// Returns whether a response of the leader counts.
     #[must_use]
     pub fn accepts(&self, now: Time, answer: &Assignment) -> bool {
+        // The response must belong to a request of this worker, and a delayed one must not undo a later one.
         let is_new = answer.sent > self.answered && answer.sent <= self.asked.0;
         is_new && now < answer.sent + answer.permit && answer.version >= self.version
     }
 
-    /// Handles an answer of the leader. The program confirms the removed keys under `id`. Call
+    /// Handles a response of the leader. The application confirms the removed keys under `id`. Call
     /// [`expire`](Self::expire) first: a permit that has ended must not continue.
     pub fn on_answer(&mut self, now: Time, answer: &Assignment, id: u64) -> Option<Change> {
         if !self.accepts(now, answer) {
@@ -145,6 +147,8 @@ impl Worker {
         Some(self.replace(answer.keys.clone(), id))
     }
 
+    /// Replaces the keys. The application confirms under `id` that it has stopped working on the removed
+    /// ones.
     fn replace(&mut self, keys: KeySet, id: u64) -> Change {
         let change = Change { added: keys.without(&self.keys), removed: self.keys.without(&keys) };
         self.keys = keys;
@@ -152,7 +156,7 @@ impl Worker {
         change
     }
 
-    /// Notes that the program was told to stop its work on these keys, and confirms that under `id`.
+    /// Notes that the application was told to stop its work on these keys, and confirms that under `id`.
     /// No other worker gets them until then.
     pub fn stop(&mut self, keys: KeySet, id: u64) {
         if !keys.is_empty() {
@@ -162,7 +166,10 @@ impl Worker {
 
     /// Takes all keys away if the permit has expired.
     pub fn expire(&mut self, now: Time, id: u64) -> Option<Change> {
-        (now >= self.until && !self.keys.is_empty()).then(|| self.release(id))
+        if now < self.until || self.keys.is_empty() {
+            return None;
+        }
+        Some(self.release(id))
     }
 
     /// Gives all keys back.
@@ -170,43 +177,43 @@ impl Worker {
         self.replace(KeySet::default(), id)
     }
 
-    /// The program has stopped to work on the keys that it was told to stop under this id. Returns
-    /// whether that was unknown.
+    /// Notes that the application has stopped working on the keys of this id. Returns false if none were
+    /// stopping under it.
     pub fn stopped(&mut self, id: u64) -> bool {
         let before = self.stopping.len();
         self.stopping.retain(|(stopping, _)| *stopping != id);
         self.stopping.len() < before
     }
 
-    /// Regards all work as ended that the program was told to stop.
+    /// Regards all work as ended that the application was told to stop.
     pub fn stopped_all(&mut self) {
         self.stopping.clear();
     }
 
-    /// Returns the keys that the program may not have stopped to work on.
+    /// Returns the keys that the application may not have stopped working on.
     #[must_use]
     pub fn stopping(&self) -> KeySet {
         self.stopping.iter().fold(KeySet::default(), |all, (_, keys)| all.union(keys))
     }
 
-    /// Returns the ids under which the program has yet to confirm that it has stopped.
+    /// Returns the ids under which the application has yet to confirm that it has stopped.
     pub fn unconfirmed(&self) -> impl Iterator<Item = u64> {
         self.stopping.iter().map(|(id, _)| *id)
     }
 
-    /// Returns whether the program has stopped to work on everything that it was told to stop.
+    /// Returns whether the application has stopped working on everything that it was told to stop.
     #[must_use]
     pub fn has_stopped(&self) -> bool {
         self.stopping.is_empty()
     }
 
-    /// Returns whether the program may work on the key with this hash at this moment.
+    /// Returns whether the application may work on the key with this hash at this moment.
     #[must_use]
     pub fn may_work(&self, now: Time, hash: u32) -> bool {
         now < self.until && self.keys.contains(hash)
     }
 
-    /// Returns the time of the last question.
+    /// Returns the time of the last request.
     #[must_use]
     pub const fn asked(&self) -> Time {
         self.asked.0
@@ -246,7 +253,7 @@ impl Worker {
     }
 }
 
-/// What the leader knows of a worker.
+/// The leader's record of a worker.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub struct Record {
     /// Name of the worker.
@@ -257,26 +264,26 @@ pub struct Record {
     pub held: KeySet,
     /// When its permit has certainly expired.
     pub until: Time,
-    /// Version and keys of the last answer.
+    /// Version and keys of the last response.
     pub told: (u64, KeySet),
     /// The keys that it should have.
     pub wanted: KeySet,
-    /// The keys of the last answer, if this leader has found that no other worker held them when it gave them.
+    /// The keys of the last response, if this leader has found that no other worker held them when it gave them.
     exclusive: KeySet,
-    /// Time of the worker's last question, by its clock.
+    /// Time of the worker's last request, by its clock.
     asked: Time,
-    /// Whether the leader has requested a question since the last one.
+    /// Whether the leader has woken the worker since its last request.
     is_woken: bool,
 }
 
-/// What a leader assigns work by.
+/// The term and the times with which a leader assigns work.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
 pub struct Tenure {
     /// The leader's term.
     pub term: u64,
     /// Duration of its permits.
     pub permit: Duration,
-    /// Time after a question from which the permit has certainly expired, and the program has stopped.
+    /// Time after a request from which the permit has certainly expired, and the application has stopped.
     pub hold: Duration,
     /// When the permits of its predecessors have expired whose holders it does not know.
     pub ready: Time,
@@ -307,9 +314,17 @@ impl Assigner {
     #[must_use]
     pub fn new(tenure: Tenure, unreported: Vec<(u32, Time)>, count: u16) -> Option<Self> {
         let end = tenure.term.checked_add(TERM_STEP)?.checked_mul(VERSIONS_PER_TERM)?;
-        let (base, workers) = (end - VERSIONS_PER_TENURE, SortedMap::new());
-        let (highest, is_divided, has_changed) = (base, false, false);
-        Some(Self { tenure, unreported, base, highest, workers, is_divided, has_changed, count })
+        let base = end - VERSIONS_PER_TENURE;
+        Some(Self {
+            tenure,
+            unreported,
+            base,
+            highest: base,
+            workers: SortedMap::new(),
+            is_divided: false,
+            has_changed: false,
+            count,
+        })
     }
 
     /// Returns the highest version of this leader, or `None` while a permit can be valid.
@@ -367,18 +382,21 @@ impl Assigner {
     /// Forgets a worker whose process has ended.
     pub fn remove(&mut self, id: u32) {
         self.unreported.retain(|(holder, _)| *holder != id);
-        self.is_divided &= self.workers.remove(&id).is_none();
+        if self.workers.remove(&id).is_some() {
+            self.is_divided = false;
+        }
         self.has_changed = true;
     }
 
-    /// Notes a question of the worker with this short id. Returns whether it gets an
-    /// [`answer`](Self::answer): not for an earlier question than the last one, if a later leader has
-    /// answered the worker before, or if there are too many workers.
+    /// Records a request of the worker with this short id. Returns whether it gets an
+    /// [`answer`](Self::answer). It gets none if the request is older than its last one, if a later leader
+    /// has already responded to it, or if there are too many workers.
     pub fn on_ask(&mut self, now: Time, id: u32, name: &Arc<str>, ask: &Ask) -> bool {
         let present = self.workers.len();
         self.workers.retain(|_, record| record.until > now);
         self.is_divided &= self.workers.len() == present;
-        if self.is_full_for(id) || ask.version >= self.base + VERSIONS_PER_TENURE {
+        let has_later_leader = ask.version >= self.base + VERSIONS_PER_TENURE;
+        if self.is_full_for(id) || has_later_leader {
             return false;
         }
         let record = self.workers.get_or_insert_with(id, || Record {
@@ -393,21 +411,27 @@ impl Assigner {
             is_woken: false,
         });
         if ask.sent <= record.asked {
-            return false; // an earlier question says nothing about what the worker holds now
+            return false; // an earlier request says nothing about what the worker holds now
         }
-        (record.asked, record.until, record.is_woken) = (ask.sent, now + self.tenure.hold, false);
+        record.asked = ask.sent;
+        record.until = now + self.tenure.hold;
+        record.is_woken = false;
         self.is_divided &= record.offer == ask.offer;
         record.offer.clone_from(&ask.offer);
         let mut held = ask.keys.union(&ask.stopping);
         if ask.version != record.told.0 {
-            held = held.union(&record.told.1); // the last answer may still arrive
+            held = held.union(&record.told.1); // the last response may still arrive
         }
+        // The worker has the last assignment, so its own report is current: its permit may have expired
+        // since.
         if ask.version >= record.told.0 {
             record.told = (ask.version, ask.keys.clone());
         }
         self.has_changed |= record.held != held;
         record.held = held;
-        let (unreported, is_final) = (self.unreported.len(), ask.term == self.tenure.term);
+        // A worker that names this term accepts no late response of a predecessor, so its report is final.
+        let is_final = ask.term == self.tenure.term;
+        let unreported = self.unreported.len();
         self.unreported.retain(|(holder, until)| now < *until && !(is_final && *holder == id));
         self.has_changed |= self.unreported.len() != unreported;
         true
@@ -418,7 +442,7 @@ impl Assigner {
         self.workers.len() >= MAX_WORKERS && !self.workers.contains_key(&id)
     }
 
-    /// Answers the question that [`on_ask`](Self::on_ask) has just noted. The worker gets further keys
+    /// Responds to the request that [`on_ask`](Self::on_ask) has just noted. The worker gets further keys
     /// only if `may_add` returns true.
     pub fn answer(
         &mut self,
@@ -427,8 +451,9 @@ impl Assigner {
         ask: &Ask,
         may_add: impl FnOnce() -> bool,
     ) -> Option<Assignment> {
-        // A worker that lacks the last answer gets it again.
+        // A worker that lacks the last response gets it again.
         let is_current = self.workers.get(&id)?.told.0 == ask.version;
+        // While an unknown permit of a predecessor can be valid, any key may be in use, so none moves.
         if is_current && self.waits_until(now).is_none() {
             let mut keys = self.keys_for(id, ask)?;
             let added = keys.without(&ask.keys);
@@ -443,7 +468,7 @@ impl Assigner {
         self.renew(id, ask)
     }
 
-    /// Answers the question that [`on_ask`](Self::on_ask) has just noted, without any change.
+    /// Responds to the request that [`on_ask`](Self::on_ask) has just noted, without any change.
     pub(crate) fn renew(&self, id: u32, ask: &Ask) -> Option<Assignment> {
         let (version, keys) = self.workers.get(&id)?.told.clone();
         Some(Assignment { sent: ask.sent, permit: self.tenure.permit, version, keys })
@@ -454,17 +479,23 @@ impl Assigner {
         self.divide();
         let record = self.workers.get(&id)?;
         let others = self.workers().filter(|(other, _)| *other != id).map(|(_, record)| record);
-        let (held, worked) = others.fold(Default::default(), |all: (KeySet, KeySet), other| {
-            (all.0.union(&other.held), all.1.union(&other.told.1))
-        });
-        // Another worker that is only stopping a key of this one has woken after its permit had expired. It takes
-        // nothing away. The keys in the question do not prove that: it can be so late that they have moved meanwhile.
-        let kept = ask.keys.without(&ask.keys.without(&record.exclusive)).without(&worked);
+        // `held` also has the keys that the others are stopping, and `worked` does not.
+        let (mut held, mut worked) = (KeySet::default(), KeySet::default());
+        for other in others {
+            held = held.union(&other.held);
+            worked = worked.union(&other.told.1);
+        }
+        // This worker keeps a key that it got exclusively, even if another worker reports that it is
+        // stopping that key: the other one has woken after its permit had expired. The keys in the request
+        // alone do not suffice, because it can be so late that they have moved meanwhile.
+        let unproven = ask.keys.without(&record.exclusive);
+        let kept = ask.keys.without(&unproven).without(&worked);
         let taken = held.without(&kept);
-        // Its program must have stopped before it can begin again: another worker may have changed
+        // Its application must have stopped before it can begin again: another worker may have changed
         // what it read.
         let stopping = ask.stopping.without(&ask.keys);
         let keys = record.wanted.without(&taken).without(&stopping);
+        // Rounding down is safe: the worker then gets fewer keys, never those of another one.
         let is_exact = ask.offer.takes_exceptions && keys.is_small();
         Some(if is_exact { keys } else { keys.rounded_down() })
     }
@@ -473,6 +504,7 @@ impl Assigner {
     /// the tenure, everything stays as it is.
     fn give(&mut self, id: u32, keys: KeySet, above: u64) {
         let version = (self.highest.max(above) / VERSION_STEP + 1) * VERSION_STEP;
+        // A higher version would belong to the next term, whose leader could give the same token.
         let is_valid = version < self.base + VERSIONS_PER_TENURE;
         let Some(record) = self.workers.get_mut(&id).filter(|_| is_valid) else { return };
         self.highest = version;
@@ -480,7 +512,8 @@ impl Assigner {
         record.told = (version, keys);
     }
 
-    /// Returns the workers whose next question would change their keys, each once for each question.
+    /// Returns the workers whose next request would change their keys. A worker is returned at most once
+    /// between two of its requests.
     pub fn wake(&mut self, now: Time) -> Vec<u32> {
         if self.waits_until(now).is_some() {
             self.has_changed = true;
@@ -490,16 +523,21 @@ impl Assigner {
         if !mem::take(&mut self.has_changed) {
             return Vec::new();
         }
-        let taken = self.workers.values().fold(KeySet::default(), |all, it| all.union(&it.held));
-        let woken = self.workers.iter_mut().filter_map(|(id, record)| {
+        let taken =
+            self.workers.values().fold(KeySet::default(), |all, record| all.union(&record.held));
+        let mut woken = Vec::new();
+        for (id, record) in self.workers.iter_mut() {
             let gains = !record.wanted.without(&taken).is_empty();
             let loses = !record.told.1.without(&record.wanted).is_empty();
-            ((gains || loses) && !mem::replace(&mut record.is_woken, true)).then_some(*id)
-        });
-        woken.collect()
+            if (gains || loses) && !record.is_woken {
+                record.is_woken = true;
+                woken.push(*id);
+            }
+        }
+        woken
     }
 
-    /// Decides that one worker should have all keys, or none, until the next question.
+    /// Decides that one worker should have all keys, or none, until the next request.
     pub fn choose(&mut self, chosen: Option<u32>) {
         for (id, record) in self.workers.iter_mut() {
             let wanted = KeySet::of_slots(0..if chosen == Some(*id) { self.count } else { 0 });
@@ -524,12 +562,13 @@ impl Assigner {
                 record.wanted.set_slot(slot, true);
             }
         }
-        let declined = self.workers().filter(|(_, it)| it.offer.takes_exceptions);
+        let declined = self.workers().filter(|(_, record)| record.offer.takes_exceptions);
         let declined = declined.flat_map(|(id, record)| {
             let hashes = record.offer.declined.exceptions().iter();
             hashes.filter(|hash| record.wanted.contains(**hash)).map(move |hash| (id, *hash))
         });
-        for (from, hash) in Vec::from_iter(declined.take(MAX_EXCEPTIONS)) {
+        let declined: Vec<_> = declined.take(MAX_EXCEPTIONS).collect();
+        for (from, hash) in declined {
             let takes = |offer: &Offer| offer.takes_exceptions && !offer.declined.contains(hash);
             let Some(to) = self.best(slot_of(hash), takes).filter(|to| *to != from) else {
                 continue;
@@ -547,8 +586,9 @@ impl Assigner {
     /// Weighted rendezvous hashing among the workers with a suitable offer: few slots move when workers
     /// come and go.
     fn best(&self, slot: u16, is_suitable: impl Fn(&Offer) -> bool) -> Option<u32> {
-        let workers =
-            self.workers().filter(|(_, it)| it.offer.weight > 0 && is_suitable(&it.offer));
+        let workers = self
+            .workers()
+            .filter(|(_, record)| record.offer.weight > 0 && is_suitable(&record.offer));
         let costs = workers.map(|(id, record)| {
             // A uniform number above 0 and up to 1. Its negative logarithm, divided by the weight,
             // is the lowest for a worker with a probability in proportion to its weight.
@@ -587,11 +627,11 @@ mod tests {
     impl Table {
         fn new(weights: &[u8]) -> Self {
             let now = Time(1_000_000);
-            let workers = weights.iter().map(|it| (Worker::new(now), offer(*it))).collect();
+            let workers = weights.iter().map(|weight| (Worker::new(now), offer(*weight))).collect();
             Self { now, leader: leader(5, now + HOLD, Vec::new()), workers }
         }
 
-        /// Lets a worker ask. Its program does not stop any work.
+        /// Lets a worker ask. Its application does not stop any work.
         fn ask(&mut self, place: usize) {
             self.now = self.now + Duration::from_micros(1);
             let (id, (worker, offer)) = (place as u32 + 1, &mut self.workers[place]);
@@ -601,7 +641,7 @@ mod tests {
             worker.on_answer(self.now, &answer, STOP);
         }
 
-        /// Lets time pass. The programs stop their work at once.
+        /// Lets time pass. The applications stop their work immediately.
         fn run(&mut self, seconds: u64) {
             for _ in 0..seconds {
                 self.now = self.now + Duration::from_secs(1);
@@ -615,7 +655,8 @@ mod tests {
 
         fn working(&self, hash: u32) -> impl Iterator<Item = usize> {
             let all = (0..).zip(&self.workers);
-            all.filter(move |(_, (it, _))| it.may_work(self.now, hash)).map(|(place, _)| place)
+            all.filter(move |(_, (worker, _))| worker.may_work(self.now, hash))
+                .map(|(place, _)| place)
         }
 
         fn shares(&self) -> Vec<u32> {
@@ -683,7 +724,8 @@ mod tests {
         assert_eq!(table.leader.wake(table.now), [1, 2], "both must give keys back");
         assert_eq!(table.leader.wake(table.now), []);
         table.run(4);
-        let moved = (0..).zip(&before).filter(|(hash, it)| table.working(*hash).next() != **it);
+        let moved =
+            (0..).zip(&before).filter(|(hash, earlier)| table.working(*hash).next() != **earlier);
         assert_eq!(moved.count(), table.shares()[2] as usize, "only the newcomer's slots move");
         table.workers[2].1.weight = 0;
         table.run(4);

@@ -1,4 +1,4 @@
-//! Permits that this node gives back: it reports to the leader until an answer confirms that.
+//! Permits that this node gives back: it reports to the leader until a response confirms that.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -13,8 +13,9 @@ use crate::timers::CoordinationTimer;
 /// Maximum number of departures. The keys of further ones wait for the end of their permits.
 const MAX_DEPARTURES: usize = 256;
 /// Time for which a node that leaves the cluster waits for the leader's confirmation.
-const PATIENCE: Duration = Duration::from_secs(1);
+const CONFIRMATION_TIMEOUT: Duration = Duration::from_secs(1);
 
+/// A permit that this node is giving back.
 struct Departure {
     /// Id of its timer.
     id: u64,
@@ -29,6 +30,7 @@ struct Departure {
 }
 
 impl Departure {
+    /// Returns whether the permit is still renewed because the application has not stopped its work.
     fn is_stopping(&self, now: Time) -> bool {
         self.stop_deadline.is_some_and(|deadline| now < deadline)
             && !self.permit.worker.has_stopped()
@@ -44,7 +46,7 @@ pub(super) struct EndedWork {
 }
 
 impl EndedWork {
-    /// Gives back a permit. Keys that the program is still stopping stay with it until the permit
+    /// Gives back a permit. Keys that the application is still stopping stay with it until the permit
     /// ends, which is renewed until `stop_deadline`.
     pub(super) fn add(
         &mut self,
@@ -58,14 +60,15 @@ impl EndedWork {
             ctx.timers.disarm(CoordinationTimer::GroupLease(self.all.remove(0).id));
         }
         let (id, until) = (ctx.next_token(), permit.forgotten());
-        let has_keys = permit.worker.version() > 0 && permit.worker.has_stopped();
-        let awaited = if has_keys { now + PATIENCE } else { now };
+        // A leave waits for the leader only if that can move keys now: the worker had some, and has stopped.
+        let frees_keys = permit.worker.version() > 0 && permit.worker.has_stopped();
+        let awaited = if frees_keys { now + CONFIRMATION_TIMEOUT } else { now };
         permit.move_to(ctx, now, id);
         self.all.push(Departure { id, name, permit, awaited, until, stop_deadline });
     }
 
     /// Returns the permit for work that begins, under the timer with this id. It continues a departure,
-    /// because the program may still be stopping its earlier work.
+    /// because the application may still be stopping its earlier work.
     pub(super) fn resume(
         &mut self,
         ctx: &mut Context,
@@ -74,13 +77,15 @@ impl EndedWork {
         id: u64,
     ) -> PermitRenewal {
         let earlier = self.all.extract_if(.., |departure| *departure.name == *name).next();
-        let mut permit = earlier
-            .map_or_else(|| PermitRenewal::new(ctx, now, id, self.has_arbiter), |it| it.permit);
+        let mut permit = earlier.map_or_else(
+            || PermitRenewal::new(ctx, now, id, self.has_arbiter),
+            |departure| departure.permit,
+        );
         permit.move_to(ctx, now, id);
         permit
     }
 
-    /// Returns the question of the departure with this id, and the name of its group or job.
+    /// Returns the request of the departure with this id, and the name of its group or job.
     pub(super) fn ask(
         &mut self,
         ctx: &mut Context,
@@ -99,12 +104,14 @@ impl EndedWork {
         if departure.is_stopping(now) {
             departure.until = departure.permit.forgotten();
         } else if !ask.stopping.is_empty() {
-            // Each question extends the time for which the leader keeps these keys from others.
+            // Each request extends the time for which the leader keeps these keys from others.
             ctx.timers.arm(departure.until, CoordinationTimer::GroupLease(id));
         }
         Some((Arc::clone(&departure.name), ask))
     }
 
+    /// Handles a response of the leader, and removes the departure once the leader knows that it holds
+    /// nothing.
     pub(super) fn on_answer(
         &mut self,
         ctx: &mut Context,
@@ -117,7 +124,7 @@ impl EndedWork {
             if *departure.name != *name || !is_asking {
                 return true;
             }
-            // Keys of an answer to an earlier question never reach the program.
+            // Keys of a response to an earlier request never reach the application.
             departure.permit.on_answer(ctx, now, answer, 0);
             departure.permit.worker.release(0);
             departure.permit.worker.stopped(0);
@@ -128,13 +135,13 @@ impl EndedWork {
         });
     }
 
-    /// The program has stopped to work on the keys of the event with this id.
+    /// Handles the application's confirmation of the event with this id, and reports it to the leader.
     pub(super) fn stopped(&mut self, ctx: &mut Context, now: Time, id: u64) {
         for departure in &mut self.all {
             if departure.permit.worker.stopped(id) {
                 departure.permit.hurry(ctx, now);
                 if departure.stop_deadline.is_some() {
-                    departure.awaited = now + PATIENCE;
+                    departure.awaited = now + CONFIRMATION_TIMEOUT;
                 }
             }
         }

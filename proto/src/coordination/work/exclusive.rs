@@ -1,4 +1,4 @@
-//! The exclusive work of this node in one group: which of the program's keys it may work on. The rules
+//! The exclusive work of this node in one group: which of the application's keys it may work on. The rules
 //! are in [`assignment`](super::assignment).
 
 use std::sync::Arc;
@@ -31,21 +31,21 @@ pub(super) struct KeyGrant {
 
 /// The exclusive work of one group.
 pub(super) struct Exclusive {
-    /// The keys of the program and their hashes, sorted by key.
+    /// The keys of the application and their hashes, sorted by key.
     pub(super) keys: Vec<(Arc<str>, u32)>,
     pub(super) lists: KeyLists,
-    /// The weight of the program; 0 after it has ended its work.
+    /// The weight of the application; 0 after it has ended its work.
     pub(super) weight: u8,
     /// Keys that other workers list and this one does not.
     pub(super) declined: KeySet,
     pub(super) permit: PermitRenewal,
     grants: Vec<KeyGrant>,
     pub(super) watchdog: Watchdog,
-    /// Since when the program has counted as hanging.
+    /// Since when the application has counted as hanging.
     pub(super) hangs_since: Option<Time>,
     /// Until when a node that leaves renews its permit for keys that the application is still stopping.
     pub(super) stop_deadline: Option<Time>,
-    /// Whether the program was stopping work already when this node began to leave.
+    /// Whether the application was stopping work already when this node began to leave.
     was_stopping: bool,
 }
 
@@ -67,7 +67,7 @@ impl Exclusive {
         }
     }
 
-    /// Replaces the list of keys, which must be sorted. The program gets those of its new keys for which
+    /// Replaces the list of keys, which must be sorted. The application gets those of its new keys for which
     /// this node has a permit.
     pub(super) fn set_keys(
         &mut self,
@@ -81,24 +81,25 @@ impl Exclusive {
         let keys = keys.into_iter().map(|key| (Arc::clone(&key), hash_of(&key))).collect();
         let before = std::mem::replace(&mut self.keys, keys);
         let held = self.permit.worker.keys();
-        let only_in = |one: &[(Arc<str>, u32)], other: &[(Arc<str>, u32)]| -> (Vec<_>, Vec<_>) {
-            let keys = one.iter().filter(|(_, hash)| held.contains(*hash));
-            keys.filter(|key| other.binary_search(key).is_err()).cloned().unzip()
-        };
-        let ((added, _), (removed, hashes)) =
-            (only_in(&self.keys, &before), only_in(&before, &self.keys));
-        // The permit still covers dropped keys, but their slots can move before the program has stopped.
+        let held_only_in =
+            |one: &[(Arc<str>, u32)], other: &[(Arc<str>, u32)]| -> (Vec<_>, Vec<_>) {
+                let keys = one.iter().filter(|(_, hash)| held.contains(*hash));
+                keys.filter(|key| other.binary_search(key).is_err()).cloned().unzip()
+            };
+        let (added, _) = held_only_in(&self.keys, &before);
+        let (removed, hashes) = held_only_in(&before, &self.keys);
+        // The permit still covers dropped keys, but their slots can move before the application has stopped.
         self.permit.worker.stop(KeySet::of_keys(hashes).rounded_up(), id);
         self.event(now, id, added.into(), removed.into())
     }
 
-    /// Takes all keys from the program. Returns the event that says so, or `None` if it has none.
+    /// Takes all keys from the application. Returns the event that says so, or `None` if it has none.
     pub(super) fn release(&mut self, now: Time, id: u64) -> Option<GroupEvent> {
         let change = self.permit.worker.release(id);
         self.apply(now, &change, id)
     }
 
-    /// Takes all keys from the program if its permit has expired.
+    /// Takes all keys from the application if its permit has expired.
     pub(super) fn expire(&mut self, now: Time, id: u64) -> Option<GroupEvent> {
         let change = self.permit.worker.expire(now, id)?;
         self.apply(now, &change, id)
@@ -129,29 +130,31 @@ impl Exclusive {
     /// Stops waiting for a confirmation that cannot come. With `has_stopped`, the keys that the leave
     /// has removed move immediately. Otherwise they move when the permit expires.
     pub(super) fn end_wait(&mut self, has_stopped: bool) {
-        if self.stop_deadline.take().is_some() && has_stopped && !self.was_stopping {
+        let was_leaving = self.stop_deadline.take().is_some();
+        // `has_stopped` covers only the keys that the leave has removed, not work that was stopping before.
+        if was_leaving && has_stopped && !self.was_stopping {
             self.permit.worker.stopped_all();
         }
     }
 
-    /// Returns whether the program wants keys and can work on them.
+    /// Returns whether the application wants keys and can work on them.
     pub(super) const fn is_ready(&self) -> bool {
         self.weight > 0 && self.hangs_since.is_none()
     }
 
-    /// Returns the grant under which the program may work on a key at this moment.
+    /// Returns the grant under which the application may work on a key at this moment.
     pub(super) fn grant_of(&self, now: Time, hash: u32) -> Option<&KeyGrant> {
         let grant = self.grants.iter().find(|grant| grant.keys.contains(hash));
         grant.filter(|_| self.permit.worker.may_work(now, hash))
     }
 
-    /// Returns the number for writes about a key, or `None` if the program must not work on it.
+    /// Returns the number for writes about a key, or `None` if the application must not work on it.
     pub(super) fn fence(&self, now: Time, key: &str) -> Option<u64> {
-        let place = self.keys.binary_search_by(|(it, _)| (**it).cmp(key)).ok()?;
+        let place = self.keys.binary_search_by(|(listed, _)| (**listed).cmp(key)).ok()?;
         self.grant_of(now, self.keys.get(place)?.1).map(|grant| grant.version)
     }
 
-    /// Returns the question for the leader of `term`. `is_paused` says that the program has failed.
+    /// Returns the request for the leader of `term`. `is_paused` says that the application has failed.
     pub(super) fn ask(
         &mut self,
         ctx: &mut Context,
@@ -164,7 +167,7 @@ impl Exclusive {
         self.permit.ask(ctx, now, term, offer)
     }
 
-    /// Handles an answer of the leader. `is_paused` says that the program has failed.
+    /// Handles a response of the leader. `is_paused` says that the application has failed.
     pub(super) fn on_answer(
         &mut self,
         ctx: &mut Context,
@@ -177,13 +180,13 @@ impl Exclusive {
         if self.is_ready() && !is_paused {
             return self.apply(now, &change, id);
         }
-        // A late answer to an earlier question. The program has no keys, and does not learn of these.
+        // A late response to an earlier request. The application has no keys, and does not learn of these.
         self.permit.worker.release(id);
         self.permit.worker.stopped(id);
         None
     }
 
-    /// The program has confirmed the event with this id.
+    /// Handles the application's confirmation of the event with this id, and reports it to the leader.
     pub(super) fn stopped(&mut self, ctx: &mut Context, now: Time, id: u64) {
         self.watchdog.confirm(now, id);
         if self.permit.worker.stopped(id) {
@@ -191,8 +194,8 @@ impl Exclusive {
         }
     }
 
-    /// Decides whether the program hangs. Returns whether that has changed.
-    pub(super) fn check_program(&mut self, ctx: &mut Context, now: Time, group: &str) -> bool {
+    /// Decides whether the application hangs. Returns whether that has changed.
+    pub(super) fn check_application(&mut self, ctx: &mut Context, now: Time, group: &str) -> bool {
         let timeout = ctx.work_timeout();
         let Some(since) = self.hangs_since else {
             let Some(complaint) = self.watchdog.complaint(now, timeout) else { return false };
@@ -204,19 +207,19 @@ impl Exclusive {
             self.hangs_since = Some(now);
             return true;
         };
+        let own_stop_time = PermitTimes::of(ctx, self.permit.has_arbiter).stop_time();
+        let stop_time = self.permit.grace().max(own_stop_time);
         if self.watchdog.is_satisfied() {
             ctx.info(format!("this program works in the group {group:?} again"));
             self.hangs_since = None;
-        } else if now
-            >= since
-                + self.permit.grace().max(PermitTimes::of(ctx, self.permit.has_arbiter).stop_time())
-        {
+        } else if now >= since + stop_time {
             self.permit.worker.stopped_all(); // as after the end of a permit
         }
         self.hangs_since.is_none()
     }
 
-    /// Returns the event that reports a change, or `None` if it affects no key.
+    /// Updates the grants after a change. Returns the event that reports it, or `None` if it affects no
+    /// listed key.
     fn apply(&mut self, now: Time, change: &Change, id: u64) -> Option<GroupEvent> {
         self.grants.iter_mut().for_each(|grant| grant.keys = grant.keys.without(&change.removed));
         let version = self.permit.worker.version();
@@ -229,6 +232,8 @@ impl Exclusive {
         self.event(now, id, keys_in(&change.added), keys_in(&change.removed))
     }
 
+    /// Returns the event about these keys, or `None` if there are none. The watchdog expects a confirmation
+    /// of removed keys.
     fn event(
         &mut self,
         now: Time,
@@ -237,7 +242,7 @@ impl Exclusive {
         removed: Arc<[Arc<str>]>,
     ) -> Option<GroupEvent> {
         if removed.is_empty() {
-            self.permit.worker.stopped(id); // the program has nothing to stop
+            self.permit.worker.stopped(id); // the application has nothing to stop
         } else {
             self.watchdog.expect(now, id);
         }

@@ -35,8 +35,8 @@ impl Work {
         known: &[u64],
     ) -> Vec<Statement> {
         let groups = self.groups.values().filter(|group| is_wanted(&group.name));
-        let shares = groups.filter_map(|it| {
-            Some((Arc::clone(&it.name), Fact::Share(it.report_share(now, known)?)))
+        let shares = groups.filter_map(|group| {
+            Some((Arc::clone(&group.name), Fact::Share(group.report_share(now, known)?)))
         });
         shares.chain(self.own_job_facts(now).filter(|(name, _)| is_wanted(name))).collect()
     }
@@ -50,7 +50,7 @@ impl Work {
 
     /// Returns the keys of a group that have these hashes, in the same order.
     pub(crate) fn keys_with_hashes(&self, now: Time, group: &str, hashes: &[u64]) -> Vec<Arc<str>> {
-        let Some(group) = self.groups.values().find(|it| *it.name == *group) else {
+        let Some(group) = self.groups.values().find(|keys| *keys.name == *group) else {
             return Vec::new();
         };
         let mut keys: Vec<_> = group.listed_keys(now).map(|(hash, key, _)| (hash, key)).collect();
@@ -69,10 +69,11 @@ impl Work {
     pub(crate) fn own_gauges(&self, now: Time) -> WorkGauges {
         let mut gauges = WorkGauges::default();
         for group in self.groups.values().filter(|group| group.listed_keys(now).next().is_some()) {
-            let count = |(all, held), (.., it): (_, _, Option<Held>)| {
-                (all + 1, held + u64::from(it.is_some()))
-            };
-            let (listed, held) = group.listed_keys(now).fold((0, 0), count);
+            let (mut listed, mut held) = (0, 0);
+            for (.., hold) in group.listed_keys(now) {
+                listed += 1;
+                held += u64::from(hold.is_some());
+            }
             gauges.keys_listed.push((Arc::clone(&group.name), listed));
             gauges.keys_held.push((Arc::clone(&group.name), held));
         }
@@ -91,11 +92,14 @@ impl Work {
         let facts = self.leader.assigners().filter_map(|(name, assigner)| {
             let job = job_of(name);
             let name = Some(job.unwrap_or(name)).filter(|name| is_wanted(name))?;
-            let records = assigner.workers().map(|(_, it)| it).filter(|it| now < it.until);
-            let is_candidate =
-                |it: &Record| it.offer.weight > 0 && silence(now, assigner, it).is_none();
             let records =
-                records.filter(|it| !it.held.is_empty() || job.is_some() && is_candidate(it));
+                assigner.workers().map(|(_, record)| record).filter(|record| now < record.until);
+            let is_candidate = |record: &Record| {
+                record.offer.weight > 0 && silence(now, assigner, record).is_none()
+            };
+            let records = records.filter(|record| {
+                !record.held.is_empty() || (job.is_some() && is_candidate(record))
+            });
             let permits = records.map(|record| Permit {
                 member: Arc::clone(&record.name),
                 silent_millis: silence(now, assigner, record).map_or(0, whole_millis),
@@ -103,6 +107,7 @@ impl Work {
                 held: bitmap(&record.held),
                 stopping: bitmap(&record.held.without(&record.told.1)),
             });
+            // 0 means that the leader does not wait, so a rest below a millisecond is rounded up.
             let wait_millis =
                 assigner.waits_until(now).map_or(0, |end| whole_millis(end.since(now)).max(1));
             let assigning = Assigning { wait_millis, permits: permits.collect() };
@@ -137,17 +142,24 @@ impl Work {
     /// Returns what the leader's table shows of each group and job that has workers.
     pub(crate) fn coverages(&self, ctx: &Context, now: Time) -> Vec<(WorkSubject, Coverage)> {
         let coverages = self.leader.assigners().filter_map(|(name, assigner)| {
-            let records = assigner.workers().map(|(_, it)| it).filter(|it| now < it.until);
-            let heard = records.clone().filter(|record| silence(now, assigner, record).is_none());
+            let records =
+                assigner.workers().map(|(_, record)| record).filter(|record| now < record.until);
+            let responsive =
+                records.clone().filter(|record| silence(now, assigner, record).is_none());
             if let Some(job) = job_of(name) {
-                heard.clone().find(|record| record.offer.weight > 0)?;
-                let is_idle = heard.clone().all(|record| record.told.1.is_empty());
+                if !responsive.clone().any(|record| record.offer.weight > 0) {
+                    return None; // no member wants the job
+                }
+                let is_idle = responsive.clone().all(|record| record.told.1.is_empty());
                 let coverage = Coverage { idle_slots: is_idle.into(), may_be_idle: is_idle };
                 return Some((WorkSubject::Job(job.into()), coverage));
             }
-            records.clone().next()?;
+            if records.clone().count() == 0 {
+                return None;
+            }
             let worked = |record: &Record| record.told.1.without(&record.offer.declined);
-            let idle = heard.fold(KeySet::of_slots(0..SLOTS), |idle, it| idle.without(&worked(it)));
+            let idle = responsive
+                .fold(KeySet::of_slots(0..SLOTS), |idle, record| idle.without(&worked(record)));
             // The table does not show the keys that only a worker without weight lists, nor those that
             // a worker cannot decline.
             let hides_keys = |Record { offer, .. }: &Record| {
@@ -165,7 +177,7 @@ impl Work {
 }
 
 impl GroupKeys {
-    /// Returns the keys that the program lists, each with its hash and with this node's hold on it.
+    /// Returns the keys that the application lists, each with its hash and with this node's hold on it.
     fn listed_keys(&self, now: Time) -> impl Iterator<Item = (u64, &Arc<str>, Option<Held>)> {
         let exclusive = self.exclusive.iter().flat_map(move |work| {
             work.keys.iter().map(move |(key, hash)| {
@@ -176,14 +188,16 @@ impl GroupKeys {
         let shared = self.sharing.iter().filter(|_| self.exclusive.is_none());
         let shared = shared.flat_map(|sharing| sharing.keys());
         let keys = exclusive
-            .chain(shared.map(move |(key, since)| (key, since.map(|it| held(now, 0, it)))));
+            .chain(shared.map(move |(key, since)| (key, since.map(|since| held(now, 0, since)))));
+        // The hashes are in the order of the keys.
         let hashes = self.lists().into_iter().flat_map(|lists| lists.hashes());
         hashes.zip(keys).map(|(hash, (key, held))| (*hash, key, held))
     }
 
-    /// Returns this node's part in the work, or `None` if its program lists no keys.
+    /// Returns this node's part in the work, or `None` if its application lists no keys.
     fn report_share(&self, now: Time, known: &[u64]) -> Option<Share> {
-        let hashes = self.lists().map(|lists| lists.hashes()).filter(|it| !it.is_empty())?;
+        let hashes =
+            self.lists().map(|lists| lists.hashes()).filter(|hashes| !hashes.is_empty())?;
         let digest = digest(hashes);
         let mut listed = if known.contains(&digest) { Vec::new() } else { hashes.to_vec() };
         listed.compact_sort();
@@ -210,12 +224,13 @@ fn has_too_many_lists(ctx: &Context, group: &str) -> bool {
     are_too_many_lists(lists.collect::<PagedSet<_>>().len())
 }
 
-/// Returns the time since the last question of a worker, if it has missed one.
+/// Returns the time since the last request of a worker, if it has missed one.
 fn silence(now: Time, assigner: &Assigner, record: &Record) -> Option<Duration> {
     let silence = assigner.tenure().hold.saturating_sub(record.until.since(now));
     (silence > assigner.tenure().permit / 4).then_some(silence)
 }
 
+/// Returns the token and the age of this node's tenure of a job, or `None` if it does not hold the job now.
 fn held_job(job: &Job, now: Time) -> Option<Held> {
     let (term, since) = job.tenure.filter(|_| now < job.until())?;
     Some(held(now, term, since))

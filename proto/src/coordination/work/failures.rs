@@ -1,4 +1,4 @@
-//! Programs that cannot do their work: they give their keys back, and take part again after a pause.
+//! Applications that cannot do their work: they give their keys back, and take part again after a pause.
 
 use std::collections::VecDeque;
 use std::time::Duration;
@@ -10,10 +10,10 @@ const MIN_PAUSE: Duration = Duration::from_secs(5);
 const MAX_PAUSE: Duration = Duration::from_secs(60);
 /// After this time without a failure, the pauses begin with the shortest one again.
 const RECOVERY: Duration = Duration::from_secs(60);
-/// Number of events about work whose failure a program can report.
+/// Number of events about work whose failure an application can report.
 const MAX_EVENTS: usize = 256;
 
-/// The failures of a program to do the work of one group.
+/// The failures of an application to do the work of one group.
 #[derive(Debug, Default)]
 pub(super) struct Failures {
     /// Ids of the last events about work.
@@ -24,7 +24,7 @@ pub(super) struct Failures {
 }
 
 impl Failures {
-    /// Whether the program takes no keys at the moment.
+    /// Whether the application takes no keys at the moment.
     pub(super) fn is_paused(&self) -> bool {
         self.is_paused
     }

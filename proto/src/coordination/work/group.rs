@@ -41,6 +41,7 @@ impl GroupKeys {
         let is_idle = |work: &Exclusive| !work.is_ready() || self.failures.is_paused();
         let lists = self.lists().filter(|_| !self.exclusive.as_ref().is_some_and(is_idle));
         let weight = self.own_weight();
+        // A published weight means `share`, so exclusive work has a flag instead.
         let is_exclusive = weight == 0 && self.exclusive.is_some();
         Role {
             weight,
@@ -85,7 +86,10 @@ impl GroupKeys {
         ctx: &mut Context,
         Moves { gained, lost }: Moves,
     ) -> Option<u64> {
-        let id = (!gained.is_empty() || !lost.is_empty()).then(|| ctx.next_token())?;
+        if gained.is_empty() && lost.is_empty() {
+            return None;
+        }
+        let id = ctx.next_token();
         self.report(ctx, Some(GroupEvent::Work { id, added: gained.into(), removed: lost.into() }));
         Some(id)
     }
@@ -111,8 +115,10 @@ impl GroupKeys {
 impl GroupSharing for GroupKeys {
     fn stop(&mut self, ctx: &mut Context, now: Time) {
         self.weight = 0;
-        if !std::mem::replace(&mut self.is_leaving, true) {
-            self.exclusive.iter_mut().for_each(|work| work.leave(ctx, now));
+        // A second call must not extend the deadline for stopping.
+        let was_leaving = std::mem::replace(&mut self.is_leaving, true);
+        if !was_leaving && let Some(work) = &mut self.exclusive {
+            work.leave(ctx, now);
         }
         self.take_keys(ctx, now);
     }

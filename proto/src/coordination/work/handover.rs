@@ -1,4 +1,4 @@
-//! The handover note: what the next leader must know to assign exclusive work at once.
+//! The handover note: what the next leader must know to assign exclusive work immediately.
 //!
 //! The note lists the workers that may hold permits. Each of them reports its keys to the next leader
 //! itself, so the note need not have them.
@@ -7,7 +7,7 @@
 //!   hold permits, and how long it would still have waited itself. The voters attach the note to
 //!   their promises. The successor uses it if a majority knows that tenure and no later term. It
 //!   then waits only until each listed worker has reported, or its permit has expired.
-//! - A worker that has reported to a new leader ignores late answers of the old one.
+//! - A worker that has reported to a new leader ignores late responses of the old one.
 //! - A note has room for about 170 holders, counted once for each group and job. The successor
 //!   waits for the permits of groups that do not fit.
 //! - A voter that restarts with a shorter lease attaches the time until the longer permits have
@@ -23,7 +23,7 @@ const MAX_BYTES: usize = 900;
 /// Stands for the holders of a group that has too many for a note. No member has this short id, so
 /// the next leader waits until all of their permits have expired.
 pub(super) const UNKNOWN: u32 = 0;
-/// Number of equal parts of the longest time in which a note states the others.
+/// A note states each holder's time as a fraction of the longest one, with this denominator.
 const PARTS: u32 = 255;
 /// Sizes of term and times, of a group without its holders, and of a holder.
 const HEAD_BYTES: usize = 16;
@@ -48,6 +48,7 @@ pub(super) struct Note {
     pub(super) is_for_locks: bool,
 }
 
+/// Returns the hash under which a note lists a group or job.
 pub(super) fn name_hash(name: &str) -> u64 {
     score(name.as_bytes(), "")
 }
@@ -76,6 +77,7 @@ impl Note {
             bytes.push(u8::try_from(holders.len()).unwrap_or(u8::MAX));
             for (id, until) in holders {
                 let parts = u64::from(millis(until.since(now))) * u64::from(PARTS);
+                // Rounded down, the next leader could move keys while this permit is still valid.
                 let parts = parts.div_ceil(longest.max(1).into());
                 bytes.extend(id.to_le_bytes());
                 bytes.push(u8::try_from(parts).unwrap_or(u8::MAX));
@@ -90,14 +92,20 @@ impl Note {
         let end = |holders: &Holders| holders.iter().map(|(_, until)| *until).max();
         self.groups.retain(|(_, holders)| !holders.is_empty());
         loop {
-            let sizes = self.groups.iter().map(|(_, it)| GROUP_BYTES + HOLDER_BYTES * it.len());
+            let sizes =
+                self.groups.iter().map(|(_, holders)| GROUP_BYTES + HOLDER_BYTES * holders.len());
             if HEAD_BYTES + sizes.sum::<usize>() + usize::from(self.is_for_locks) <= MAX_BYTES {
                 return;
             }
-            let largest = self.groups.iter_mut().map(|(_, it)| it).max_by_key(|it| it.len());
+            let largest = self
+                .groups
+                .iter_mut()
+                .map(|(_, holders)| holders)
+                .max_by_key(|holders| holders.len());
             if let Some(holders) = largest.filter(|holders| holders.len() > 1) {
                 *holders = end(holders).map(|until| (UNKNOWN, until)).into_iter().collect();
             } else {
+                // Even one entry for each group is too much, so the next leader waits for all permits.
                 let ends = self.groups.drain(..).filter_map(|(_, holders)| end(&holders));
                 self.ready = ends.fold(self.ready, Time::max);
             }
@@ -107,6 +115,7 @@ impl Note {
     /// Decodes a note. Its durations count from `now`, which is later than the end of the tenure.
     pub(super) fn from_bytes(now: Time, mut bytes: &[u8]) -> Option<Self> {
         let duration = |bytes| Duration::from_millis(u32::from_le_bytes(bytes).into());
+        // Skips the term, which `term_of_note` reads.
         take::<8>(&mut bytes)?;
         let (ready, longest) = (duration(take(&mut bytes)?), duration(take(&mut bytes)?));
         let mut note = Self { ready: now + ready, ..Self::default() };
@@ -123,10 +132,12 @@ impl Note {
     }
 }
 
+/// Removes `N` bytes from the front, or returns `None` if there are fewer.
 fn take<const N: usize>(bytes: &mut &[u8]) -> Option<[u8; N]> {
     bytes.split_off(..N)?.try_into().ok()
 }
 
+/// Converts to milliseconds, rounded up.
 fn millis(duration: Duration) -> u32 {
     u32::try_from(duration.as_micros().div_ceil(1000)).unwrap_or(u32::MAX)
 }

@@ -28,6 +28,7 @@ pub(super) struct JobLock {
 }
 
 impl JobLock {
+    /// Returns the end of the lock's lease, or zero if this node does not hold the lock.
     pub(super) fn until(&self) -> Time {
         self.held.map_or(Time::ZERO, |held| held.until)
     }
@@ -55,6 +56,7 @@ impl JobLock {
         self.end_released(tasks, io);
     }
 
+    /// Ends the call that `release` has given up.
     fn end_released(&mut self, tasks: &mut Tasks, io: &mut TaskIo<'_>) {
         if let Some(id) = self.released.take() {
             tasks.remove(io, id);
@@ -100,6 +102,7 @@ impl JobLock {
         }
     }
 
+    /// Returns what this lock needs from the arbiter's record `leader`.
     pub(super) const fn interest(&self) -> Interest {
         match (self.held, self.call) {
             (Some(held), _) => Interest::Starting(held.since),

@@ -36,12 +36,12 @@ pub(crate) fn job_of(name: &str) -> Option<&str> {
     name.strip_prefix(MARK)
 }
 
-/// Returns whether a question to the leader can have this name.
+/// Returns whether a request to the leader can have this name.
 pub(super) fn is_valid_work_name(name: &str) -> bool {
     is_valid_group_name(job_of(name).unwrap_or(name))
 }
 
-/// A job that the program waits for or holds.
+/// A job that the application waits for or holds.
 pub(super) struct Job {
     /// Its name, with the [`MARK`].
     pub(super) name: Arc<str>,
@@ -72,8 +72,11 @@ impl Job {
     pub(super) fn until(&self) -> Time {
         let leased = self.lease.as_ref().map_or(Time::ZERO, Lessee::held_until);
         let permitted = if self.has_key() { self.permit.worker.until() } else { Time::ZERO };
+        // The lock counts together with a permit, or alone while the arbiter's record allows that.
         let locked = self.lock.until().min(permitted.max(self.cleared_until));
-        permitted.min(leased.max(self.unleased_until)).max(locked)
+        // A permit counts together with a lease from the voters, unless the leader required none.
+        let by_permit = permitted.min(leased.max(self.unleased_until));
+        by_permit.max(locked)
     }
 
     /// Returns whether the leader has chosen this node.
@@ -88,7 +91,8 @@ impl Job {
             return self.end_tenure(ctx, out, now);
         }
         self.unleased_until = Time::ZERO;
-        if !self.permit.worker.release(0).removed.is_empty() {
+        let had_key = !self.permit.worker.release(0).removed.is_empty();
+        if had_key {
             self.permit.hurry(ctx, now);
         }
         if self.stopping.is_none() {
@@ -96,6 +100,7 @@ impl Job {
         }
     }
 
+    /// Reports the term and the end of the tenure, or that there is none.
     fn report(&self, out: &mut WorkOutputs) {
         let lease = self.tenure.map(|(term, _)| (term, self.until()));
         out.report_job(job_of(&self.name).unwrap_or_default().into(), lease);
@@ -112,6 +117,7 @@ impl Job {
         } else if had_key {
             self.permit.hurry(ctx, now);
         }
+        // While the work is stopping, the permit and the lease keep other nodes from the job.
         if self.stopping.is_none() {
             self.permit.worker.stopped_all();
             self.release_lease(ctx, now);
@@ -127,6 +133,7 @@ impl Job {
         }
     }
 
+    /// Gives up the lock and the lease from the voters. The timer sends the releases.
     fn release_lease(&mut self, ctx: &mut Context, now: Time) {
         if self.lock.release() {
             ctx.timers.arm(now, CoordinationTimer::JobLeases);
@@ -137,11 +144,13 @@ impl Job {
         }
     }
 
+    /// Returns the release of the lease if it has not been sent yet.
     fn take_release(&mut self) -> Option<JobLeaseRow> {
         let version = self.released.take()?;
         Some(JobLeaseRow { job: name_hash(&self.name), version, intent: Intent::Release })
     }
 
+    /// Ends the tenure, the nomination or the permit if it has expired.
     fn expire(&mut self, ctx: &mut Context, out: &mut WorkOutputs, now: Time) {
         let has_expired = match self.tenure {
             Some(_) => now >= self.until(),
@@ -154,7 +163,7 @@ impl Job {
         }
     }
 
-    /// Ends a tenure whose permit has expired, and returns the question for the leader of `term`.
+    /// Ends a tenure whose permit has expired, and returns the request for the leader of `term`.
     pub(super) fn ask(
         &mut self,
         ctx: &mut Context,
@@ -166,6 +175,8 @@ impl Job {
         self.permit.ask(ctx, now, term, Offer { weight: 1, ..Offer::default() })
     }
 
+    /// Handles a response of the leader. It can begin, extend or end the tenure, or nominate this node for a
+    /// lease or a lock.
     pub(super) fn on_answer(
         &mut self,
         ctx: &mut Context,
@@ -183,7 +194,9 @@ impl Job {
         self.permit.on_answer(ctx, now, answer, 0);
         self.answered_at = now;
         self.needs_lock = self.permit.has_arbiter && response.needs_lease;
-        response.exited.iter().for_each(|id| _ = ctx.note_exit(*id));
+        for id in response.exited.iter() {
+            ctx.note_exit(*id);
+        }
         // A leader without job leases takes a nomination for a tenure, although another node may hold the job.
         let is_mistaken = is_nominated && self.tenure.is_none() && !response.needs_lease;
         if is_mistaken {
@@ -231,8 +244,11 @@ impl Job {
         let is_alone = view.policy.lacks_peers || now >= self.answered_at + io.ctx.lease();
         let is_cleared = now < self.cleared_until && matches!(view.tokens, TokenSource::Lock(_));
         let is_working = self.tenure.is_some() || self.stopping.is_some();
-        let is_wanted = (self.needs_lock && self.has_key())
-            || if is_working { self.lock.held.is_some() } else { is_alone && is_cleared };
+        let is_nominated = self.needs_lock && self.has_key();
+        // Without a nomination, running work keeps its lock, and a candidate that no leader serves requests it.
+        let is_wanted_anyway =
+            if is_working { self.lock.held.is_some() } else { is_alone && is_cleared };
+        let is_wanted = is_nominated || is_wanted_anyway;
         self.lock.update(tasks, io, job_of(&self.name).unwrap_or_default(), is_wanted);
         if !is_working {
             self.begin_under_lock(tasks, io, out, view);
@@ -243,6 +259,8 @@ impl Job {
         self.lock.interest().max(if is_alone { Interest::Waiting } else { Interest::None })
     }
 
+    /// Begins a tenure if this node has the lock and a token for it. Without a token, it gives the lock up
+    /// and retries later.
     fn begin_under_lock(
         &mut self,
         tasks: &mut Tasks,
@@ -275,7 +293,7 @@ pub(crate) struct Jobs {
     jobs: SortedMap<u64, Job>,
     /// The releases of jobs that this node no longer wants, until the timer of the leases takes them.
     dropped_leases: Vec<JobLeaseRow>,
-    /// The same for their locks.
+    /// The calls for the locks of those jobs, until `update_locks` ends them.
     dropped_locks: Vec<RunId>,
     /// Whether a lost job stays with this node until the application resigns it.
     pub(crate) confirms: bool,
@@ -300,6 +318,7 @@ impl Jobs {
         self.jobs.iter().find(|(_, job)| job_of(&job.name) == Some(name)).map(|(id, _)| *id)
     }
 
+    /// Makes this node a candidate for a job, unless it is one.
     pub(super) fn want(
         &mut self,
         ctx: &mut Context,
@@ -339,6 +358,7 @@ impl Jobs {
         Ok(())
     }
 
+    /// Ends the candidacy for the job with this name, or for all jobs, and gives back what this node holds.
     pub(super) fn withdraw(
         &mut self,
         ctx: &mut Context,
@@ -348,7 +368,8 @@ impl Jobs {
         name: Option<&str>,
     ) {
         let jobs = self.jobs.iter().filter(|(_, job)| name.is_none() || job_of(&job.name) == name);
-        for id in Vec::from_iter(jobs.map(|(id, _)| *id)) {
+        let ids: Vec<_> = jobs.map(|(id, _)| *id).collect();
+        for id in ids {
             let Some(mut job) = self.jobs.remove(&id) else { continue };
             job.end_tenure(ctx, out, now);
             job.confirm_stop(ctx, now);
@@ -440,9 +461,12 @@ impl Jobs {
                 && name_hash(&job.name) == row.job
         };
         if let Some(job) = self.jobs.values_mut().find(is_named) {
+            // A late grant must not continue a tenure that has expired.
             job.expire(ctx, out, now);
             let before = job.until();
-            job.lease.as_mut().map(count);
+            if let Some(lease) = &mut job.lease {
+                count(lease);
+            }
             job.begin_or_extend(out, now, before);
         }
     }

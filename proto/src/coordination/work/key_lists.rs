@@ -69,6 +69,7 @@ impl KeyLists {
         self.requests = before.requests;
     }
 
+    /// Stores the list of another worker, unless it is known. If there are too many, drops the oldest one.
     fn add(&mut self, mut hashes: Vec<u64>) {
         let digest = digest(&hashes);
         if digest == self.digest || self.find(digest).is_some() {
@@ -87,8 +88,8 @@ impl KeyLists {
         digest.filter(|digest| self.find(*digest).is_some())
     }
 
-    /// Returns whether a worker with the list of this digest has each key of this node. `None` if it has
-    /// all of them, or if its list is unknown.
+    /// Returns, for each key of this node, whether the list with this digest has it. Returns `None` if that
+    /// list is this node's own, or unknown.
     pub(super) fn find(&self, digest: u32) -> Option<&[bool]> {
         self.others.iter().find(|list| list.digest == digest).map(|list| &*list.has)
     }
@@ -97,7 +98,8 @@ impl KeyLists {
     /// digests: a slot if one of them has more keys in it and lacks none, and otherwise the single keys
     /// that this node does not list.
     fn declined(&self, present: &[u32]) -> KeySet {
-        let others: Vec<_> = self.others.iter().filter(|it| present.contains(&it.digest)).collect();
+        let others: Vec<_> =
+            self.others.iter().filter(|list| present.contains(&list.digest)).collect();
         if others.is_empty() {
             return KeySet::default();
         }
@@ -108,6 +110,8 @@ impl KeyLists {
             let lacking = list.hashes.iter().filter(|hash| own.binary_search(hash).is_err());
             let lacking: Vec<_> = lacking.copied().map(short_hash).collect();
             let only_here = self.own.iter().zip(&list.has).filter(|(_, has)| !**has);
+            // `kept` are the slots in which the other list lacks a key of this node. `richer` are those in
+            // which it has a key that this node lacks.
             let kept = KeySet::of_slots(only_here.map(|(hash, _)| slot_of(short_hash(*hash))));
             let richer = KeySet::of_slots(lacking.iter().copied().map(slot_of));
             slots = slots.union(&richer.without(&kept));
@@ -190,7 +194,7 @@ impl KeyLists {
     }
 }
 
-/// The digest of a list does not depend on the order of its hashes.
+/// Returns the 24-bit digest of a list, which does not depend on the order of its hashes.
 fn digest(hashes: &[u64]) -> u32 {
     let sum = hashes.iter().fold(0_u64, |sum, hash| sum.wrapping_add(*hash));
     let [a, b, c, ..] = sum.to_le_bytes();
@@ -211,6 +215,7 @@ impl GroupKeys {
         requests.unwrap_or_default()
     }
 
+    /// Computes the keys that this node declines, and informs the leader if they have changed.
     fn update_declined(&mut self, ctx: &mut Context, now: Time, members: &[GroupMember]) {
         let Some(work) = &mut self.exclusive else { return };
         let workers = members.iter().filter(|member| member.role.is_exclusive);
@@ -221,7 +226,8 @@ impl GroupKeys {
             declined = declined.union(&work.declined).union(&work.lists.empty_slots());
             declined = if declined.is_small() { declined } else { declined.rounded_down() };
         }
-        if std::mem::replace(&mut work.declined, declined) != work.declined {
+        if work.declined != declined {
+            work.declined = declined;
             work.permit.hurry(ctx, now);
         }
     }

@@ -75,7 +75,8 @@ impl KeySet {
 
     pub(super) fn set_slot(&mut self, slot: u16, is_member: bool) {
         if let Some(word) = self.slots.get_mut(usize::from(slot / 64)) {
-            *word = *word & !(1 << (slot % 64)) | u64::from(is_member) << (slot % 64);
+            let bit = 1 << (slot % 64);
+            *word = if is_member { *word | bit } else { *word & !bit };
         }
     }
 
@@ -109,6 +110,8 @@ impl KeySet {
         self.combine(other, |one, other| one & !other)
     }
 
+    /// Applies a bitwise operation to the slots of both sets, and to each key that is an exception in
+    /// either.
     fn combine(&self, other: &Self, bits: fn(u64, u64) -> u64) -> Self {
         let mut set = Self { slots: self.slots, exceptions: Vec::new() };
         set.slots.iter_mut().zip(other.slots).for_each(|(word, other)| *word = bits(*word, other));
@@ -141,6 +144,8 @@ impl KeySet {
         slots
     }
 
+    /// Returns the set without exceptions. A slot that had one is included if `is_up`, and otherwise left
+    /// out.
     fn rounded(&self, is_up: bool) -> Self {
         let mut set = Self { slots: self.slots, exceptions: Vec::new() };
         self.exceptions.iter().for_each(|hash| set.set_slot(slot_of(*hash), is_up));
@@ -185,6 +190,7 @@ impl KeySet {
             Some(Self::of_keys(hashes.iter().map(|hash| u32::from_le_bytes(*hash))))
         };
         let (singles, lacking) = (list()?, list()?);
+        // The slots were rounded up for sending, so those of the single keys are removed first.
         let set = self.without(&singles.rounded_up()).union(&singles).without(&lacking);
         set.is_small().then_some(set)
     }
@@ -207,7 +213,9 @@ mod tests {
 
     #[test]
     fn union_and_difference_hold_for_each_key() {
-        for (one, other) in all_sets().flat_map(|one| all_sets().map(move |it| (one.clone(), it))) {
+        for (one, other) in
+            all_sets().flat_map(|one| all_sets().map(move |other| (one.clone(), other)))
+        {
             for key in KEYS {
                 let (first, second) = (one.contains(key), other.contains(key));
                 assert_eq!(one.union(&other).contains(key), first || second);

@@ -21,8 +21,9 @@ use crate::wire::Status;
 /// Number of groups and jobs with workers for which a leader assigns work. It ignores others.
 const MAX_GROUPS: usize = 1024;
 /// Time for which a new leader collects candidates for leased jobs, so that it can spread the jobs.
-const GATHERING: Duration = Duration::from_millis(100);
+const GATHERING_TIME: Duration = Duration::from_millis(100);
 
+/// The leader's state for one group or job.
 struct AssignmentTable {
     assigner: Assigner,
     /// The number of holders and the sum of their short ids, as the last note has them.
@@ -88,16 +89,22 @@ impl Leader {
     /// Leaves it to the voters to keep two holders of a job apart. `unleased` is the time for which
     /// permits without a lease can still be valid.
     pub(crate) fn rely_on_job_leases(&mut self, ctx: &mut Context, now: Time, unleased: Duration) {
-        let from = (now + unleased.max(GATHERING)).max(self.nominates_from.unwrap_or_default());
+        let from =
+            (now + unleased.max(GATHERING_TIME)).max(self.nominates_from.unwrap_or_default());
         self.nominates_from = Some(from);
         ctx.timers.arm(from, CoordinationTimer::JobNominations);
     }
 
+    /// Sets whether the permit for a job counts only with its lock. Notes state this, so a change outdates
+    /// them.
     pub(crate) fn require_locks(&mut self, requires: bool) {
-        self.revision +=
-            u64::from(std::mem::replace(&mut self.requires_locks, requires) != requires);
+        if self.requires_locks != requires {
+            self.requires_locks = requires;
+            self.revision += 1;
+        }
     }
 
+    /// Returns whether this is a job whose permit counts only with a lease from the voters or a lock.
     fn is_leased(&self, name: &str) -> bool {
         (self.nominates_from.is_some() || self.requires_locks) && job_of(name).is_some()
     }
@@ -128,11 +135,14 @@ impl Leader {
         Some(self.permits(now)?.into_bytes(now, self.term()?))
     }
 
-    /// Returns a note that holds however late the process `me` ends.
+    /// Returns the note for the last will of the process `me`, which stays true however late that process
+    /// exits.
     pub(crate) fn lasting_note(&self, now: Time, me: u32) -> Option<Vec<u8>> {
         let (mut note, tenure) = (self.permits(now)?, self.tenure?);
         for (_, holders) in &mut note.groups {
             holders.retain(|(id, _)| *id != me);
+            // The leader may renew these permits until it exits. Its successor counts the times from the
+            // receipt.
             holders.iter_mut().for_each(|(_, until)| *until = (*until).max(now + tenure.hold));
         }
         Some(note.into_bytes(now, tenure.term))
@@ -143,11 +153,13 @@ impl Leader {
         Note::default().into_bytes(Time::ZERO, 0)
     }
 
+    /// Returns the permits that can be valid now, or `None` if this node does not lead.
     fn permits(&self, now: Time) -> Option<Note> {
         let mut groups = self.inherited.clone();
         groups.iter_mut().for_each(|(_, holders)| holders.retain(|(_, until)| now < *until));
         let holders = |table: &AssignmentTable| match table.permits_until {
-            Some(until) => Vec::from_iter((now < until).then_some((UNKNOWN, until))),
+            Some(until) if now < until => vec![(UNKNOWN, until)],
+            Some(_) => Vec::new(),
             None => table.assigner.holders(now).collect(),
         };
         groups.extend(self.tables.iter().map(|(name, table)| (name_hash(name), holders(table))));
@@ -164,7 +176,7 @@ impl Leader {
         self.tables.get(name).is_some_and(|table| table.assigner.is_running_out())
     }
 
-    /// Answers the worker with this short id.
+    /// Responds to the worker with this short id.
     pub(crate) fn assign(
         &mut self,
         ctx: &mut Context,
@@ -176,10 +188,12 @@ impl Leader {
         let worker = Arc::clone(&ctx.members.with_short_id(id)?.identity.name);
         let (needs_lease, hold) = (self.is_leased(name), self.tenure?.hold);
         match standing {
+            // This worker would take a nomination for a tenure, although another node may hold the job.
             LeaseStanding::Unleased if needs_lease => {
                 self.warn_of_unleased(ctx, now, &worker);
                 return None;
             }
+            // It could not get the lease, so it is not nominated.
             LeaseStanding::Unreachable if needs_lease => ask.offer.weight = 0,
             LeaseStanding::Unleased
             | LeaseStanding::Unreachable
@@ -189,7 +203,9 @@ impl Leader {
         // The last note may lack this worker, if its permit had expired.
         self.revise(now, name);
         let is_noted = !ctx.exited.contains(&id)
-            && self.table(now, name).is_some_and(|it| it.assigner.on_ask(now, id, &worker, &ask));
+            && self
+                .table(now, name)
+                .is_some_and(|table| table.assigner.on_ask(now, id, &worker, &ask));
         if !is_noted {
             self.warn_of_limit(ctx, now, name, (id, &worker));
         }
@@ -198,17 +214,20 @@ impl Leader {
             let table = self.tables.get_mut(name)?;
             table.permits_until = table.permits_until.map(|until| until.max(now + hold));
             // The holder keeps the job even if another node was nominated while it was silent.
-            match needs_lease && standing == LeaseStanding::Holder {
-                true => table.assigner.renew(id, &ask),
-                false => table.assigner.answer(now, id, &ask, || !is_shared_otherwise(ctx, name)),
+            if needs_lease && standing == LeaseStanding::Holder {
+                table.assigner.renew(id, &ask)
+            } else {
+                table.assigner.answer(now, id, &ask, || !is_shared_otherwise(ctx, name))
             }
         });
         self.revise(now, name);
+        // The nominee need not wait for the lock of a process that has exited.
         let count = if needs_lease && self.requires_locks { MAX_EXITED } else { 0 };
         let exited = ctx.exited.iter().rev().take(count).copied().collect();
-        Some(WorkResponse { assignment: assignment??, needs_lease, exited })
+        Some(WorkResponse { assignment: assignment.flatten()?, needs_lease, exited })
     }
 
+    /// Warns that a worker gets no jobs because it lacks the setting `job_leases`.
     fn warn_of_unleased(&mut self, ctx: &mut Context, now: Time, worker: &str) {
         if !self.requires_locks && self.warnings.take(now) {
             ctx.warn(format!(
@@ -258,19 +277,26 @@ impl Leader {
         self.choose_holders(ctx, now)
     }
 
+    /// Returns the table of a group or job, and creates it if necessary. Returns `None` if this node does
+    /// not lead, has too many tables, or has a term that is too high.
     fn table(&mut self, now: Time, name: &str) -> Option<&mut AssignmentTable> {
         if !self.tables.contains_key(name) {
-            let mut tenure = self.tenure.filter(|_| self.make_room(now))?;
+            let mut tenure = self.tenure.filter(|_| self.make_capacity(now))?;
             let hash = name_hash(name);
             let inherited = self.inherited.extract_if(.., |(group, _)| *group == hash);
             let mut unreported: Holders = inherited.flat_map(|(_, holders)| holders).collect();
             let mut permits_until = None;
             if let Some(from) = self.nominates_from.filter(|_| job_of(name).is_some()) {
-                permits_until = Some(unreported.drain(..).map(|it| it.1).fold(now, Time::max));
+                // The voters keep two holders apart, so the leader does not wait for inherited permits. It only
+                // passes their end on to its successor.
+                permits_until =
+                    Some(unreported.drain(..).map(|(_, until)| until).fold(now, Time::max));
                 // A successor is nominated before the lease of a silent holder expires.
-                (tenure.hold, tenure.ready) = (tenure.permit * 7 / 20, from);
+                tenure.hold = tenure.permit * 7 / 20;
+                tenure.ready = from;
             }
             let count = if job_of(name).is_some() { 1 } else { SLOTS };
+            // The group may have had a table before in this tenure, and its tokens must keep rising.
             let assigner = Assigner::new(tenure, unreported, count)?.above(self.forgotten);
             let table = AssignmentTable { assigner, holders: (0, 0), last: None, permits_until };
             self.tables.insert(name.into(), table);
@@ -278,8 +304,8 @@ impl Leader {
         self.tables.get_mut(name)
     }
 
-    /// Forgets the groups without workers if there are too many. Returns whether another one has room.
-    fn make_room(&mut self, now: Time) -> bool {
+    /// Drops the tables without valid permits if the limit is reached. Returns whether another table fits.
+    fn make_capacity(&mut self, now: Time) -> bool {
         if self.tables.len() >= MAX_GROUPS {
             let forgotten = &mut self.forgotten;
             self.tables.retain(|_, table| {
@@ -314,7 +340,7 @@ impl Leader {
         let holder = holders.min_by_key(|(_, record)| record.told.1.is_empty()).map(|(id, _)| id);
         let chosen = holder.or_else(|| {
             let jobs = self.job_holders(ctx, now);
-            // A candidate that has missed a question may be gone, and the job would wait for it.
+            // A candidate that has missed a request may be gone, and the job would wait for it.
             let tenure = table.assigner.tenure();
             let recent = now + tenure.hold - tenure.permit / 6;
             let candidates = waiting.filter(|(_, record)| record.until >= recent);
@@ -350,7 +376,7 @@ fn host_of(ctx: &Context, id: u32) -> Option<IpAddr> {
 /// Returns whether a member works on the keys of this group with `share`.
 fn is_shared_otherwise(ctx: &Context, name: &str) -> bool {
     let mut entries = ctx.members.iter().filter(|(_, member)| member.is_healthy());
-    entries.any(|(id, _)| ctx.roles_of(id).get(name).is_some_and(|it| it.weight > 0))
+    entries.any(|(id, _)| ctx.roles_of(id).get(name).is_some_and(|role| role.weight > 0))
 }
 
 #[cfg(test)]
@@ -366,13 +392,13 @@ mod tests {
         Time(seconds * 1_000_000)
     }
 
-    /// Lets the leader's own node ask. Returns the version of the answer.
+    /// Lets the leader's own node ask. Returns the version of the response.
     fn ask(leader: &mut Leader, ctx: &mut Context, now: Time, name: &str) -> Option<u64> {
         let offer = Offer { weight: 1, ..Offer::default() };
         let (keys, stopping, term) = (KeySet::default(), KeySet::default(), leader.term()?);
         let ask = Ask { sent: now, term, version: 0, offer, keys, stopping };
         let (id, request) = (ctx.short_id(), WorkRequest { ask, standing: LeaseStanding::Ready });
-        leader.assign(ctx, now, id, name, request).map(|it| it.assignment.version)
+        leader.assign(ctx, now, id, name, request).map(|response| response.assignment.version)
     }
 
     #[test]
@@ -386,7 +412,7 @@ mod tests {
             assert_eq!(ask(&mut leader, &mut ctx, at(1), "more"), None, "all groups have a worker");
         }
         let is_warning =
-            |it: &&Notice| matches!(it, Notice::Log(_, line) if line.contains("\"more\""));
+            |notice: &&Notice| matches!(notice, Notice::Log(_, line) if line.contains("\"more\""));
         assert_eq!(ctx.notices.iter().filter(is_warning).count(), 1);
         let first = ask(&mut leader, &mut ctx, at(8), "group-0").expect("an answer");
         assert!(first > 5 << 18, "the worker gets keys");

@@ -35,10 +35,11 @@ impl Work {
         self.permits().map(|(name, _)| name_hash(name)).collect()
     }
 
-    /// Returns when the program has certainly stopped to work if no permit is renewed.
+    /// Returns when the application has certainly stopped working if no permit is renewed.
     pub(crate) fn work_ends(&mut self) -> Time {
         let permits = self.permits().map(|(_, permit)| &*permit);
-        let in_use = permits.filter(|it| !it.worker.keys().is_empty() || !it.worker.has_stopped());
+        let in_use = permits
+            .filter(|permit| !permit.worker.keys().is_empty() || !permit.worker.has_stopped());
         in_use.map(|permit| permit.forgotten()).max().unwrap_or(Time::ZERO)
     }
 }

@@ -11,13 +11,13 @@ use crate::membership::roles::{GroupMember, Role};
 use crate::time::Time;
 use crate::timers::{CoordinationTimer, MessagingTimer};
 
-/// Time that a program has to stop its work. It can confirm the event earlier, as `serve` does.
+/// Time that an application has to stop its work. It can confirm the event earlier, as `serve` does.
 const STOP_TIME: Duration = Duration::from_secs(5);
 
 /// The state of a member that uses `share` while another one works exclusively.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) enum Yielding {
-    /// The program is stopping its work, which the event with this id has taken away.
+    /// The application is stopping its work, which the event with this id has taken away.
     Stopping(u64, Time),
     Stopped,
 }
@@ -63,6 +63,7 @@ impl GroupKeys {
         }
     }
 
+    /// Takes the keys of `share` from the application, because `rival` works exclusively.
     fn begin_yielding(&mut self, ctx: &mut Context, now: Time, rival: MemberId) {
         ctx.warn(format!(
             "{} calls share_exclusively in the group {:?}, and this program calls share: it gets no \
@@ -77,7 +78,7 @@ impl GroupKeys {
         ctx.timers.arm(now, MessagingTimer::GroupEntries);
     }
 
-    /// Publishes that this node has no keys, if the program has confirmed the event that took them away.
+    /// Publishes that this node has no keys, if the application has confirmed the event that took them away.
     pub(super) fn on_yielded(&mut self, ctx: &mut Context, now: Time, event: u64) {
         if matches!(self.yielding, Some(Yielding::Stopping(expected, _)) if expected == event) {
             self.yielding = Some(Yielding::Stopped);

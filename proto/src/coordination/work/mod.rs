@@ -175,7 +175,9 @@ impl Work {
         self.groups.values_mut().for_each(|group| group.on_stopped(ctx, now, event));
         self.departures.stopped(ctx, now, event);
         let mut groups = self.groups.values_mut();
-        if let Some((group, reason)) = groups.find(|it| it.failures.has_event(event)).zip(failure) {
+        if let Some((group, reason)) =
+            groups.find(|group| group.failures.has_event(event)).zip(failure)
+        {
             group.on_failure(ctx, now, reason);
         }
     }
@@ -214,9 +216,12 @@ impl Work {
         self.departures.is_awaited(now)
     }
 
+    /// Returns all permits of this node with their names: of groups, of jobs, and those that it is giving
+    /// back.
     fn permits(&mut self) -> impl Iterator<Item = (&str, &mut PermitRenewal)> {
         let groups = self.groups.values_mut();
-        let groups = groups.filter_map(|it| Some((&*it.name, &mut it.exclusive.as_mut()?.permit)));
+        let groups =
+            groups.filter_map(|group| Some((&*group.name, &mut group.exclusive.as_mut()?.permit)));
         let jobs = self.jobs.iter_mut().map(|job| (&*job.name, &mut job.permit));
         groups.chain(jobs).chain(self.departures.permits())
     }

@@ -10,11 +10,11 @@ use crate::support::retransmit::Retransmit;
 use crate::time::Time;
 use crate::timers::CoordinationTimer;
 
-/// Number of questions for the duration of a permit.
+/// Number of requests for the duration of a permit.
 const RENEWALS: u32 = 8;
-/// Number of questions for one renewal while no answer comes.
+/// Number of requests for one renewal while no response comes.
 const TRIES: u32 = 4;
-/// Time after which an urgent question is first retransmitted.
+/// Time after which an urgent request is first retransmitted.
 const FIRST_RESEND: Duration = Duration::from_millis(50);
 
 /// A worker, and the timer that renews its permit.
@@ -24,7 +24,7 @@ pub(super) struct PermitRenewal {
     timer: CoordinationTimer,
     /// Duration of the last permit, as the leader has stated it.
     length: Duration,
-    /// Since when the leader has not confirmed a change, and the timer of the question.
+    /// Since when the leader has not confirmed a change, and the timer of the request.
     urgent: Option<(Time, Retransmit)>,
 }
 
@@ -48,7 +48,7 @@ impl PermitRenewal {
         self.hurry(ctx, now);
     }
 
-    /// Returns the time that a program has to stop its work after the end of a permit.
+    /// Returns the time that an application has to stop its work after the end of a permit.
     pub(super) fn grace(&self) -> Duration {
         stop_time_after(self.length)
     }
@@ -58,8 +58,9 @@ impl PermitRenewal {
         self.worker.asked() + self.length + self.grace()
     }
 
-    /// Asks the leader at once, and repeats the question until an answer comes.
+    /// Asks the leader immediately, and repeats the request until a response comes.
     pub(super) fn hurry(&mut self, ctx: &mut Context, now: Time) {
+        // The time of a request identifies it, so no two may have the same.
         let at = now.max(self.worker.asked() + Duration::from_micros(1));
         self.urgent = Some((at, Retransmit::doubling(FIRST_RESEND, Duration::MAX)));
         ctx.timers.arm(at, self.timer);
@@ -70,7 +71,7 @@ impl PermitRenewal {
         self.urgent.is_none() && self.worker.keys().is_empty() && self.worker.has_stopped()
     }
 
-    /// Returns the question for the leader of `term`, or `None` if there is no leader. Sets the timer
+    /// Returns the request for the leader of `term`, or `None` if there is no leader. Sets the timer
     /// for the next one.
     pub(super) fn ask(
         &mut self,
@@ -79,12 +80,14 @@ impl PermitRenewal {
         term: Option<u64>,
         mut offer: Offer,
     ) -> Option<Ask> {
-        // An answer sets the timer again, so this is the time after which the question counts as lost.
-        let mut interval = self.length / RENEWALS / if term.is_some() { TRIES } else { 1 };
+        // A response sets the timer again, so this is the time after which the request counts as lost.
+        let tries = if term.is_some() { TRIES } else { 1 };
+        let mut interval = self.length / RENEWALS / tries;
         if let Some((_, resend)) = self.urgent.as_mut().filter(|_| term.is_some()) {
             resend.shorten(interval);
             interval = resend.on_sent(now).since(now);
         }
+        // The timer also ends the work when the permit expires.
         let end = Some(self.worker.until()).filter(|end| *end > now).unwrap_or(Time::NEVER);
         ctx.timers.arm(end.min(now + interval.max(FIRST_RESEND)), self.timer);
         offer.takes_exceptions = has_room_for_exceptions(ctx);
@@ -94,7 +97,7 @@ impl PermitRenewal {
         term.filter(|_| now > self.worker.asked()).map(|term| self.worker.ask(now, term, offer))
     }
 
-    /// Handles an answer of the leader. The program confirms removed keys under `id`.
+    /// Handles a response of the leader. The application confirms removed keys under `id`.
     pub(super) fn on_answer(
         &mut self,
         ctx: &mut Context,
@@ -106,10 +109,12 @@ impl PermitRenewal {
             return None;
         }
         // With an arbiter, the length of a permit varies, and nodes can have different leases.
-        if std::mem::replace(&mut self.length, answer.permit) != answer.permit && !self.has_arbiter
-        {
+        let is_other_length = self.length != answer.permit;
+        self.length = answer.permit;
+        if is_other_length && !self.has_arbiter {
             warn_of_other_lease(ctx, answer.permit);
         }
+        // Only the response to a request from after the change confirms that change.
         self.urgent.take_if(|(since, _)| answer.sent >= *since);
         let change = self.worker.on_answer(now, answer, id);
         if change.is_some() {
@@ -121,6 +126,7 @@ impl PermitRenewal {
     }
 }
 
+/// Warns if the length of a permit shows that the leader has another lease than this node.
 fn warn_of_other_lease(ctx: &mut Context, permit: Duration) {
     let own = ctx.lease();
     if permit != PermitTimes::of(ctx, false).permit {

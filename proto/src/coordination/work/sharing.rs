@@ -26,7 +26,8 @@ use crate::timers::{CoordinationTimer, MessagingTimer};
 const FIRST_WORK_DELAY: Duration = Duration::from_secs(1);
 /// Delay before the work is divided again after a member has joined. Others may follow.
 pub(super) const WORK_DELAY: Duration = Duration::from_millis(200);
-/// The same for a worker of an older release, which does not publish when it begins.
+/// Delay before the work is divided again after a worker of an older release has joined. Such a worker does
+/// not publish when it begins.
 const EARLIER_VERSION_DELAY: Duration = Duration::from_millis(1500);
 
 /// What the division of the keys depends on.
@@ -49,13 +50,13 @@ struct SharedKey {
     since: Time,
 }
 
-/// The keys that the program works on together with other members.
+/// The keys that the application works on together with other members.
 pub(super) struct Sharing {
     keys: Vec<SharedKey>,
     /// The workers among which the keys were last divided.
     workers: Workers,
     pub(super) lists: KeyLists,
-    /// Whether the program has got its first keys.
+    /// Whether the application has got its first keys.
     pub(super) has_begun: bool,
     /// Whether another worker had begun when this node found it.
     has_predecessors: bool,
@@ -92,7 +93,8 @@ impl Sharing {
         })
     }
 
-    /// Begins to work, if the program has no keys yet. Returns whether it does so now.
+    /// Marks this node as working, and updates its [`companions`](Self::companions). Returns whether it has
+    /// only now begun.
     fn choose_companions(&mut self, workers: &[&GroupMember]) -> bool {
         let coming = workers.iter().filter(|worker| !worker.role.works());
         let coming: Vec<_> = coming.map(|worker| worker.instance).collect();
@@ -139,7 +141,7 @@ impl Sharing {
         keys.for_each(|key| key.since = now);
     }
 
-    /// Takes all keys from the program, and returns them.
+    /// Takes all keys from the application, and returns them.
     pub(super) fn release(&mut self) -> Vec<Arc<str>> {
         self.workers = Workers::new();
         let take = |key: &mut SharedKey| mem::take(&mut key.is_mine).then(|| Arc::clone(&key.text));
@@ -157,6 +159,7 @@ impl Sharing {
         let all: Vec<_> = workers.iter().map(candidate).collect();
         let (mut gained, mut lost) = (Vec::new(), Vec::new());
         for (place, key) in self.keys.iter_mut().enumerate() {
+            // If the best worker is unchanged, only new or changed workers can beat its score.
             let stays = key.best.take().filter(|(_, name)| {
                 self.workers.contains_key(name) && workers.get(name) == self.workers.get(name)
             });
@@ -164,6 +167,7 @@ impl Sharing {
             let rivals = rivals.iter().filter(|rival| rival.has_key(place));
             let scores = rivals.map(|rival| (rival.score(&key.text), rival.name()));
             let best = stays.into_iter().chain(scores);
+            // Of equal scores, the lowest name wins, so that all members agree.
             key.best = best
                 .max_by(|one, other| (one.0, Reverse(&one.1)).cmp(&(other.0, Reverse(&other.1))));
             let is_mine = key.best.as_ref().is_some_and(|(_, name)| **name == *me);
@@ -206,7 +210,7 @@ impl<'a> WeightedWorker<'a> {
     }
 }
 
-/// Sorts the keys of a program and removes repetitions.
+/// Sorts the keys of an application and removes repetitions.
 ///
 /// # Errors
 /// `invalid_config` if there are too many keys, or one is not accepted.
@@ -228,6 +232,8 @@ pub(super) fn checked_keys(texts: Vec<Arc<str>>) -> Result<Vec<Arc<str>>> {
     Ok(texts)
 }
 
+/// Checks the weight of a worker.
+///
 /// # Errors
 /// `invalid_config` for a weight that is not accepted.
 pub(super) fn check_weight(weight: u8) -> Result<()> {
@@ -256,7 +262,7 @@ impl GroupKeys {
         ctx.timers.arm(now + FIRST_WORK_DELAY, CoordinationTimer::GroupWork(self.id));
     }
 
-    /// The role of another member has changed, or the member has joined or left.
+    /// Schedules a division after another member has joined, left, or changed its role.
     pub(super) fn note_worker(
         &mut self,
         ctx: &mut Context,
@@ -267,12 +273,13 @@ impl GroupKeys {
         after: Role,
     ) {
         let Some(sharing) = &mut self.sharing else { return };
-        let tells = members.iter().any(|member| member.id == id && member.has_newer_frames);
+        let publishes_start =
+            members.iter().any(|member| member.id == id && member.has_newer_frames);
         let is_new = before.weight == 0;
         sharing.has_predecessors |= is_new && after.works() && !sharing.has_begun;
         let delay = if after.weight == 0 {
             Duration::ZERO
-        } else if is_new && after.works() && !tells {
+        } else if is_new && after.works() && !publishes_start {
             EARLIER_VERSION_DELAY
         } else {
             WORK_DELAY
@@ -280,6 +287,7 @@ impl GroupKeys {
         self.schedule_division(ctx, now, members, delay);
     }
 
+    /// Schedules a division of the keys after `delay`, unless an earlier one is scheduled.
     pub(super) fn schedule_division(
         &self,
         ctx: &mut Context,
@@ -300,6 +308,7 @@ impl GroupKeys {
         }
     }
 
+    /// Divides the keys among this node and the members that work, and reports the moves to the application.
     pub(super) fn divide(&mut self, ctx: &mut Context, now: Time, members: &[GroupMember]) {
         let (me, weight) = (ctx.name(), self.own_weight());
         let Some(sharing) = self.sharing.as_mut().filter(|_| weight > 0) else { return };
@@ -307,8 +316,9 @@ impl GroupKeys {
         if sharing.choose_companions(&workers) {
             ctx.timers.arm(now, MessagingTimer::GroupEntries);
         }
-        let is_present =
-            |it: &&GroupMember| it.role.works() || sharing.companions.contains(&it.instance);
+        let is_present = |member: &&GroupMember| {
+            member.role.works() || sharing.companions.contains(&member.instance)
+        };
         let others =
             workers.into_iter().filter(is_present).map(|GroupMember { id, role, .. }| {
                 let share =

@@ -89,7 +89,7 @@ impl Node {
         self.work.on_response(&mut self.ctx, sent, "jobs", &response);
     }
 
-    /// Lets the node give its permit back, and returns the first question about that.
+    /// Lets the node give its permit back, and returns the first request about that.
     fn last_question(&mut self, now: Time) -> Ask {
         self.work.give_back(&mut self.ctx, now, GROUP);
         let departure = self.ctx.token;
@@ -120,8 +120,9 @@ fn a_node_that_leaves_works_until_its_program_confirms_the_end() {
 #[test]
 fn an_application_that_confirms_nothing_keeps_its_keys_until_the_work_timeout() {
     let mut node = Node::leaving();
-    let warnings =
-        |ctx: &Context| ctx.notices.iter().filter(|it| matches!(it, Notice::Log(..))).count();
+    let warnings = |ctx: &Context| {
+        ctx.notices.iter().filter(|notice| matches!(notice, Notice::Log(..))).count()
+    };
     for now in [Time(2_100_000), Time(4_000_000), Time(21_999_999)] {
         assert!(!node.with(now, |group, io| group.continue_leaving(io, false, false)));
         assert!(!node.ask(now).stopping.is_empty());

@@ -14,15 +14,15 @@ pub struct LocalWork {
     pub name: Arc<str>,
     /// Whether this is a job. Its only key is its name.
     pub is_job: bool,
-    /// The keys that the program lists, sorted.
+    /// The keys that the application lists, sorted.
     pub keys: Vec<LocalKey>,
-    /// Whether the program takes no keys because its function `work` has failed.
+    /// Whether the application takes no keys because its function `work` has failed.
     pub is_paused: bool,
-    /// Whether the program takes no keys because it hangs.
+    /// Whether the application takes no keys because it hangs.
     pub hangs: bool,
 }
 
-/// A key that the program lists.
+/// A key that the application lists.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct LocalKey {
     /// The key.

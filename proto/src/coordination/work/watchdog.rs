@@ -1,23 +1,23 @@
-//! Detects a program that hangs while it has exclusive work: it does not look for events, or does not
-//! confirm that it has stopped to work on keys.
+//! Detects an application that hangs while it has exclusive work: it does not look for events, or does not
+//! confirm that it has stopped working on keys.
 
 use std::collections::VecDeque;
 use std::time::Duration;
 
 use crate::time::Time;
 
-/// Number of checks of the program within `work_timeout_millis`.
+/// Number of checks of the application within `work_timeout_millis`.
 const CHECKS: u32 = 10;
-/// Number of unconfirmed events from which a program counts as hanging, however new they are.
+/// Number of unconfirmed events from which an application counts as hanging, however new they are.
 const MAX_UNCONFIRMED: usize = 4096;
 
-/// What the engine expects from the program of one group.
+/// What the engine expects from the application of one group.
 pub(super) struct Watchdog {
-    /// Ids and times of the events that the program must confirm, oldest first.
+    /// Ids and times of the events that the application must confirm, oldest first.
     unconfirmed: VecDeque<(u64, Time)>,
     /// The last sign of life.
     alive: Time,
-    /// Since when the program has been requested to give one.
+    /// Since when the application has been requested to give one.
     probed: Option<Time>,
 }
 
@@ -26,11 +26,13 @@ impl Watchdog {
         Self { unconfirmed: VecDeque::new(), alive: now, probed: None }
     }
 
+    /// Notes an event that the application must confirm.
     pub(super) fn expect(&mut self, now: Time, id: u64) {
         self.unconfirmed.push_back((id, now));
     }
 
-    /// A program that handles one event after the other has the whole timeout for each.
+    /// Notes the confirmation of an event. The timeout of the next one restarts, so an application that
+    /// handles one event after the other has the whole timeout for each.
     pub(super) fn confirm(&mut self, now: Time, id: u64) {
         if self.unconfirmed.front().is_some_and(|(first, _)| *first == id)
             && let Some((_, since)) = self.unconfirmed.get_mut(1)
@@ -47,10 +49,14 @@ impl Watchdog {
     /// Returns whether the engine must request a sign of life now. A `timeout` of zero means none.
     pub(super) fn probe(&mut self, now: Time, timeout: Duration) -> bool {
         let is_due = !timeout.is_zero() && now >= self.alive + timeout / CHECKS;
-        is_due && self.probed.is_none() && self.probed.replace(now).is_none()
+        if !is_due || self.probed.is_some() {
+            return false;
+        }
+        self.probed = Some(now);
+        true
     }
 
-    /// Returns what the program has failed to do for `timeout`, or `None` if it does not hang.
+    /// Returns what the application has failed to do for `timeout`, or `None` if it does not hang.
     pub(super) fn complaint(&self, now: Time, timeout: Duration) -> Option<&'static str> {
         let is_late = |since: Time| !timeout.is_zero() && now >= since + timeout;
         let oldest = self.unconfirmed.front().map(|(_, since)| *since);
@@ -61,7 +67,7 @@ impl Watchdog {
         }
     }
 
-    /// Returns whether the program has done everything that is expected from it.
+    /// Returns whether the application has done everything that is expected from it.
     pub(super) fn is_satisfied(&self) -> bool {
         self.unconfirmed.is_empty() && self.probed.is_none()
     }

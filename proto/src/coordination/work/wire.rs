@@ -1,12 +1,12 @@
-//! Questions and answers about exclusive work as datagrams.
+//! Requests and responses about exclusive work as datagrams.
 //!
 //! The piece has what version 0.1.0 knows: whole slots and the name. The record [`WorkDetails`](Record::WorkDetails)
 //! has the rest.
 //!
 //! | kind | message | fields |
 //! | --- | --- | --- |
-//! | 38 | WORK_ASK | from u32, to u32, time u64 of the question by the sender's clock, version u64 of its last assignment, weight u8; a piece follows: slots 128 bytes on which it works, slots 128 bytes on which it must stop, name of the group |
-//! | 39 | WORK_TELL | from u32, to u32, time u64 of the question, version u64; a piece follows: slots 128 bytes of the receiver, name of the group |
+//! | 38 | WORK_ASK | from u32, to u32, time u64 of the request by the sender's clock, version u64 of its last assignment, weight u8; a piece follows: slots 128 bytes on which it works, slots 128 bytes on which it must stop, name of the group |
+//! | 39 | WORK_TELL | from u32, to u32, time u64 of the request, version u64; a piece follows: slots 128 bytes of the receiver, name of the group |
 //!
 //! **WORK_DETAILS** of a WORK_ASK: term u64 of the leader that it is for, flags u8 (bit 0: the
 //! sender accepts exceptions; bits 1 and 2: it takes no leases for jobs 0, reaches no majority of the voters 1,
@@ -33,7 +33,7 @@ use crate::membership::members::MemberId;
 use crate::time::{Time, short_millis};
 use crate::wire::{Message, Record, RecordIter};
 
-/// Flag of a question: the worker accepts sets with exceptions.
+/// Flag of a request: the worker accepts sets with exceptions.
 const TAKES_EXCEPTIONS: u8 = 1;
 /// The standings, in the order of their numbers in the flags.
 const STANDINGS: [LeaseStanding; 4] = [
@@ -43,11 +43,11 @@ const STANDINGS: [LeaseStanding; 4] = [
     LeaseStanding::Holder,
 ];
 const STANDING_SHIFT: u8 = 1;
-/// Last byte of an answer whose permit counts only with a lease.
+/// Last byte of a response whose permit counts only with a lease.
 const NEEDS_LEASE: u8 = 1;
-/// Maximum number of exited processes that an answer lists.
+/// Maximum number of exited processes that a response lists.
 pub(super) const MAX_EXITED: usize = 8;
-/// Size of the longest question.
+/// Size of the longest request.
 const LONGEST_BYTES: u32 = 900;
 /// Duration of a permit with the longest lease that can be configured.
 const LONGEST_PERMIT: Duration = Duration::from_secs(1200);
@@ -74,7 +74,7 @@ pub(super) fn has_room_for_exceptions(ctx: &Context) -> bool {
     ctx.settings.max_datagram_bytes >= LONGEST_BYTES
 }
 
-/// Sends a question to the leader.
+/// Sends a request to the leader.
 pub(crate) fn send_ask(ctx: &mut Context, leader: MemberId, name: &str, request: &WorkRequest) {
     let Some(leader) = ctx.members.get(leader) else { return };
     let (address, to) = (leader.address(), leader.short_id);
@@ -90,6 +90,7 @@ pub(crate) fn send_ask(ctx: &mut Context, leader: MemberId, name: &str, request:
         keys.write_exceptions(&mut details);
     }
     piece.extend(name.as_bytes());
+    // The declined keys come last, and are left out if they do not fit. Safety does not depend on them.
     let essential = details.len();
     if !ask.offer.declined.is_empty() {
         ask.offer.declined.write_slots(&mut details);
@@ -99,7 +100,7 @@ pub(crate) fn send_ask(ctx: &mut Context, leader: MemberId, name: &str, request:
     send(ctx, address, &message, piece, choices.into_iter().flatten());
 }
 
-/// Sends an answer to a worker.
+/// Sends a response to a worker.
 pub(crate) fn send_answer(
     ctx: &mut Context,
     worker: MemberId,
@@ -121,7 +122,7 @@ pub(crate) fn send_answer(
     send(ctx, address, &message, piece, [&*details].into_iter());
 }
 
-/// Sends a datagram with the first of these details that fits. Without its details, an answer would
+/// Sends a datagram with the first of these details that fits. Without its details, a response would
 /// give whole slots, so nothing is sent if none fits.
 fn send<'a>(
     ctx: &mut Context,
@@ -136,7 +137,7 @@ fn send<'a>(
     });
 }
 
-/// Returns the details among the records of a question or an answer. If a record is malformed, they are
+/// Returns the details among the records of a request or a response. If a record is malformed, they are
 /// empty, which no message accepts.
 pub(crate) fn work_details(mut records: RecordIter<'_>) -> Option<Arc<[u8]>> {
     records.find_map(|record| match record {
@@ -146,7 +147,7 @@ pub(crate) fn work_details(mut records: RecordIter<'_>) -> Option<Arc<[u8]>> {
     })
 }
 
-/// Decodes a question with these fields: its time, version and weight.
+/// Decodes a request with these fields: its time, version and weight.
 pub(crate) fn read_ask<'a>(
     sent: u64,
     version: u64,
@@ -173,7 +174,7 @@ pub(crate) fn read_ask<'a>(
     Some((read_name(piece)?, WorkRequest { ask, standing }))
 }
 
-/// Decodes an answer with these fields: the time of the question, and the version. A leader of version
+/// Decodes a response with these fields: the time of the request, and the version. A leader of version
 /// 0.1.0 does not state the duration of its permits; `permit` is used then.
 pub(crate) fn read_answer<'a>(
     sent: u64,
@@ -194,8 +195,10 @@ pub(crate) fn read_answer<'a>(
         let (short_ids, _) = rest.as_chunks();
         exited = short_ids.iter().take(MAX_EXITED).copied().map(u32::from_le_bytes).collect();
     }
-    let assignment = Some(answer).filter(|answer| answer.permit <= LONGEST_PERMIT)?;
-    Some((read_name(piece)?, WorkResponse { assignment, needs_lease, exited }))
+    if answer.permit > LONGEST_PERMIT {
+        return None;
+    }
+    Some((read_name(piece)?, WorkResponse { assignment: answer, needs_lease, exited }))
 }
 
 fn read_name(bytes: &[u8]) -> Option<&str> {
@@ -249,7 +252,8 @@ mod tests {
         send_answer(&mut ctx, SELF, "jobs", &answer);
         let (_, piece, details) = sent(&mut ctx);
         assert_eq!(read_answer(5, 8, &piece, Some(&details), own), Some(("jobs", answer)));
-        let older = read_answer(5, 8, &piece, None, own).map(|(_, it)| it.assignment.permit);
+        let older =
+            read_answer(5, 8, &piece, None, own).map(|(_, response)| response.assignment.permit);
         assert_eq!(older, Some(own));
     }
 }

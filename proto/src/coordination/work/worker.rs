@@ -40,6 +40,7 @@ impl GroupKeys {
         let mut sharing = Sharing::new(keys)?;
         let lost = self.sharing.take().map(|before| sharing.replace(before)).unwrap_or_default();
         self.sharing = Some(sharing);
+        // A weight of 0 means that the application has not been sharing.
         let is_first = std::mem::replace(&mut self.weight, weight) == 0;
         self.report_moves(ctx, Moves { gained: Vec::new(), lost });
         if is_first {
@@ -51,6 +52,7 @@ impl GroupKeys {
         Ok(self.compare_lists(ctx, now, members))
     }
 
+    /// Implements [`Work::share_exclusively`](super::Work::share_exclusively) for this group.
     pub(super) fn share_exclusively(
         &mut self,
         ctx: &mut Context,
@@ -65,7 +67,7 @@ impl GroupKeys {
             return Err(shares_otherwise(&self.name));
         }
         let (keys, is_first) = (checked_keys(keys)?, self.exclusive.is_none());
-        if keys.is_empty() && is_first || self.is_leaving {
+        if (keys.is_empty() && is_first) || self.is_leaving {
             return Ok(Vec::new());
         }
         let work = self.exclusive.get_or_insert_with(|| {
@@ -77,7 +79,7 @@ impl GroupKeys {
             if keys.is_empty() { work.release(now, id) } else { work.set_keys(now, keys, id) };
         work.permit.hurry(ctx, now);
         self.report(ctx, event);
-        if let Some(sharer) = members.iter().find(|member| is_first && member.role.weight > 0) {
+        if is_first && let Some(sharer) = members.iter().find(|member| member.role.weight > 0) {
             self.warn_of_sharer(ctx, sharer.id);
         }
         Ok(self.compare_lists(ctx, now, members))
@@ -101,7 +103,7 @@ impl GroupKeys {
         self.exclusive.as_ref().is_some_and(|work| now < work.permit.worker.until())
     }
 
-    /// The application has looked for events, or for the number of a key.
+    /// Notes that the application has polled for events, or asked for the token of a key.
     pub(crate) fn on_sign_of_life(&mut self, now: Time) {
         self.exclusive.iter_mut().for_each(|work| work.watchdog.on_sign_of_life(now));
     }
@@ -125,14 +127,18 @@ impl GroupKeys {
         work.ask(ctx, now, term, self.failures.is_paused())
     }
 
+    /// Handles a response of the leader, and reports the changed keys to the application.
     pub(super) fn on_assignment(&mut self, ctx: &mut Context, now: Time, assignment: &Assignment) {
         self.expire(ctx, now); // a paused process reads datagrams before its timers run
         let is_paused = self.failures.is_paused();
-        let event =
-            self.exclusive.as_mut().and_then(|it| it.on_answer(ctx, now, assignment, is_paused));
+        let event = self
+            .exclusive
+            .as_mut()
+            .and_then(|work| work.on_answer(ctx, now, assignment, is_paused));
         self.report(ctx, event);
     }
 
+    /// Takes all keys from the application if the permit has expired.
     fn expire(&mut self, ctx: &mut Context, now: Time) {
         let event = self.exclusive.as_mut().and_then(|work| work.expire(now, ctx.next_token()));
         self.report(ctx, event);
@@ -141,13 +147,15 @@ impl GroupKeys {
     /// Requests a sign of life from the application, and takes its keys away if it hangs.
     fn check_application(&mut self, ctx: &mut Context, out: &mut WorkOutputs, now: Time) {
         let Some(work) = &mut self.exclusive else { return };
-        if work.check_program(ctx, now, &self.name) {
+        if work.check_application(ctx, now, &self.name) {
             self.take_keys(ctx, now);
         } else if out.are_read && work.watchdog.probe(now, ctx.work_timeout()) {
             out.notices.push_back(WorkNotice::GroupProbe { group: self.id.0 });
         }
     }
 
+    /// Ends the exclusive work. A departure continues to report to the leader until that has the permit
+    /// back.
     pub(super) fn give_back(&mut self, ctx: &mut Context, now: Time, departures: &mut EndedWork) {
         if let Some(work) = self.exclusive.take() {
             departures.add(ctx, now, Arc::clone(&self.name), work.permit, work.stop_deadline);
@@ -155,13 +163,13 @@ impl GroupKeys {
         }
     }
 
-    /// The application has stopped working on the keys of an event. Another member can have them.
+    /// Handles the application's confirmation that it has stopped working on the keys of an event.
     pub(super) fn on_stopped(&mut self, ctx: &mut Context, now: Time, event: u64) {
         self.exclusive.iter_mut().for_each(|work| work.stopped(ctx, now, event));
         self.on_yielded(ctx, now, event);
     }
 
-    /// The application cannot do its work. It gives its keys back, and takes part again after a pause.
+    /// Takes all keys from an application that cannot do its work. It takes part again after a pause.
     pub(super) fn on_failure(&mut self, ctx: &mut Context, now: Time, reason: &str) {
         let Some(pause) = self.failures.pause(now) else { return };
         ctx.warn(format!(

@@ -14,11 +14,12 @@ use crate::wire::Status;
 use crate::wire::report::{Assigning, Fact, Permit, Statement};
 
 /// Time for which an orphaned job is reported, unless a member wants it again.
-const MEMORY: Duration = Duration::from_secs(86_400);
+const KEPT_IF_DEAD: Duration = Duration::from_secs(86_400);
 /// Time within which a silent candidate must be declared dead. Otherwise only its withdrawal was lost.
-const DOUBT_AFTER_SILENCE: Duration = Duration::from_secs(60);
-/// The same without silence: the notice of a crash can reach the leader's table before the member table.
-const DOUBT: Duration = Duration::from_secs(5);
+const KEPT_IF_SILENT: Duration = Duration::from_secs(60);
+/// Time within which a candidate that has vanished without a silence must be declared dead. The notice of a
+/// crash can reach the leader's table before the member table.
+const KEPT_IF_ACTIVE: Duration = Duration::from_secs(5);
 
 /// The member that has asked for a job most recently, according to the leader's table.
 pub(crate) struct LastCandidate {
@@ -30,7 +31,7 @@ pub(crate) struct LastCandidate {
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum Fate {
+enum CandidateState {
     Active,
     Silent,
     Dead,
@@ -41,7 +42,7 @@ struct WatchedJob {
     /// Distinguishes the candidate's process from a later one with the same name.
     short_id: u32,
     seen: Time,
-    fate: Fate,
+    state: CandidateState,
 }
 
 /// The last candidate of each job, for at most [`limits::JOB_RECORDS`] jobs.
@@ -54,20 +55,22 @@ impl Orphans {
         self.0.clear();
     }
 
-    /// Takes note of the present candidates, and of what has become of earlier ones.
+    /// Records the present candidates, and checks whether earlier ones have left or died.
     pub(crate) fn update(&mut self, ctx: &Context, now: Time, candidates: Vec<LastCandidate>) {
         let find = |name: &str| ctx.members.with_name(name);
         for LastCandidate { job, member, short_id, is_silent } in candidates {
             let has_capacity = self.0.len() < limits::JOB_RECORDS;
             match self.0.get_mut(&job) {
+                // `seen` stays the time at which the candidate was last active.
                 Some(watched) if is_silent => {
-                    if watched.fate == Fate::Active {
-                        watched.fate = Fate::Silent;
+                    if watched.state == CandidateState::Active {
+                        watched.state = CandidateState::Silent;
                     }
                 }
                 None if !has_capacity => {}
                 Some(_) | None => {
-                    let watched = WatchedJob { member, short_id, seen: now, fate: Fate::Active };
+                    let watched =
+                        WatchedJob { member, short_id, seen: now, state: CandidateState::Active };
                     self.0.insert(job, watched);
                 }
             }
@@ -77,20 +80,21 @@ impl Orphans {
             match process {
                 Some(member) if member.status == Status::Left => return false,
                 Some(member) if member.is_healthy() => {}
+                // It has just asked for the job, whatever the member table says.
                 Some(_) | None if watched.seen == now => {}
-                Some(_) | None => watched.fate = Fate::Dead,
+                Some(_) | None => watched.state = CandidateState::Dead,
             }
-            let limit = match watched.fate {
-                Fate::Active => DOUBT,
-                Fate::Silent => DOUBT_AFTER_SILENCE,
-                Fate::Dead => MEMORY,
+            let limit = match watched.state {
+                CandidateState::Active => KEPT_IF_ACTIVE,
+                CandidateState::Silent => KEPT_IF_SILENT,
+                CandidateState::Dead => KEPT_IF_DEAD,
             };
             now.since(watched.seen) < limit
         });
     }
 
     fn lost(&self) -> impl Iterator<Item = (&Arc<str>, &WatchedJob)> {
-        self.0.iter().filter(|(_, watched)| watched.fate == Fate::Dead)
+        self.0.iter().filter(|(_, watched)| watched.state == CandidateState::Dead)
     }
 
     /// Returns the names of the jobs whose last candidate has died.

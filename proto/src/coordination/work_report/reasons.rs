@@ -30,7 +30,7 @@ pub(super) struct Lister<'a> {
 pub(super) struct GroupFacts<'a> {
     leader: LeaderFacts<'a>,
     listers: Vec<Lister<'a>>,
-    /// Members of the group that did not answer.
+    /// Members of the group that did not respond.
     unanswered: Vec<&'a Arc<str>>,
     /// Whether any member shares the keys exclusively.
     is_exclusive: bool,
@@ -47,7 +47,7 @@ impl<'a> GroupFacts<'a> {
         let members = || listers.iter().flat_map(|lister| &lister.members);
         let calling = |is_exclusive| {
             let members = members().filter(|(_, share)| share.is_exclusive == is_exclusive);
-            Vec::from_iter(members.map(|(name, _)| &***name))
+            members.map(|(name, _)| &***name).collect::<Vec<&str>>()
         };
         let (shared, exclusive) = (calling(false), calling(true));
         let mixed = (!shared.is_empty() && !exclusive.is_empty()).then(|| {
@@ -61,8 +61,10 @@ impl<'a> GroupFacts<'a> {
         Self { leader, listers, unanswered, is_exclusive, mixed }
     }
 
+    /// Returns the members that list the key with this hash.
     fn members_with(&self, hash: u64) -> impl Iterator<Item = &(&'a Arc<str>, &'a Share)> {
-        let listers = self.listers.iter().filter(move |it| it.hashes.binary_search(&hash).is_ok());
+        let listers =
+            self.listers.iter().filter(move |lister| lister.hashes.binary_search(&hash).is_ok());
         listers.flat_map(|lister| &lister.members)
     }
 
@@ -78,13 +80,16 @@ impl<'a> GroupFacts<'a> {
         if let Some(reason) = blocked(self.leader, slot, &is_unanswered) {
             return reason;
         }
-        let ready = || self.members_with(hash).filter(|(_, it)| it.state == WorkerState::Ready);
+        let ready =
+            || self.members_with(hash).filter(|(_, share)| share.state == WorkerState::Ready);
         if ready().any(|(_, share)| share.is_exclusive) {
             let reason = unassigned(self.leader).or_else(|| self.mixed.clone());
             return reason.or_else(|| self.misplaced(hash, slot)).unwrap_or_else(moving);
         }
         if !self.unanswered.is_empty() && !self.is_exclusive {
-            return unknown(&Vec::from_iter(self.unanswered.iter().map(|name| &***name)));
+            // The leader has no permits for `share`, so any member that did not respond may have the key.
+            let names: Vec<&str> = self.unanswered.iter().map(|name| &***name).collect();
+            return unknown(&names);
         }
         if ready().next().is_none() {
             return unable(self.members_with(hash).map(|(name, share)| (&***name, share.state)));
@@ -101,9 +106,12 @@ impl<'a> GroupFacts<'a> {
 
     /// Returns the reason if the slot of a key is with a worker that does not list the key.
     fn misplaced(&self, hash: u64, slot: usize) -> Option<Idle> {
-        let count = Some(self.listers.len()).filter(|count| *count > 1)?;
+        let count = self.listers.len();
+        if count <= 1 {
+            return None;
+        }
         let lists_it =
-            |permit: &&Permit| self.members_with(hash).any(|(it, _)| **it == permit.member);
+            |permit: &&Permit| self.members_with(hash).any(|(name, _)| **name == permit.member);
         let member = &permits(self.leader, slot).find(|permit| !lists_it(permit))?.member;
         let text = format!(
             "the members have {count} different lists, and {member} has its hash slot but does not list it"
@@ -114,6 +122,7 @@ impl<'a> GroupFacts<'a> {
 
 /// Returns why none of the candidates has reported a job as its own.
 pub(super) fn explain_job(leader: LeaderFacts<'_>, unanswered: &PagedSet<Arc<str>>) -> Idle {
+    // An expired permit is how the leader reports an orphaned job.
     let has_expired = |permit: &&Permit| permit.silent_millis > 0 && permit.remaining_millis == 0;
     if let Some(Permit { member, silent_millis, .. }) = permits(leader, 0).find(has_expired) {
         let text = format!(
@@ -139,7 +148,7 @@ fn has_slot(bitmap: &[u8], slot: usize) -> bool {
     bitmap.get(slot / 8).is_some_and(|byte| byte >> (slot % 8) & 1 == 1)
 }
 
-/// Returns the reason if the holder of a slot is silent, is stopping, or did not answer.
+/// Returns the reason if the holder of a slot is silent, is stopping, or did not respond.
 fn blocked(
     leader: LeaderFacts<'_>,
     slot: usize,
@@ -180,6 +189,7 @@ fn unassigned(leader: LeaderFacts<'_>) -> Option<Idle> {
     }
 }
 
+/// Returns the reason if none of the members that list a key can work.
 fn unable<'a>(members: impl Iterator<Item = (&'a str, WorkerState)>) -> Idle {
     let describe = |(name, state)| match state {
         WorkerState::Hung => format!("{name} hangs"),
@@ -187,7 +197,7 @@ fn unable<'a>(members: impl Iterator<Item = (&'a str, WorkerState)>) -> Idle {
         WorkerState::Paused | WorkerState::Ready => format!("{name} pauses after a failure"),
     };
     let members: Vec<_> = members.map(describe).collect();
-    let members = listed(&Vec::from_iter(members.iter().map(String::as_str)));
+    let members = listed(&members.iter().map(String::as_str).collect::<Vec<_>>());
     idle(IdleReason::Unable, format!("no process that lists it can work: {members}"))
 }
 
@@ -203,6 +213,7 @@ fn idle(reason: IdleReason, message: impl Into<Arc<str>>) -> Idle {
     Idle { reason, message: message.into() }
 }
 
+/// Joins the first [`NAMED_MEMBERS`] items, and counts the others.
 fn listed(items: &[&str]) -> String {
     match items.split_at_checked(NAMED_MEMBERS) {
         Some((named, others @ [_, ..])) => {

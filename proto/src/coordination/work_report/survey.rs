@@ -25,7 +25,7 @@ pub(crate) struct SurveyedMember {
 pub(crate) struct SurveyRequest {
     pub(crate) member: Arc<str>,
     pub(crate) question: Question,
-    /// Time after which the caller must report that there is no answer.
+    /// Time after which the caller must report that there is no response.
     pub(crate) within: Duration,
 }
 
@@ -105,6 +105,7 @@ impl Survey {
         if elapsed > self.timeout / 2 {
             self.waiting.drain(..).for_each(|(member, _)| self.tally.add_silence(member));
         }
+        // The first round is complete. The second one asks for the names of the selected keys.
         if self.selection.is_none() && self.waiting.is_empty() && self.asked.is_empty() {
             let selection = self.tally.select(&self.query);
             self.waiting_keys = selection.questions();
@@ -113,11 +114,14 @@ impl Survey {
         if elapsed > self.timeout {
             self.waiting_keys.clear();
         }
-        let (member, question) = self.waiting_keys.pop().or_else(|| {
-            let (member, after) = self.waiting.pop_front()?;
-            let (name, known) = (self.query.name.clone(), self.tally.digests());
-            Some((member, Question::Work { name, after, known }))
-        })?;
+        let (member, question) = match self.waiting_keys.pop() {
+            Some(request) => request,
+            None => {
+                let (member, after) = self.waiting.pop_front()?;
+                let (name, known) = (self.query.name.clone(), self.tally.digests());
+                (member, Question::Work { name, after, known })
+            }
+        };
         self.asked.insert(token, Arc::clone(&member));
         let within = (self.timeout / 3).min(self.timeout.saturating_sub(elapsed));
         Some(SurveyRequest { member, question, within })
@@ -128,17 +132,17 @@ impl Survey {
         self.asked.contains_key(&token)
     }
 
-    /// Handles the payload of an answer, or `None` if there is none.
+    /// Handles the payload of a response, or `None` if there is none.
     ///
     /// # Errors
-    /// The answer is malformed, or there is no room for it. The member counts as unanswered.
+    /// The response is malformed, or there is no room for it. The member counts as unanswered.
     pub(crate) fn on_answer(
         &mut self,
         token: u64,
         payload: Option<&[u8]>,
     ) -> Result<(), DecodeError> {
         let Some(member) = self.asked.remove(&token) else { return Ok(()) };
-        let taken = payload.map(|payload| self.take(&member, payload));
+        let taken = payload.map(|payload| self.add_response(&member, payload));
         if self.selection.is_none() {
             if taken != Some(Ok(())) {
                 self.tally.add_silence(Arc::clone(&member));
@@ -151,7 +155,8 @@ impl Survey {
         taken.unwrap_or(Ok(()))
     }
 
-    fn take(&mut self, member: &Arc<str>, payload: &[u8]) -> Result<(), DecodeError> {
+    /// Adds the facts of a response to the tally, or in the second round its keys to the selection.
+    fn add_response(&mut self, member: &Arc<str>, payload: &[u8]) -> Result<(), DecodeError> {
         if self.received_bytes + payload.len() > limits::WORK_SURVEY_BYTES {
             return Err(DecodeError::Oversized);
         }
@@ -164,9 +169,11 @@ impl Survey {
                 continue;
             }
             if let Fact::Candidates(job) = &fact {
-                let candidates = job.permits.iter().filter_map(|it| self.others.take(&it.member));
+                let candidates =
+                    job.permits.iter().filter_map(|permit| self.others.take(&permit.member));
                 self.waiting.extend(candidates.map(|name| (name, Arc::default())));
             }
+            // The response was full. The member is asked again, for the facts after this name.
             if fact == Fact::More {
                 self.waiting.push_front((Arc::clone(member), name));
                 break;
@@ -176,7 +183,7 @@ impl Survey {
         Ok(())
     }
 
-    /// Returns the report once all answers are in. Call it after
+    /// Returns the report once all responses are in. Call it after
     /// [`next_request`](Self::next_request) has returned `None`.
     pub(crate) fn finish(&mut self) -> Option<WorkReport> {
         let selection = self.selection.take_if(|_| self.asked.is_empty())?;

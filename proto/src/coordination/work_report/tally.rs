@@ -34,7 +34,7 @@ pub(super) struct WorkTally {
     announced_leader: Option<Arc<str>>,
     /// The member that has answered as the leader.
     leader: Option<Arc<str>>,
-    /// The members that did not answer.
+    /// The members that did not respond.
     silent: PagedSet<Arc<str>>,
     /// The lists of keys by their digests. Most members of a group have the same one.
     lists: PagedMap<u64, Vec<u64>>,
@@ -89,7 +89,8 @@ impl WorkTally {
     /// Counts all keys, and selects those that the report lists.
     pub(super) fn select(&self, query: &WorkQuery) -> Selection {
         let groups = self.groups.iter().filter(|(_, group)| !group.shares.is_empty());
-        let (groups, hashes) = groups.map(|(name, it)| self.group(name, it, query.limit)).unzip();
+        let (groups, hashes) =
+            groups.map(|(name, group)| self.group(name, group, query.limit)).unzip();
         let jobs = self.jobs.iter().map(|(name, job)| self.job(name, job)).collect();
         let unanswered = self.unanswered(query.name.as_deref());
         let report = WorkReport { leader: self.leader.clone(), groups, jobs, unanswered };
@@ -103,7 +104,8 @@ impl WorkTally {
     /// Returns the silent members that may have work.
     fn unanswered(&self, only: Option<&str>) -> Vec<Arc<str>> {
         let may_work = |peer: &&SurveyedMember| {
-            let mut groups = peer.roles.names().filter(|name| only.is_none_or(|it| *it == ***name));
+            let mut groups =
+                peer.roles.names().filter(|name| only.is_none_or(|only| *only == ***name));
             groups.any(|name| {
                 self.groups.contains_key(name)
                     || peer.roles.get(name).is_some_and(Role::shares_keys)
@@ -116,6 +118,7 @@ impl WorkTally {
         all.cloned().collect::<PagedSet<_>>().into_iter().collect()
     }
 
+    /// Returns what the survey knows from the leader about one group or job.
     fn leader<'a>(&'a self, assigning: &'a Assigning) -> LeaderFacts<'a> {
         match (&self.leader, &self.announced_leader) {
             (Some(name), _) => LeaderFacts::Answered(name, assigning),
@@ -124,6 +127,7 @@ impl WorkTally {
         }
     }
 
+    /// Returns the report on one job.
     fn job(&self, name: &Arc<str>, job: &JobTally) -> JobWork {
         let held = |(member, held): (_, &Option<Held>)| Some(holder(member, (*held)?));
         let holders: Vec<_> = job.candidates.iter().filter_map(held).collect();
@@ -139,7 +143,7 @@ impl WorkTally {
     fn listers<'a>(&'a self, group: &'a GroupTally) -> Vec<Lister<'a>> {
         let mut listers: Vec<Lister<'a>> = Vec::new();
         for (name, share) in
-            self.peers.iter().filter_map(|it| Some((&it.name, group.shares.get(&it.name)?)))
+            self.peers.iter().filter_map(|peer| Some((&peer.name, group.shares.get(&peer.name)?)))
         {
             match listers.iter_mut().find(|lister| lister.digest == share.digest) {
                 Some(lister) => lister.members.push((name, share)),
@@ -153,6 +157,8 @@ impl WorkTally {
         listers
     }
 
+    /// Returns the report on one group, with at most `limit` keys. These still lack their names, so it also
+    /// returns the hash of each, and a member that has its name.
     fn group(
         &self,
         name: &Arc<str>,
@@ -165,13 +171,14 @@ impl WorkTally {
         all.dedup();
         let mut held = Vec::new();
         for (member, share) in &group.shares {
-            held.extend(share.held.iter().map(|(hash, it)| (*hash, member, *it)));
+            held.extend(share.held.iter().map(|(hash, hold)| (*hash, member, *hold)));
         }
         held.compact_sort_by_key(|(hash, ..)| *hash);
         // Keys without a holder, with several, and with one.
         let mut parts = [Vec::new(), Vec::new(), Vec::new()];
         let mut rest = &held[..];
         for hash in &all {
+            // Both lists are sorted by hash, so one pass finds the holders of each key.
             rest = &rest[rest.iter().take_while(|(other, ..)| other < hash).count()..];
             let holders = &rest[..rest.iter().take_while(|(other, ..)| other == hash).count()];
             parts[part_of(holders.len())].push((*hash, holders));
@@ -205,7 +212,8 @@ impl WorkTally {
     }
 }
 
-/// Returns the part of a group's list to which a key with this number of holders belongs.
+/// Returns the position of a key with this number of holders in a report: keys without a holder come first,
+/// and then those with several.
 const fn part_of(holders: usize) -> usize {
     match holders {
         0 => 0,

@@ -13,10 +13,10 @@ use crate::context::Context;
 use crate::support::paged::PagedMap;
 use crate::time::Time;
 
-/// Minimum interval between two looks at the leader's table.
-const LOOK_INTERVAL: Duration = Duration::from_secs(1);
+/// Minimum interval between two checks of the leader's table.
+const CHECK_INTERVAL: Duration = Duration::from_secs(1);
 /// Minimum time without a worker before the leader warns. A failover takes less.
-const MIN_PATIENCE: Duration = Duration::from_secs(10);
+const MIN_IDLE_TIME: Duration = Duration::from_secs(10);
 /// Minimum interval between two surveys, and so between two warnings, about one group or job.
 const WARNING_INTERVAL: Duration = Duration::from_secs(60);
 /// Number of keys that a warning names.
@@ -56,14 +56,14 @@ struct IdlePeriod {
 /// limits their number.
 #[derive(Default)]
 pub(crate) struct IdleWatch {
-    next_look: Time,
+    next_check: Time,
     idle_periods: PagedMap<WorkSubject, IdlePeriod>,
 }
 
 impl IdleWatch {
-    /// Returns whether it is time to call [`look`](Self::look).
+    /// Returns whether it is time to call [`check_coverage`](Self::check_coverage).
     pub(crate) fn is_due(&self, now: Time) -> bool {
-        now >= self.next_look
+        now >= self.next_check
     }
 
     /// Forgets everything, because this node does not lead.
@@ -73,14 +73,14 @@ impl IdleWatch {
 
     /// Takes note of which subjects have idle work. Returns the query of a survey to begin, whose
     /// result goes to [`on_report`](Self::on_report).
-    pub(crate) fn look(
+    pub(crate) fn check_coverage(
         &mut self,
         ctx: &mut Context,
         now: Time,
         subjects: &PagedMap<WorkSubject, Coverage>,
         may_survey: bool,
     ) -> Option<WorkQuery> {
-        self.next_look = now + LOOK_INTERVAL;
+        self.next_check = now + CHECK_INTERVAL;
         for (subject, _) in subjects.iter().filter(|(_, coverage)| coverage.may_be_idle) {
             self.idle_periods.get_or_default(subject.clone()).since.get_or_insert(now);
         }
@@ -94,17 +94,18 @@ impl IdleWatch {
             }
         }
         self.idle_periods.retain(|_, period| period.since.is_some() || now < period.next_survey);
-        let patience = MIN_PATIENCE.max(ctx.lease() * 10 / 3);
+        let idle_time = MIN_IDLE_TIME.max(ctx.lease() * 10 / 3);
         let mut names = Vec::new();
         for (WorkSubject::Group(name) | WorkSubject::Job(name), period) in
             self.idle_periods.iter_mut()
         {
-            let is_long = period.since.is_some_and(|since| now >= since + patience);
+            let is_long = period.since.is_some_and(|since| now >= since + idle_time);
             if may_survey && is_long && now >= period.next_survey {
                 (period.is_surveyed, period.next_survey) = (true, now + WARNING_INTERVAL);
                 names.push(Arc::clone(name));
             }
         }
+        // A query names one subject or all.
         let name = names.pop()?;
         Some(WorkQuery { name: names.is_empty().then_some(name), limit: NAMED_KEYS })
     }
@@ -133,7 +134,8 @@ impl IdleWatch {
 fn warning(subject: &WorkSubject, seconds: u64, report: &WorkReport) -> Option<(u64, String)> {
     match subject {
         WorkSubject::Group(name) => {
-            let group = report.groups.iter().find(|it| it.name == *name && it.idle_count > 0)?;
+            let group =
+                report.groups.iter().find(|group| group.name == *name && group.idle_count > 0)?;
             let GroupWork { idle_count, key_count, .. } = group;
             let text = format!(
                 "{idle_count} of {key_count} keys of the group {name:?} have no worker{}; \
@@ -154,7 +156,7 @@ fn warning(subject: &WorkSubject, seconds: u64, report: &WorkReport) -> Option<(
 
 /// Names the listed keys without a worker, and the reason for each run of them.
 fn examples(group: &GroupWork) -> String {
-    let keys = group.keys.iter().filter_map(|it| Some((&it.key, &it.idle.as_ref()?.message)));
+    let keys = group.keys.iter().filter_map(|work| Some((&work.key, &work.idle.as_ref()?.message)));
     let keys: Vec<_> = keys.collect();
     let mut text = String::new();
     for run in keys.chunk_by(|one, other| one.1 == other.1) {
@@ -168,6 +170,7 @@ fn examples(group: &GroupWork) -> String {
     text
 }
 
+/// Returns the log line that ends a warning. `is_wanted` is whether any member still wants the work.
 fn recovery(subject: &WorkSubject, is_wanted: bool) -> String {
     match (subject, is_wanted) {
         (WorkSubject::Group(name), true) => {

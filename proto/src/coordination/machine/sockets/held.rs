@@ -12,9 +12,10 @@ use crate::support::sorted::SortedMap;
 
 /// Number of slots after the last occupied one that a deputy searches in each heartbeat. A node takes the first
 /// vacant slot, but nodes with other keys look vacant. So the deputy also searches as many of the others, in turn.
-const SEARCHED: u16 = 8;
+const SEARCHED_SLOTS: u16 = 8;
 
-/// The names are declared first, so that they are free when other nodes see their connections end.
+/// The sockets of a holder or a deputy. The names are declared first, so that they are free when other nodes
+/// see their connections end.
 pub(super) struct HeldNames<S> {
     /// The name of a deputy. It has none of the other names.
     deputy: Option<S>,
@@ -71,6 +72,7 @@ impl<S> HeldNames<S> {
         self.common.iter().chain(self.leases.values()).chain(self.locks.values())
     }
 
+    /// Returns the sockets whose input requires a step.
     pub(super) fn watched(&self) -> impl Iterator<Item = &S> {
         let links = self.slots.values().flatten().map(|link| &link.socket);
         self.common.iter().chain(self.locks.values()).chain(&self.waiters).chain(links)
@@ -104,6 +106,8 @@ impl<S> HeldNames<S> {
         }
         self.leases.retain(|key, _| place.keys.contains(key));
         self.locks.retain(|key, _| place.keys.contains(key));
+        // The common lock excludes nodes of version 0.1.0. A cluster with other keys may have it, which is
+        // no error.
         if self.common.is_none() {
             self.common = unless_taken(host.listen(&place.names.common))?;
             self.must_search |= self.common.is_some();
@@ -120,10 +124,12 @@ impl<S> HeldNames<S> {
         own_slot: u16,
     ) -> io::Result<()> {
         let last = self.slots.keys().copied().fold(own_slot, u16::max);
-        let turn = self.beat.filter(|_| self.is_deputy());
-        let turn = turn.map(|beat| (beat % u64::from(limits::MACHINE_SLOTS / SEARCHED)) as u16);
+        let blocks = u64::from(limits::MACHINE_SLOTS / SEARCHED_SLOTS);
+        // The block of slots that a deputy searches in this heartbeat. `None` means all.
+        let due_block = self.beat.filter(|_| self.is_deputy()).map(|beat| (beat % blocks) as u16);
         for slot in 0..limits::MACHINE_SLOTS {
-            let is_due = slot <= last + SEARCHED || turn.is_none_or(|turn| slot / SEARCHED == turn);
+            let is_due = slot <= last + SEARCHED_SLOTS
+                || due_block.is_none_or(|block| slot / SEARCHED_SLOTS == block);
             if is_due && slot != own_slot && !self.slots.contains_key(&slot) {
                 self.connect(host, place, slot)?;
             }
@@ -209,7 +215,9 @@ impl<S> HeldNames<S> {
         for link in self.slots.values_mut() {
             // A write to a new connection fails only if the node has closed it.
             let is_new = link.as_ref().is_some_and(LockLink::is_new);
-            if link.take_if(|link| !link.write(host, status)).is_some() {
+            let has_failed = link.as_mut().is_some_and(|link| !link.write(host, status));
+            if has_failed {
+                *link = None;
                 is_complete &= is_new;
             }
         }

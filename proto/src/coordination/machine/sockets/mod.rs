@@ -24,13 +24,13 @@ use names::{Names, unless_taken};
 use slot::{Slot, Visits};
 
 /// Time for which a node that starts or exits may look like one of version 0.1.0.
-const OLD_NODE_DOUBT: Duration = Duration::from_millis(100);
+const OLD_NODE_GRACE: Duration = Duration::from_millis(100);
 /// Interval at which a node checks whether the nodes of version 0.1.0 have exited.
 const OLD_NODE_CHECK: Duration = Duration::from_millis(500);
 /// Time after which a holder connects to a slot again, or repeats an undecided check.
 const RETRY: Duration = Duration::from_millis(20);
 
-/// What decides the names that a node uses.
+/// The settings from which the names of a node's sockets follow.
 struct NameBasis {
     names: Names,
     /// The digests of the node's keys, sorted.
@@ -127,6 +127,8 @@ impl<S> LockSockets<S> {
             Some(_) => self.observe_as_holder(host, began, &visits, &mut inputs),
             None => self.watch_lock(host, &mut inputs).map(|()| HolderStanding::Sure),
         };
+        // Only a complete check entitles a holder to assign work: an unaccepted connection could be a
+        // rival's.
         let is_sure = matches!(standing, Ok(HolderStanding::Sure)) && visits.outcome.is_ok();
         inputs.extend(is_sure.then_some(Input::Checked(began)));
         if let Ok(HolderStanding::Lost(why)) = standing {
@@ -137,6 +139,7 @@ impl<S> LockSockets<S> {
         visits.outcome.and(standing).map(|_| is_changed)
     }
 
+    /// Reads what holders have written to this node's slot.
     fn read_slot<H: LockHost<Socket = S>>(&mut self, host: &H, inputs: &mut Vec<Input>) -> Visits {
         let visits = self.slot.read(host, self.place.is_encrypted, inputs);
         if visits.has_lost_link {
@@ -154,10 +157,16 @@ impl<S> LockSockets<S> {
         is_sure: bool,
     ) -> io::Result<bool> {
         let Plan { wants_lock, status, keys, deputy, unsaved_term } = plan;
-        if std::mem::replace(&mut self.unsaved_term, unsaved_term) != unsaved_term {
-            unsaved_term.into_iter().for_each(|term| host.store_term(term));
+        if self.unsaved_term != unsaved_term {
+            self.unsaved_term = unsaved_term;
+            if let Some(term) = unsaved_term {
+                host.store_term(term);
+            }
         }
-        if self.slot.holder.take_if(|link| !link.write(host, &status)).is_some() {
+        let has_write_failed =
+            self.slot.holder.as_mut().is_some_and(|link| !link.write(host, &status));
+        if has_write_failed {
+            self.slot.holder = None;
             // The holder connects again, but what it has written since the last read is lost.
             report(host, vec![MachineInput::HolderClosed.into(), MachineInput::Missed.into()]);
         }
@@ -175,10 +184,13 @@ impl<S> LockSockets<S> {
             }
             named?;
             self.place.keys = keys;
-            self.watch.take_if(|_| self.held.is_none());
+            if self.held.is_none() {
+                self.watch = None; // it may be for the lock of a key that was dropped
+            }
             return Ok(true);
         }
         match (&mut self.held, deputy) {
+            // A holder writes only after it has checked that it has no rival.
             _ if !is_sure => Ok(false),
             (Some(held), _) => {
                 let is_complete = held.write(host, &status);
@@ -193,6 +205,8 @@ impl<S> LockSockets<S> {
         }
     }
 
+    /// Reads the slots as the holder or a deputy, and checks whether this node has a rival. `began` is the
+    /// start of the step.
     fn observe_as_holder<H: LockHost<Socket = S>>(
         &mut self,
         host: &H,
@@ -204,6 +218,7 @@ impl<S> LockSockets<S> {
             return Ok(HolderStanding::Unsure);
         };
         let is_deputy = held.is_deputy();
+        // Only holders and deputies connect to a slot.
         if is_deputy && visits.has_new_link {
             return Ok(HolderStanding::Lost("another node has taken over"));
         }
@@ -220,6 +235,8 @@ impl<S> LockSockets<S> {
             (self.watch, self.old_node) = (None, None);
             return outcome.map(|()| HolderStanding::Sure);
         }
+        // A deputy watches the lock of the silent holder. A holder watches the common lock, to take it when
+        // it is free.
         if !self.watch.as_ref().is_some_and(|watch| is_open(host, &watch.socket)) {
             if is_deputy {
                 return Ok(HolderStanding::Lost("the lock may be free"));
@@ -234,7 +251,8 @@ impl<S> LockSockets<S> {
         let standing = match self.find_old_node(host, among.as_deref()) {
             Err(_) => HolderStanding::Lost("it cannot search for nodes of version 0.1.0"),
             Ok(None) => HolderStanding::Sure,
-            Ok(Some(since)) if !visits.has_new_link && host.now() < since + OLD_NODE_DOUBT => {
+            // A node that is starting or exiting looks like an old one for a moment.
+            Ok(Some(since)) if !visits.has_new_link && host.now() < since + OLD_NODE_GRACE => {
                 HolderStanding::Unsure
             }
             Ok(Some(_)) => HolderStanding::Lost("a node of version 0.1.0 uses this cluster_name"),
@@ -261,15 +279,16 @@ impl<S> LockSockets<S> {
         host: &H,
         inputs: &mut Vec<Input>,
     ) -> io::Result<()> {
-        match &self.watch {
-            Some(LockWatch { socket, key }) if is_open(host, socket) => {
-                if key.is_some() || self.find_old_node(host, None)?.is_some() {
-                    return Ok(());
-                }
+        if let Some(LockWatch { socket, key }) = &self.watch
+            && is_open(host, socket)
+        {
+            // The common lock is an obstacle only while a node of version 0.1.0 has a slot.
+            if key.is_some() || self.find_old_node(host, None)?.is_some() {
+                return Ok(());
             }
-            Some(_) | None => {}
         }
         self.watch = None;
+        // `None` stands for the common lock, which is tried last.
         for key in self.place.keys.clone().into_iter().map(Some).chain([None]) {
             let names = &self.place.names;
             let name = key.map_or_else(|| names.common.clone(), |key| names.lock(key));
@@ -298,6 +317,7 @@ impl<S> LockSockets<S> {
     /// Takes the lock, unless another node was faster.
     fn lock<H: LockHost<Socket = S>>(&mut self, host: &H) -> io::Result<()> {
         let mut held = HeldNames::new(None);
+        // Only the common lock excludes a node of version 0.1.0, so it is required if there is one.
         if held.take_names(host, &self.place)?
             && (held.has_common_lock() || self.find_old_node(host, None)?.is_none())
         {
@@ -338,6 +358,7 @@ impl<S> LockSockets<S> {
         let mut inputs = Vec::new();
         let visits = self.read_slot(host, &mut inputs);
         self.slot.holder = None;
+        // The term of the last holder may have been lost with its connection.
         inputs.extend(host.may_lose_bytes().then(|| MachineInput::Missed.into()));
         let (wall_millis, slots) = (host.wall_millis(), held.slots());
         if held.is_deputy() {
@@ -353,10 +374,12 @@ impl<S> LockSockets<S> {
     }
 }
 
+/// Returns whether a listening socket has lost its name, because its lock file was deleted.
 fn has_lost_name(accepted: &io::Result<()>) -> bool {
     accepted.as_ref().is_err_and(|error| error.kind() == ErrorKind::NotFound)
 }
 
+/// Passes observations to the engine and returns its plan, or `None` if the engine has failed.
 fn report<H: LockHost>(host: &H, inputs: Vec<Input>) -> Option<Plan> {
     host.with_engine(|engine, now| engine.handle_lock(now, inputs)).flatten()
 }

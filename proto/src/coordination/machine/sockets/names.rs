@@ -70,6 +70,7 @@ impl Names {
         slot: u16,
         keys: &[u64],
     ) -> io::Result<Occupant<H::Socket>> {
+        // A node that does not name its keys, as in version 0.1.0, counts as sharing them.
         if host.is_listening(&self.slot_keys(slot))? {
             let mut is_shared = false;
             for key in keys {
@@ -95,16 +96,19 @@ impl Names {
         known: Option<u16>,
         among: Option<&[u16]>,
     ) -> io::Result<Option<u16>> {
-        // A node takes each connection to its slot for a new holder, so a known one is left alone.
+        // A node mistakes each connection to its slot for a new holder. A known slot is therefore tested by
+        // trying to take its name, which opens no connection.
         if let Some(slot) = known
             && !host.is_listening(&self.slot_keys(slot))?
             && unless_taken(host.mark(&self.slot(slot)))?.is_none()
         {
             return Ok(known);
         }
-        let is_searched = |slot: &u16| known.is_some() || among.is_none_or(|it| it.contains(slot));
+        let is_searched =
+            |slot: &u16| known.is_some() || among.is_none_or(|slots| slots.contains(slot));
         for slot in (0..limits::MACHINE_SLOTS).filter(is_searched) {
             let names_keys = || host.is_listening(&self.slot_keys(slot));
+            // A new node may take the slot between the first two checks, so the first one is repeated.
             if !names_keys()? && host.is_listening(&self.slot(slot))? && !names_keys()? {
                 return Ok(Some(slot));
             }

@@ -9,8 +9,8 @@ use crate::coordination::machine::{Input, MachineInput};
 use crate::limits;
 use crate::support::sorted::SortedMap;
 
-/// The fields are dropped in the reverse order of their creation, so that the names of a slot never
-/// describe its next node.
+/// The sockets that occupy a slot. The fields are dropped in the reverse order of their creation, so that
+/// the names of a slot never describe its next node.
 pub(super) struct Slot<S> {
     keys_marker: S,
     keys: SortedMap<u64, S>,
@@ -46,6 +46,7 @@ impl<S> Slot<S> {
         Err(io::Error::other(format!("{most} other nodes use it, which is the limit")))
     }
 
+    /// Takes the names of one slot. Fails with `AddrInUse` if the slot is occupied.
     fn take_number<H: LockHost<Socket = S>>(
         host: &H,
         names: &Names,
@@ -57,6 +58,8 @@ impl<S> Slot<S> {
         for key in all {
             keys.insert(*key, host.mark(&names.slot_key(number, *key))?);
         }
+        // The marker comes last, because a holder that finds it relies on the names of the keys being
+        // complete.
         let keys_marker = host.mark(&names.slot_keys(number))?;
         Ok(Self { keys_marker, keys, listener, number, holder: None, has_backlog: false })
     }
@@ -98,10 +101,11 @@ impl<S> Slot<S> {
             Visits { has_new_link: !accepted.is_empty(), has_lost_link: false, outcome };
         let accepted = accepted
             .into_iter()
-            .map(|it| LockLink::new(host, it, self.number, End::Slot, is_encrypted));
+            .map(|socket| LockLink::new(host, socket, self.number, End::Slot, is_encrypted));
         let mut links = self.holder.take().into_iter().chain(accepted).peekable();
         while let Some(mut link) = links.next() {
-            let is_open = link.read(host, |it| inputs.push(MachineInput::Holder(it).into()));
+            let is_open =
+                link.read(host, |status| inputs.push(MachineInput::Holder(status).into()));
             let is_latest = links.peek().is_none();
             // Another user may replay an old status, or run a version that writes none.
             if link.is_sealed() || (is_open && !is_latest) {
@@ -115,7 +119,8 @@ impl<S> Slot<S> {
             }
         }
         // If the backlog was full, holders are missing after its last connection.
-        if std::mem::replace(&mut self.has_backlog, visits.outcome.is_err()) || self.has_backlog {
+        let had_backlog = std::mem::replace(&mut self.has_backlog, visits.outcome.is_err());
+        if had_backlog || self.has_backlog {
             inputs.push(MachineInput::Missed.into());
         }
         visits

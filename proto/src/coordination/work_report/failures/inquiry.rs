@@ -15,9 +15,9 @@ use crate::wire::{DecodeError, Message};
 /// Time that a member has to respond.
 const TIMEOUT: Duration = Duration::from_secs(1);
 /// Time for which a response also serves later callers.
-const FRESH: Duration = Duration::from_millis(500);
+const REUSED_FOR: Duration = Duration::from_millis(500);
 /// Time after which a response is removed.
-const OUTDATED: Duration = Duration::from_secs(10);
+const KEPT_FOR: Duration = Duration::from_secs(10);
 
 struct AskedMember {
     short_id: u32,
@@ -28,8 +28,9 @@ struct AskedMember {
 }
 
 impl AskedMember {
-    fn is_newer(&self, now: Time, limit: Duration) -> bool {
-        self.request.is_some() || self.response.as_ref().is_some_and(|it| now.since(it.0) < limit)
+    fn is_pending_or_recent(&self, now: Time, limit: Duration) -> bool {
+        self.request.is_some()
+            || self.response.as_ref().is_some_and(|(at, _)| now.since(*at) < limit)
     }
 }
 
@@ -46,13 +47,14 @@ fn marked(ctx: &Context) -> impl Iterator<Item = (MemberId, &Member)> {
 
 impl Inquiry {
     pub(super) fn remove_old_responses(&mut self, now: Time) {
-        self.0.retain(|_, asked| asked.is_newer(now, OUTDATED));
+        self.0.retain(|_, asked| asked.is_pending_or_recent(now, KEPT_FOR));
     }
 
     /// Sends the requests for which there is no fresh response.
     pub(crate) fn ask_marked(&mut self, ctx: &mut Context, now: Time, leader: Option<MemberId>) {
         let marked = marked(ctx).map(|(id, _)| id).take(limits::FAILING_MEMBERS);
-        let mut wanted = Vec::from_iter(marked);
+        let mut wanted: Vec<_> = marked.collect();
+        // The leader knows the holders of jobs, which matter only if a function fails.
         wanted.extend(leader.filter(|_| !wanted.is_empty()));
         self.0.retain(|id, asked| {
             let is_same = ctx.members.instance(*id, asked.short_id).is_some();
@@ -61,11 +63,13 @@ impl Inquiry {
         });
         self.remove_old_responses(now);
         for id in wanted.into_iter().filter(|id| *id != SELF) {
-            let Some(member) = ctx.members.get(id).filter(|it| it.is_healthy()) else { continue };
+            let Some(member) = ctx.members.get(id).filter(|member| member.is_healthy()) else {
+                continue;
+            };
             let (address, short_id) = (member.address(), member.short_id);
             let new = || AskedMember { short_id, request: None, response: None };
             let asked = self.0.get_or_insert_with(id, new);
-            if !asked.is_newer(now, FRESH) {
+            if !asked.is_pending_or_recent(now, REUSED_FOR) {
                 let message = Message::ReportAsk { from: ctx.short_id(), to: short_id };
                 let token = *asked.request.insert(ctx.next_token());
                 ctx.start_exchange(address, token, &message, &Question::Jobs.encode(), TIMEOUT);
@@ -93,6 +97,7 @@ impl Inquiry {
     ) -> Result<(), DecodeError> {
         let asked = self.0.values_mut().find(|asked| asked.request == Some(token));
         let Some(asked) = asked else { return Ok(()) };
+        // This is stored first, so that a malformed response also ends the request.
         (asked.request, asked.response) = (None, Some((now, None)));
         let statements = payload.map(decode_answer).transpose()?;
         asked.response = Some((now, statements.map(Evidence::of_statements)));
@@ -113,14 +118,16 @@ impl Inquiry {
         let own = Evidence::of_statements(decode_answer(&own()).unwrap_or_default());
         let mut responses = vec![(ctx.name(), &own)];
         responses.extend(self.0.iter().filter_map(|(id, asked)| {
-            let member = ctx.members.instance(*id, asked.short_id).filter(|it| it.is_healthy())?;
+            let member =
+                ctx.members.instance(*id, asked.short_id).filter(|member| member.is_healthy())?;
             Some((name(member), asked.response.as_ref()?.1.as_ref()?))
         }));
         let is_missing = |member: &Arc<str>| responses.iter().all(|(name, _)| name != member);
         let unanswered = marked(ctx).map(|(_, member)| name(member)).filter(is_missing).collect();
         // A leader that does not seek the lead, such as an agent, runs no function.
         let leader = leader.and_then(|id| ctx.members.get(id));
-        let leader = leader.filter(|it| it.is_healthy() && it.candidacy.seeks).map(name);
+        let leader =
+            leader.filter(|member| member.is_healthy() && member.candidacy.seeks).map(name);
         FailureReport::of_responses(&responses, leader, unanswered)
     }
 }

@@ -11,7 +11,8 @@ use crate::wire::report::{Fact, Failure, FailureKind, Statement};
 
 /// Minimum duration of a run that counts as a recovery.
 const SHORTEST_RECOVERY: Duration = Duration::from_secs(10);
-/// Its maximum after an error. The driver's backoff also begins again after a run of this duration.
+/// Maximum duration that a run needs to count as a recovery after an error. The driver's backoff also
+/// restarts after a run of this duration.
 const LONGEST_RECOVERY: Duration = Duration::from_secs(60);
 /// Minimum lifetime of the record of a function that does not run. It outlasts the longest backoff.
 const MEMORY: Duration = Duration::from_secs(90);
@@ -110,6 +111,7 @@ impl FailureRecords {
         self.0.retain(|_, record| !record.has_expired(now));
     }
 
+    /// Records a failure of a function, or a change of its phase.
     pub(crate) fn on_function_event(
         &mut self,
         now: Time,
@@ -127,7 +129,10 @@ impl FailureRecords {
             FunctionEvent::Waits => return self.enter(now, &key, Phase::Waiting { since: now }),
             FunctionEvent::Started => return self.enter(now, &key, Phase::Running { since: now }),
             FunctionEvent::Stopped => return self.enter(now, &key, Phase::Pausing),
-            FunctionEvent::Cleared => return drop(self.0.remove(&key)),
+            FunctionEvent::Cleared => {
+                self.0.remove(&key);
+                return;
+            }
             FunctionEvent::Failed { after, text } => {
                 (FailureKind::Failed, summary(text), after.saturating_mul(2).min(LONGEST_RECOVERY))
             }
@@ -159,6 +164,7 @@ impl FailureRecords {
         }
     }
 
+    /// Changes the phase of a function that has a record. A wait that continues keeps its start.
     fn enter(&mut self, now: Time, key: &(Arc<str>, u64), phase: Phase) {
         let Some(record) = self.0.get_mut(key) else { return };
         match (record.phase, phase) {
@@ -171,7 +177,8 @@ impl FailureRecords {
 
     pub(crate) fn failure_facts(&self, now: Time) -> impl Iterator<Item = Statement> {
         let current = self.0.iter().filter(move |(_, record)| !record.has_expired(now));
-        current.map(move |((name, _), it)| (Arc::clone(name), Fact::Failure(it.describe(now))))
+        current
+            .map(move |((name, _), record)| (Arc::clone(name), Fact::Failure(record.describe(now))))
     }
 }
 

@@ -29,8 +29,9 @@ fn play(story: Story<'_>) -> FailureRecords {
 /// Judges the stories of the members `0`, `1` and so on.
 fn judge(stories: &[Story<'_>], second: u64, holder: Option<&str>) -> Option<Severity> {
     let evidence = |story| Evidence::of_statements(play(story).failure_facts(at(second)).collect());
-    let all = Vec::from_iter(stories.iter().copied().map(evidence));
-    let named = Vec::from_iter(all.iter().zip(0..).map(|(it, n)| (n.to_string().into(), it)));
+    let all: Vec<_> = stories.iter().copied().map(evidence).collect();
+    let named: Vec<_> =
+        all.iter().zip(0..).map(|(evidence, n)| (n.to_string().into(), evidence)).collect();
     let report = FailureReport::of_responses(&named, holder.map(Arc::from), Vec::new());
     report.functions.first().map(|function| function.severity)
 }
@@ -99,7 +100,10 @@ fn the_text_is_one_short_line() {
     ] {
         let records = play(&[(0, Failed { after: Duration::ZERO, text })]);
         let fact = records.failure_facts(at(0)).next();
-        assert!(matches!(&fact, Some((_, Fact::Failure(it))) if *it.text == *expected), "{fact:?}");
+        assert!(
+            matches!(&fact, Some((_, Fact::Failure(failure))) if *failure.text == *expected),
+            "{fact:?}"
+        );
     }
 }
 

@@ -53,9 +53,9 @@ pub(super) struct Evidence {
 
 impl Evidence {
     pub(super) fn of_statements(statements: Vec<Statement>) -> Self {
-        let works = |it: &Permit| {
-            let is_valid = it.silent_millis == 0 && it.remaining_millis > 0;
-            is_valid && !it.held.is_empty() && it.stopping.is_empty()
+        let works = |permit: &Permit| {
+            let is_valid = permit.silent_millis == 0 && permit.remaining_millis > 0;
+            is_valid && !permit.held.is_empty() && permit.stopping.is_empty()
         };
         let mut evidence = Self::default();
         for (name, fact) in statements {
@@ -64,7 +64,7 @@ impl Evidence {
                 Fact::Job(held) => evidence.holders.extend(held.map(|_| (name, None))),
                 Fact::Candidates(assigning) => {
                     let permit = assigning.permits.into_iter().find(works);
-                    evidence.holders.extend(permit.map(|it| (name, Some(it.member))));
+                    evidence.holders.extend(permit.map(|permit| (name, Some(permit.member))));
                 }
                 Fact::Share(_) | Fact::Leads | Fact::Group(_) | Fact::Key(_) | Fact::More => {}
             }
@@ -76,14 +76,17 @@ impl Evidence {
 }
 
 impl FailureReport {
-    /// `leader` is the member that works as the leader.
+    /// Groups the failures of all members by function, and judges each. `leader` is the member that runs the
+    /// leader's function.
     pub(super) fn of_responses(
         responses: &[(Arc<str>, &Evidence)],
         leader: Option<Arc<str>>,
         mut unanswered: Vec<Arc<str>>,
     ) -> Self {
         let mut failures: PagedMap<Arc<str>, Vec<_>> = PagedMap::new();
-        let mut holders = PagedMap::from_iter(leader.map(|name| (Arc::<str>::default(), name)));
+        // The leader's function has the empty name.
+        let mut holders: PagedMap<_, _> =
+            leader.into_iter().map(|name| (Arc::<str>::default(), name)).collect();
         for (member, evidence) in responses {
             for (job, failure) in &evidence.failures {
                 failures
@@ -95,20 +98,21 @@ impl FailureReport {
             }
         }
         let judge = |(job, mut failures): (Arc<str>, Vec<(Arc<str>, Failure)>)| {
-            failures.compact_sort_by_key(|(_, it)| (!it.is_blocked, it.since_millis));
+            failures
+                .compact_sort_by_key(|(_, failure)| (!failure.is_blocked, failure.since_millis));
             let holder = holders.get(&job);
             let successor = holder.filter(|holder| {
                 !unanswered.contains(holder) && failures.iter().all(|(member, _)| member != *holder)
             });
             // Without peers, or without a leader, only the long wait of a candidate shows that there is a holder.
             let has_unknown_holder = holder.is_none()
-                && failures.iter().any(|(_, it)| it.is_passed_over)
-                && failures.iter().all(|(_, it)| !it.is_running);
+                && failures.iter().any(|(_, failure)| failure.is_passed_over)
+                && failures.iter().all(|(_, failure)| !failure.is_running);
             let severity = severity(&failures, successor.is_some() || has_unknown_holder);
             let job = (!job.is_empty()).then_some(job);
             FailingFunction { job, severity, successor: successor.cloned(), failures }
         };
-        let mut functions = Vec::from_iter(failures.into_iter().map(judge));
+        let mut functions: Vec<_> = failures.into_iter().map(judge).collect();
         functions.compact_sort_by(|one, other| {
             one.severity.cmp(&other.severity).then_with(|| one.job.cmp(&other.job))
         });
@@ -129,17 +133,20 @@ fn total(failures: &[(Arc<str>, Failure)]) -> u64 {
     failures.iter().map(|(_, failure)| u64::from(failure.count)).sum()
 }
 
-/// `has_moved` is whether a member without failures has the work.
+/// Judges the failures of one function. `has_moved` is whether a member without failures has the work.
 fn severity(failures: &[(Arc<str>, Failure)], has_moved: bool) -> Severity {
     let any = |has: fn(&Failure) -> bool| failures.iter().any(|(_, failure)| has(failure));
-    let (count, hangs) = (total(failures), any(|it| it.is_blocked));
+    let (count, hangs) = (total(failures), any(|failure| failure.is_blocked));
     // If the work has just failed in several members, the next one proves nothing until its run has lasted.
     let fails_in_turn =
-        any(|it| it.is_recent) && failures.windows(2).any(|pair| pair[0].0 != pair[1].0);
-    let is_abandoned = hangs && !has_moved && !any(|it| it.is_running);
+        any(|failure| failure.is_recent) && failures.windows(2).any(|pair| pair[0].0 != pair[1].0);
+    let is_abandoned = hangs && !has_moved && !any(|failure| failure.is_running);
     if is_abandoned || (count >= KEEPS_FAILING && (fails_in_turn || !has_moved)) {
         Severity::Problem
-    } else if hangs || count > 1 || any(|it| it.kind == FailureKind::Stalled && it.is_recent) {
+    } else if hangs
+        || count > 1
+        || any(|failure| failure.kind == FailureKind::Stalled && failure.is_recent)
+    {
         Severity::Warning
     } else {
         Severity::Harmless
