@@ -236,7 +236,7 @@ fn take_table(bench: &mut Bench, members: impl IntoIterator<Item = MemberRecord>
     bench.engine.contact(bench.now, &["127.0.0.1:3000".parse().unwrap()]);
     bench.drain();
     let token = bench.streams.pop().expect("the seed is contacted");
-    bench.respond_with_table(token, &identity("n0"), 0, &members.collect::<Vec<_>>());
+    bench.respond_with_table(token, &identity("n0"), 0, &members.into_iter().collect::<Vec<_>>());
 }
 
 /// For example, a seed behind a published port or behind the address of a service.

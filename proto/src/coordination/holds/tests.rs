@@ -155,13 +155,13 @@ fn no_tenure_begins_during_a_resignation() {
 #[test]
 fn remembered_jobs_are_limited() {
     let mut node = Fixture::working(HoldKey::Lead);
-    for number in 0..2 * REMEMBERED as u64 {
+    for number in 0..2 * MAX_REMEMBERED_HOLDS as u64 {
         node.key = HoldKey::Job(format!("job-{number}").into());
         node.want(true);
         node.want(false);
         node.orders(number * 100);
     }
-    assert!(node.holds.holds.len() <= REMEMBERED);
+    assert!(node.holds.holds.len() <= MAX_REMEMBERED_HOLDS);
 }
 
 #[test]

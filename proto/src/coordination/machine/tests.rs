@@ -203,7 +203,7 @@ fn a_node_has_ended_when_its_slot_is_vacant_or_has_another_instance() {
     let (b, c) = (node.status_of("b"), node.status_of("c"));
     node.input(MachineInput::Occupant(1, b.to_bytes()));
     node.input(MachineInput::Occupant(1, LockStatus { term: 5, ..b.clone() }.to_bytes()));
-    assert_eq!(node.ended, []);
+    assert!(node.ended.is_empty());
     node.input(MachineInput::Occupant(1, c.to_bytes()));
     node.input(MachineInput::Vacant(1));
     assert_eq!(node.ended, [b.short_id, c.short_id]);

@@ -722,7 +722,7 @@ mod tests {
         table.workers[2].1.weight = 1;
         table.ask(2);
         assert_eq!(table.leader.wake(table.now), [1, 2], "both must give keys back");
-        assert_eq!(table.leader.wake(table.now), []);
+        assert!(table.leader.wake(table.now).is_empty());
         table.run(4);
         let moved =
             (0..).zip(&before).filter(|(hash, earlier)| table.working(*hash).next() != **earlier);
