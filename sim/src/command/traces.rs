@@ -62,6 +62,8 @@ pub(super) fn run(asked: &Asked) -> Result<bool, Failure> {
     let file = asked.json.clone().unwrap_or_else(|| PathBuf::from(FILE));
     let earlier = if asked.records { None } else { Some(read(&file)?) };
     let (mut equal, mut unseen) = (true, RECORDED_OUTPUTS.to_vec());
+    // An engine with holds consumes this output itself, and no scenario runs tasks without holds.
+    unseen.retain(|output| *output != "run_change");
     let mut traces = Traces::new();
     // `--only` selects a scenario while a difference is examined.
     let chosen = |(name, ..): &&Scenario| asked.records || name.contains(&asked.only);
