@@ -139,7 +139,10 @@ fn close_warns_of_broadcasts_after_a_leave_that_it_cannot_deliver() {
 /// Node 0 broadcasts while it is cut off. Later, only its link to node 2 stays broken.
 #[test]
 fn lost_first_broadcasts_are_reported_if_the_origin_leaves_behind_a_broken_link() {
-    for (seed, has_left) in [(0, false), (1, false), (2, true), (3, true)] {
+    // With a silence of 20 s, the leave no longer lists the second broadcast.
+    for (seed, has_left, silence) in
+        [(0, false, 0), (1, false, 0), (2, true, 0), (3, true, 0), (4, false, 20)]
+    {
         let mut checked = formed(seed, &[1, 1, 1], Age::default());
         checked.note_fault(seconds(20));
         checked.world.isolate(0);
@@ -151,6 +154,7 @@ fn lost_first_broadcasts_are_reported_if_the_origin_leaves_behind_a_broken_link(
         if !has_left {
             checked.broadcast(0, 8);
         }
+        checked.run(seconds(silence));
         checked.leave(0);
         checked.run(seconds(4));
         if has_left {
@@ -208,7 +212,7 @@ impl Story {
     fn new(seed: u64) -> Self {
         let mut random = Random::new(seed);
         let (count, nodes) = (random.between(1, 3), random.between(3, 10));
-        let datacenters = Vec::from_iter((0..nodes).map(|node| (1 + node % count) as u8));
+        let datacenters: Vec<_> = (0..nodes).map(|node| (1 + node % count) as u8).collect();
         Self {
             checked: formed(seed, &datacenters, Age::draw(seed)),
             random,

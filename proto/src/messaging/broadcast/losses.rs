@@ -11,7 +11,7 @@ use super::{Broadcasts, tally};
 use crate::api::event::Event;
 use crate::context::Context;
 use crate::limits::{self, BROADCAST_KEPT};
-use crate::membership::members::{MemberId, SELF};
+use crate::membership::members::{Member, MemberId, SELF};
 use crate::support::window::is_newer;
 use crate::time::Time;
 use crate::timers::MessagingTimer;
@@ -49,7 +49,8 @@ impl Broadcasts {
     pub(super) fn account(&mut self, ctx: &Context, origin: &Identity, start: u32) -> &mut Account {
         if self.accounts.len() >= limits::BROADCAST_ORIGINS + ctx.members.len()
             && !self.accounts.contains_key(origin)
-            && let Some((oldest, _)) = self.accounts.iter().min_by_key(|(_, it)| it.last_copy)
+            && let Some((oldest, _)) =
+                self.accounts.iter().min_by_key(|(_, account)| account.last_copy)
         {
             self.accounts.remove(&oldest.clone());
         }
@@ -88,7 +89,7 @@ impl Broadcasts {
         !self.has_received(origin, index)
             && (is_owed_all_offers(ctx, now)
                 || is_younger(ctx, origin)
-                || self.accounts.get(origin).is_some_and(|it| is_newer(index, it.start)))
+                || self.accounts.get(origin).is_some_and(|account| is_newer(index, account.start)))
     }
 
     /// Reports missing broadcasts as lost once they have expired from all members' buffers.
@@ -105,10 +106,13 @@ impl Broadcasts {
         // them, these gaps would be reported a second time.
         let awaits_tallies = self.reported.is_some_and(|at| now.since(at) < tally::LATEST);
         let patience = if awaits_tallies { Duration::MAX } else { BROADCAST_KEPT };
-        let open =
-            self.accounts.values_mut().filter_map(|it| it.review(now, patience, self.reported));
+        let open = self
+            .accounts
+            .values_mut()
+            .filter_map(|account| account.review(now, patience, self.reported));
         let missed = open.reduce(|sum, missed| sum + missed); // `None` if no account has a gap
-        let wanted = self.accounts.iter().filter_map(|(origin, it)| it.oldest_missing(origin));
+        let wanted =
+            self.accounts.iter().filter_map(|(origin, account)| account.oldest_missing(origin));
         self.wanted = wanted.take(SETS).collect();
         if missed.is_some() || !unknown_origins.is_empty() {
             schedule_review(ctx, now);
@@ -119,24 +123,31 @@ impl Broadcasts {
         }
     }
 
-    /// Schedules a report if a member that was broadcasting has gone without completing its
-    /// account. The result has no meaning.
-    pub(crate) fn check_departure(&self, ctx: &mut Context, now: Time, id: MemberId) -> Option<()> {
-        let member = ctx.members.get(id).filter(|it| !it.is_healthy())?;
-        let account = self.accounts.get(&member.identity)?;
-        // The copies came through other members, and no handover followed. Earlier broadcasts are then lost,
-        // unless they preceded this node's start.
-        let lacks_start = !account.has_tally
-            && account.start != 0
-            && member.direct < account.first_copy
-            && has_joined(ctx, account.first_copy);
-        // No tally will prove which broadcast of a dead member was its last.
-        let lacks_end = member.status == Status::Dead;
-        // Older broadcasts have had their time to appear in a tally.
-        if (lacks_start || lacks_end) && now.since(account.last_copy?) < tally::SETTLED {
+    /// Schedules a report if a member that was broadcasting has gone without completing its account.
+    pub(crate) fn check_departure(&self, ctx: &mut Context, now: Time, id: MemberId) {
+        let Some(member) = ctx.members.get(id).filter(|member| !member.is_healthy()) else {
+            return;
+        };
+        let Some(account) = self.accounts.get(&member.identity) else { return };
+        let Some(last_copy) = account.last_copy else { return };
+        // No tally will prove which broadcast of a dead member was its last. Older broadcasts have
+        // had their time to appear in one.
+        let lacks_end = member.status == Status::Dead && now.since(last_copy) < tally::SETTLED;
+        if lacks_end || self.may_lack_start(ctx, member, account) {
             ctx.timers.arm(now + BROADCAST_KEPT, MessagingTimer::LostOrigin(member.short_id));
         }
-        Some(())
+    }
+
+    /// Returns whether this node may have been owed broadcasts of a departed member that precede
+    /// its first copy.
+    fn may_lack_start(&self, ctx: &Context, member: &Member, account: &Account) -> bool {
+        // With a working link, the origin would have stated the start in a tally or a handover.
+        let is_start_unknown =
+            !account.has_tally && account.start != 0 && member.direct < account.first_copy;
+        // A member that had left before `ready` returned was not expected to know this node.
+        let was_ready = self.ready_at().is_some_and(|at| at < account.first_copy.min(member.since));
+        let is_reported = self.reported > Some(account.first_copy);
+        is_start_unknown && !is_reported && (was_ready || has_joined(ctx, account.first_copy))
     }
 
     /// Reports a possible loss, unless the origin has returned in time for the repair.
@@ -151,5 +162,41 @@ impl Broadcasts {
     pub(crate) fn report_unknown_loss(&mut self, ctx: &mut Context, now: Time) {
         self.reported = Some(now);
         ctx.emit(Event::Lagged { missed: 0 });
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::messaging::ready::Ready;
+
+    const fn at(seconds: u64) -> Time {
+        Time(seconds * 1_000_000)
+    }
+
+    #[test]
+    fn a_departure_without_a_tally_is_reported_if_earlier_broadcasts_were_owed() {
+        // The times of `ready`, of the first copy and of the leave, in seconds since the start.
+        for (ready, first_copy, leave, expected) in [
+            (None, 6, 7, true),
+            (None, 6, 600, true),
+            (None, 2, 3, false),
+            (Some(1), 2, 3, true),
+            (Some(3), 2, 4, false),
+            (Some(2), 3, 1, false),
+        ] {
+            let (mut broadcasts, mut ctx) = (Broadcasts::default(), Context::for_test(&["a"]));
+            let id = ctx.members.by_name("a").unwrap();
+            let origin = ctx.members.get(id).unwrap().identity.clone();
+            if let Some(ready) = ready {
+                broadcasts.on_ready(Ready { at: at(ready), informed: [].into_iter().collect() });
+            }
+            broadcasts.mark_received(&mut ctx, at(first_copy), &origin, 5);
+            ctx.members
+                .update(id, |member| (member.status, member.since) = (Status::Left, at(leave)));
+            broadcasts.check_departure(&mut ctx, at(leave.max(first_copy)), id);
+            let report = ctx.timers.when(MessagingTimer::LostOrigin(origin.short_id()));
+            assert_eq!(report.is_some(), expected, "{ready:?} {first_copy} {leave}");
+        }
     }
 }

@@ -173,7 +173,9 @@ impl Broadcasts {
         }
         ctx.stats.broadcasts_received += 1;
         let member = ctx.members.by_name(name).filter(|id| *id != SELF);
-        member.and_then(|id| self.check_departure(ctx, now, id));
+        if let Some(id) = member {
+            self.check_departure(ctx, now, id);
+        }
         let node = member.and_then(|id| ctx.node(id));
         let origin = node.unwrap_or_else(|| Arc::new(unknown_origin(ctx, now, record)));
         let datacenter = origin.datacenter;

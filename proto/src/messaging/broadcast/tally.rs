@@ -44,7 +44,7 @@ pub(super) struct Tallies {
     settled: Option<(Time, u32)>,
     /// By short id: the last index that the member has confirmed, or that came before it joined.
     confirmed: PagedMap<u32, u32>,
-    /// The same for other members: 0, unless a simulation has begun with a past.
+    /// The confirmed index of a member without an entry: 0, unless a simulation has begun with a past.
     initial: u32,
     /// By short id: time and index of the last broadcast before the member joined, until it has confirmed that.
     earlier: PagedMap<u32, (Time, u32)>,
@@ -93,6 +93,11 @@ impl Broadcasts {
         self.tallies.ready.get_or_insert(ready);
     }
 
+    /// Returns when `ready` first returned.
+    pub(super) fn ready_at(&self) -> Option<Time> {
+        self.tallies.ready.as_ref().map(|ready| ready.at)
+    }
+
     /// Handles the end of a time outside the cluster. A sender that has exited meanwhile sends no tally, so
     /// an application that was already owed broadcasts gets `lagged`.
     pub(crate) fn on_late_join(&mut self, ctx: &mut Context, now: Time) {
@@ -135,7 +140,9 @@ impl Broadcasts {
         let mut due: Vec<_> = ctx
             .members
             .healthy_others()
-            .filter_map(|(_, it)| Some((it.address(), self.tally_for(ctx, now, it.short_id)?)))
+            .filter_map(|(_, member)| {
+                Some((member.address(), self.tally_for(ctx, now, member.short_id)?))
+            })
             .collect();
         if !due.is_empty() || !self.tallies.recent.is_empty() {
             self.schedule_tallies(ctx, now);
@@ -168,6 +175,7 @@ impl Broadcasts {
         let is_owed = is_owed(self.tallies.ready.as_ref(), has_joined, sender, sent, now);
         let is_reported = self.reported >= Some(sent);
         let account = self.account(ctx, &member.identity, tally.after);
+        // The origin learned of this node only after a broadcast that this node was owed.
         let is_met_late = !account.has_tally
             && tally.after == tally.last
             && is_owed
