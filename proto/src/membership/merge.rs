@@ -503,12 +503,20 @@ impl Membership {
             self.emit_datacenter_change(id);
             self.ctx.emit(Event::Status { node, status, previous, source });
         }
+        if self.ctx.members.get(id).is_some_and(|member| member.has_unreported_change) {
+            self.emit_node(id);
+        }
     }
 
-    /// Publishes a change of a member's description, unless the member is dead or has left: the event
-    /// would add it to an application's table again. If it returns, its `alive` event has the change.
+    /// Publishes a change of a member's description. The event for a member that is dead or has
+    /// left would add it to an application's table again, so it is postponed until the member returns.
     pub(super) fn emit_node(&mut self, id: MemberId) {
-        if let Some(node) = self.ctx.node(id).filter(|node| node.is_healthy()) {
+        let Some(member) = self.ctx.members.get(id) else { return };
+        let is_postponed = !member.is_healthy();
+        if member.has_unreported_change != is_postponed {
+            self.ctx.members.update(id, |member| member.has_unreported_change = is_postponed);
+        }
+        if !is_postponed && let Some(node) = self.ctx.node(id) {
             self.ctx.emit(Event::Node { node });
         }
     }

@@ -9,7 +9,7 @@ fn settings(tags: &str) -> Settings {
     plain().without_env().multicast_enabled(false).tags(tags).resolve().unwrap()
 }
 
-fn tag(world: &mut World, node: usize, tags: &str) {
+pub fn tag(world: &mut World, node: usize, tags: &str) {
     world.command(node, |engine, now| engine.apply_settings(now, &settings(tags)));
 }
 

@@ -1,6 +1,7 @@
 //! Members that return after a cut: only a few exchange tables with them, and their verdicts accuse nobody.
 
 use crate::groups::chat;
+use crate::messages::tag;
 use crate::steps::Steps;
 use crate::support::{
     cluster, millis, plain_or_encrypted, seconds, split, status_events, total, whole,
@@ -56,7 +57,25 @@ fn all_members_merge_in_one_step_after_each_was_isolated() {
                 Event::Merged { members } => Some(*members as usize),
                 _ => None,
             });
-            assert_eq!(Vec::from_iter(merged), [count - 1], "seed {seed}, node {by}");
+            assert_eq!(merged.collect::<Vec<_>>(), [count - 1], "seed {seed}, node {by}");
+        }
+    }
+}
+
+#[test]
+fn tags_that_were_set_behind_a_cut_cause_one_node_event_after_the_return() {
+    for (seed, away) in [(0, 1), (1, 1), (2, 3), (3, 3)] {
+        for changed in [0, 6] {
+            let mut world = cluster(seed, 7);
+            cut_off(&mut world, away);
+            tag(&mut world, changed, "zone=b");
+            world.run(seconds(5));
+            world.network.heal();
+            world.run(seconds(20));
+            for by in (0..7).filter(|by| *by != changed) {
+                let events = world.events_at(by).filter(|it| matches!(it, Event::Node { .. }));
+                assert_eq!(events.count(), 1, "seed {seed}: {changed} at {by}");
+            }
         }
     }
 }
@@ -118,5 +137,5 @@ fn members_of_a_group_ask_one_that_returns_for_no_table() {
     assert!(world.is_whole() && mean < 1500, "{mean} bytes in each exchange");
     let lagged =
         world.seen_in_groups.iter().filter(|it| matches!(it.event, GroupEvent::Lagged { .. }));
-    assert_eq!(Vec::from_iter(lagged.map(|it| it.by).filter(|by| *by != 7)), [0; 0]);
+    assert_eq!(lagged.map(|it| it.by).filter(|by| *by != 7).collect::<Vec<_>>(), [0; 0]);
 }

@@ -62,6 +62,8 @@ pub(crate) struct Member {
     pub(crate) lost: bool,
     /// Whether this process itself has sent anything.
     pub(crate) spoke: bool,
+    /// Whether its description has changed while it was DEAD or LEFT, without a `node` event.
+    pub(crate) has_unreported_change: bool,
     pub(crate) head_start: HeadStart,
 }
 
@@ -156,6 +158,7 @@ impl Member {
             fault: None,
             lost: false,
             spoke: false,
+            has_unreported_change: false,
             head_start: HeadStart::default(),
         }
     }
