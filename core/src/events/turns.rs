@@ -21,8 +21,8 @@ pub(super) const PATIENCE: Duration = Duration::from_millis(100);
 /// Interval at which a waiting callback reads again. A longer gap between two reads counts only as
 /// this long, because the process or its event loop was paused.
 pub(super) const STEP: Duration = Duration::from_millis(20);
-/// Time for which a call about a member delays later events about that member. It is short, because the call may
-/// be waiting for that member, whose death it would then hide.
+/// Time for which a late callback delays later events about the members of its events. It is short, because a
+/// call may be waiting for such a member, whose death it would then hide.
 pub(super) const MEMBER_PATIENCE: Duration = Duration::from_secs(1);
 
 /// The subscription of a callback.
@@ -36,6 +36,8 @@ pub(super) struct Reader {
     wait: Option<Wait>,
     /// Time for which this callback has waited for others.
     waited: Duration,
+    /// Time for which it has waited for late callbacks, since its queue was last empty.
+    waited_for_late: Duration,
     /// The part of the others' waits in which this callback was running.
     delay: Duration,
     /// Whether the other callbacks have stopped waiting for this one, until it has caught up.
@@ -87,6 +89,7 @@ impl Reader {
             taken: None,
             wait: None,
             waited: Duration::ZERO,
+            waited_for_late: Duration::ZERO,
             delay: Duration::ZERO,
             is_late: false,
             is_slow: false,
@@ -103,6 +106,16 @@ impl Reader {
         let is_earlier =
             |taken: &Taken| taken.turn < turn && taken.member.as_deref() == Some(member);
         self.half == Some(half.other()) && self.taken.as_ref().is_some_and(is_earlier)
+    }
+
+    /// Returns whether this is a late callback with an unread `node` event about `member` before
+    /// this turn. A callback that hangs does not count.
+    fn has_unread_change(&self, member: &str, turn: u64) -> bool {
+        let hangs = self.taken.as_ref().is_some_and(|taken| taken.is_overdue);
+        self.half == Some(Half::Node)
+            && self.is_late
+            && !hangs
+            && self.queue.inner.lock().has_event_before(turn, member)
     }
 
     /// Returns whether this callback's running call delays later events about its member. That
@@ -143,9 +156,13 @@ impl Turns {
         let elapsed = now.saturating_duration_since(before).min(STEP);
         let mut latest_awaited = 0;
         for reader in &mut self.readers {
-            if let Some(Wait::Turn(turn)) = reader.wait {
-                reader.waited += elapsed;
-                latest_awaited = latest_awaited.max(turn);
+            match reader.wait {
+                Some(Wait::Turn(turn)) => {
+                    reader.waited += elapsed;
+                    latest_awaited = latest_awaited.max(turn);
+                }
+                Some(Wait::Members) => reader.waited_for_late += elapsed,
+                None => {}
             }
         }
         for reader in &mut self.readers {
@@ -204,11 +221,16 @@ impl Turns {
         if !inner.returned.is_empty() {
             return Next::Batch(inner.returned.len());
         }
+        let awaits_changes =
+            half == Half::Status && self.readers[own].waited_for_late < MEMBER_PATIENCE;
         let is_blocked = |turn, event: &Event| {
-            let mut late =
-                self.readers.iter().filter(|reader| !self.is_closed && reader.blocks_members());
-            member_of(event)
-                .is_some_and(|node| late.any(|reader| reader.precedes(half, &node.name, turn)))
+            let Some(node) = member_of(event).filter(|_| !self.is_closed) else { return false };
+            self.readers.iter().any(|other| {
+                let is_handling = other.blocks_members() && other.precedes(half, &node.name, turn);
+                // After a departure, the member's unread `node` events would be dropped.
+                let is_departure = awaits_changes && !node.is_healthy();
+                is_handling || is_departure && other.has_unread_change(&node.name, turn)
+            })
         };
         match inner.first_except(is_blocked) {
             Some((turn, place)) if turn <= limit => Next::Single(turn, place),
@@ -314,6 +336,7 @@ impl Turns {
         let reader = &mut self.readers[own];
         if reader.open_turn().is_none() {
             (reader.is_late, reader.delay) = (false, Duration::ZERO);
+            reader.waited_for_late = Duration::ZERO;
             self.reset_wait(own);
         }
     }

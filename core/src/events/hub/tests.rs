@@ -83,19 +83,53 @@ fn a_blocked_callback_delays_only_the_events_about_its_member() {
         let hub = Arc::new(Hub::default());
         let changes = callback(&hub, &[EventKind::Node], may_block);
         let statuses = callback(&hub, &[EventKind::Status], may_block);
-        let other_change = Event::Node { node: node("b", NodeStatus::Alive) };
         let (left, other_left) = (status(NodeStatus::Left), status_of("b", NodeStatus::Left));
-        hub.publish([change(), left.clone(), other_change, other_left.clone()]);
+        hub.publish([change(), left.clone(), other_left.clone()]);
         assert_eq!(kinds(&changes), [EventKind::Node]); // and it blocks
         let logged = warnings(&hub, || assert_eq!(wait_for(&statuses), [Arc::new(other_left)]));
         assert!(matches!(&*logged, [line] if line.contains("is slow")), "{logged:?}");
         std::thread::scope(|scope| {
             let waiting = scope.spawn(|| wait_for(&statuses));
-            assert_eq!(wait_for(&changes), [], "the other change would add `b` again");
+            assert_eq!(wait_for(&changes), []);
             assert_eq!(waiting.join().ok(), Some(vec![Arc::new(left)]));
         });
         assert_eq!([&statuses, &changes].map(kinds), [[], []]);
     }
+}
+
+/// Lets members change a tag and leave, while each call for a change takes 60 ms. Returns the
+/// number of changes that were delivered, and the time of the last departure.
+fn leave_with_results(members: usize) -> (usize, Duration) {
+    let hub = Arc::new(Hub::default());
+    let [changes, statuses] =
+        [EventKind::Node, EventKind::Status].map(|kind| callback(&hub, &[kind], LOOP));
+    for name in (0..members).map(|number| format!("worker-{number}")) {
+        let change = Event::Node { node: node(&name, NodeStatus::Alive) };
+        hub.publish([change, status_of(&name, NodeStatus::Left)]);
+    }
+    let (start, mut results, mut departures) = (Instant::now(), Vec::new(), Vec::new());
+    let mut last_departure = Duration::ZERO;
+    for step in 0..1000 {
+        let read = |events: &Events, into: &mut Vec<Arc<Event>>| {
+            hub.drain_in_turn(&events.queue, into, 1, || start + STEP * step) == Ok(1)
+        };
+        if step % 3 == 0 {
+            read(&changes, &mut results);
+        }
+        while read(&statuses, &mut departures) {
+            last_departure = STEP * step;
+        }
+    }
+    assert_eq!(departures.len(), members);
+    (results.len(), last_departure)
+}
+
+#[test]
+fn a_departure_waits_for_the_last_tags_of_its_member_but_not_for_long() {
+    assert_eq!(leave_with_results(12).0, 12);
+    let (results, last_departure) = leave_with_results(100);
+    assert!(results < 100, "later changes would add their members again");
+    assert!(last_departure < MEMBER_PATIENCE * 2, "{last_departure:?}");
 }
 
 #[test]

@@ -48,6 +48,11 @@ impl Inner {
         members.any(|node| *node.name == *member)
     }
 
+    pub(crate) fn has_event_before(&self, turn: u64, member: &str) -> bool {
+        let earlier = self.states.iter().take_while(|(number, ..)| *number < turn);
+        earlier.filter_map(|(_, _, event)| member_of(event)).any(|node| *node.name == *member)
+    }
+
     pub(crate) fn is_half_full(&self) -> bool {
         self.ring.len() > self.capacity / 2 || self.ring_bytes > limits::SUBSCRIPTION_BYTES / 2
     }
