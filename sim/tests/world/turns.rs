@@ -91,6 +91,21 @@ fn an_occurrence_whose_caller_is_gone_delays_the_next_ones_at_most_once() {
 }
 
 #[test]
+fn an_occurrence_whose_caller_is_gone_does_not_cost_one_with_a_short_grace_period() {
+    for world in &mut worlds() {
+        let (run, waiters) = backlog(world);
+        world.crash(waiters[0].node);
+        for waiter in &waiters[1..] {
+            world.command(waiter.node, |engine, now| engine.cancel_run(now, waiter.id));
+        }
+        world.run(millis(100));
+        run.release(world);
+        let options = TaskOptions::default().grace(seconds(2));
+        Call::report(world, 3, world.wall_millis(), options).held(world);
+    }
+}
+
+#[test]
 fn an_overtaken_occurrence_finds_a_gap_between_runs_that_start_each_second() {
     for config in [store(), voters()] {
         let world = &mut running(config, 3);

@@ -310,6 +310,7 @@ impl RunCall {
                 self.has_turn = false;
                 if let CallTarget::Task(task) = &mut self.subject {
                     task.demands_turn = self.search.demands_turn(io.now);
+                    task.is_last_chance = self.search.is_nearly_over(io.now);
                 }
                 self.search.stalled_since.get_or_insert(io.now);
                 self.send(io, Step::Acquire, false);

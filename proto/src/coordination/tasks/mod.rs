@@ -144,6 +144,7 @@ impl Tasks {
             lease: options.lease.unwrap_or(io.ctx.lease() + self.extra_lease),
             last_attempt: 0,
             demands_turn: false,
+            is_last_chance: false,
         };
         let search = Search::for_task(io.now, deadline, &options);
         self.begin(io, id, RunCall::new(task_key(name), CallTarget::Task(request), search, due))

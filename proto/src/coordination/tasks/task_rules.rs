@@ -35,6 +35,8 @@ pub(crate) struct TaskRequest {
     pub(super) last_attempt: u32,
     /// Whether this occurrence demands its turn. Later occurrences must then wait for it.
     pub(super) demands_turn: bool,
+    /// Whether its grace period is nearly over.
+    pub(super) is_last_chance: bool,
 }
 
 impl TaskRequest {
@@ -141,7 +143,9 @@ impl TaskRequest {
 
     /// Returns whether an earlier occurrence waits, and this one must let it go first.
     fn is_behind(&self, entry: &TaskEntry) -> bool {
+        // The caller of the earlier one may be gone, which must not cost this occurrence.
         self.options.overlap == Overlap::Wait
+            && !self.is_last_chance
             && entry.waiting.first().is_some_and(|first| *first < self.first.scheduled)
     }
 
