@@ -14,7 +14,7 @@ import pytest
 from nights import NAMES, Hosts, ends, no_agent
 from program import environment, run, running
 
-from harness import until
+from harness import free_port, until
 
 
 @pytest.fixture
@@ -136,6 +136,20 @@ def test_a_running_node_decides_if_it_is_named(tmp_path: Path) -> None:
         until("the endpoint is open", socket.exists)
         assert [run(*once, env=env) for _ in range(2)] == [(0, "ran\n", ""), (0, "", "")]
     assert run(*once, env=env)[:2] == (125, "")
+
+
+@pytest.mark.parametrize(("defaults", "expected"), [("0.5", (125, "")), ("0.6", (0, "ran\n"))])
+def test_the_defaults_decide_whether_an_absent_endpoint_is_an_error(tmp_path, defaults, expected):
+    port, socket = free_port(), tmp_path / "socket"
+    env = home(tmp_path) | {
+        "SEAFOAM_DEFAULTS": defaults,
+        "SEAFOAM_LIGHTHOUSES": f"voter=127.0.0.1:{port}",
+    }
+    agent = ("agent", "--name=voter", f"--listen-port={port}", f"--admin-address=unix:{socket}")
+    with running(*agent, f"--state-dir={tmp_path / 'voter'}", log=tmp_path / "log", env=env):
+        until("the endpoint is open", socket.exists)
+        absent = {"SEAFOAM_ADMIN_ADDRESS": f"127.0.0.1:{free_port()}"}
+        assert run("once", "nightly", "--", "echo", "ran", env=env | absent)[:2] == expected
 
 
 def test_hosts_without_voters_do_not_decide_alone(tmp_path: Path) -> None:

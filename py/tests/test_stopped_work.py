@@ -193,6 +193,32 @@ async def test_a_task_that_gets_its_postponed_cancellation_has_failed(source, mo
         assert (call.cancelled(), seen, await outcome_of(cluster)) == (True, ["result"], "failed")
 
 
+@pytest.mark.parametrize(("defaults", "expected"), [("0.5", ["flushed"]), ("0.6", [])])
+@in_loop
+async def test_the_defaults_decide_whether_a_second_cancellation_ends_a_cleanup(defaults, expected):
+    started, cleans, may_end, seen = asyncio.Event(), asyncio.Event(), asyncio.Event(), []
+
+    async def work(_):
+        try:
+            started.set()
+            await asyncio.Event().wait()
+        finally:
+            cleans.set()
+            await may_end.wait()
+            seen.append("flushed")
+
+    async with joined(1, defaults=defaults, **LONG_LEASE) as (cluster,):
+        call = start(cluster, "task", work)
+        for event in (started, cleans):
+            await event.wait()
+            call.cancel()
+        for _ in range(10):
+            await asyncio.sleep(0)
+        may_end.set()
+        await asyncio.wait([call])
+        assert (call.cancelled(), seen) == (True, expected)
+
+
 @pytest.mark.skipif(sys.version_info < (3, 11), reason="asyncio.timeout needs Python 3.11")
 @in_loop
 async def test_the_timeout_of_a_step_is_raised_and_hides_no_later_stop():

@@ -38,8 +38,8 @@ configuration of the cluster.
 
 The node at --admin claims the name, or else a node of the configured cluster at the default \
 address. If there is none, this command starts a member. If no node responds at \
-SEAFOAM_ADMIN_ADDRESS, it starts one only if the configuration has voters, or an arbiter and a \
-cluster_name.
+SEAFOAM_ADMIN_ADDRESS, it starts one only with the defaults of 0.6, and only if the configuration \
+has voters, or an arbiter and a cluster_name.
 
 That member stores claims in state_dir, by default ~/.local/state/seafoam. Give each host one \
 directory for all users and its agent, or a voter forgets votes. Across hosts, voters or another \
@@ -173,6 +173,7 @@ impl Once {
             self.secrets.follow_defaults(&config);
             // A Job inherits the variable from the application's pods, in which it opens the endpoint.
             if self.admin.is_none()
+                && config.policy().claim_without_endpoint
                 && own_member::names_decider(&config)
                 && Target::of_environment(token_file).is_absent(None).await
             {

@@ -60,8 +60,12 @@ pub struct Policy {
     pub warn_of_unreached_seeds: bool,
     /// Replicas that add a cron job with a `next_run_time` at their start perform that run only once.
     pub share_startup_runs: bool,
+    /// `seafoam once` starts a member if no node responds at the endpoint that its environment names.
+    pub claim_without_endpoint: bool,
     /// Broadcasts and messages to groups fail while the node waits for its name.
     pub fail_sends_without_name: bool,
+    /// A node with `wait_for_name` lets running members respond before it admits other new processes.
+    pub hear_members_first: bool,
     /// A node decides no claims while only suspended processes of its machine store them.
     pub await_suspended_keepers: bool,
     /// The leader of a datacenter needs only a majority of that datacenter's voters, not the cluster's quorum.
@@ -117,7 +121,9 @@ impl Policy {
             suit_hosted_servers: since_0_6,
             warn_of_unreached_seeds: since_0_6,
             share_startup_runs: since_0_6,
+            claim_without_endpoint: since_0_6,
             fail_sends_without_name: since_0_6,
+            hear_members_first: since_0_6,
             await_suspended_keepers: since_0_6,
             elect_within_datacenter: since_0_6,
         }
@@ -277,7 +283,9 @@ const CHANGES_OF_0_6: &[&str] = &[
     "a new cluster in PostgreSQL has rows beside other logins, in tables of the role that its login inherits from",
     "`seafoam status` warns if the node is alone because no seed resolves or responds",
     "replicas share the `next_run_time` of a cron job that they add to APScheduler at their start",
+    "`seafoam once` starts a member if no node responds at SEAFOAM_ADMIN_ADDRESS",
     "broadcasts and messages to groups fail with `conflict` while the node waits for its name",
+    "new processes with `wait_for_name` look for running members for up to 1 s before they meet each other",
     "without an arbiter or voters, claims, tasks and locks wait for suspended processes of this machine",
 ];
 

@@ -116,8 +116,8 @@ impl Membership {
         let is_chosen = members <= CONTACTING_MEMBERS
             || !addresses.iter().any(|at| self.is_explored(*at))
             || self.ctx.below(members) < CONTACTING_MEMBERS;
-        let due = addresses.iter().copied().filter(|at| is_chosen || !self.is_explored(*at));
-        let due = Vec::from_iter(due);
+        let due: Vec<_> =
+            addresses.iter().copied().filter(|at| is_chosen || !self.is_explored(*at)).collect();
         self.contact(admission, now, &due);
         addresses.iter().any(|at| self.knows_at(*at))
     }
@@ -243,6 +243,7 @@ impl Membership {
         self.ctx.members.by_short_id(*self.discovery.aliases.get(&address)?)
     }
 
+    /// Records which node has responded at an address, unless that is its advertised one.
     pub(super) fn note_alias(&mut self, at: SocketAddr, speaker: u32) {
         let advertiser = self.ctx.members.by_address(at).and_then(|id| self.ctx.members.get(id));
         if advertiser.is_some_and(|member| member.is_healthy() || member.short_id == speaker) {
@@ -328,6 +329,7 @@ impl Membership {
         Ok(node)
     }
 
+    /// Returns the placeholder for an added address at which no member has responded yet.
     fn named_node(&self, now: Time, address: &str, resolved: Option<SocketAddr>) -> Node {
         let port = |text: &str| text.rsplit_once(':').and_then(|(_, port)| port.parse().ok());
         Node {
@@ -350,6 +352,7 @@ impl Membership {
         }
     }
 
+    /// Removes the placeholder of a node that the application has added, and returns it.
     fn drop_named(&mut self, text: &str) -> Option<Node> {
         let named = self.discovery.named.remove(text)?;
         match self.ctx.members.by_name(text) {

@@ -15,7 +15,7 @@
 //! holder, so two kinds do not count:
 //!
 //! - A node that waits for its name. It sends no member record, not even its own.
-//! - Another newcomer, for as long as members of a running cluster can still respond.
+//! - With the defaults of 0.6, another newcomer, for as long as members of a running cluster can still respond.
 
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -161,6 +161,7 @@ impl Membership {
         }
         let lives = record.status.is_healthy();
         self.note_predecessor(layers, now, record, *source);
+        // The cluster reports the end of the process that this node is asking.
         if !lives
             && self.own_name.asked_rival().is_some_and(|rival| rival.identity == record.identity)
         {
@@ -172,6 +173,7 @@ impl Membership {
         let competes = lives && self.leaving.is_none() && !self.name_taken;
         let is_elsewhere = record.address != me.address && is_usable(record.address);
         let speaks = source.speaker == record.identity.short_id();
+        // An established node with the higher generation waits until the other process asks.
         if competes && is_elsewhere && (order.is_gt() || self.is_newcomer(now)) {
             self.ask_rival(layers, now, record, *source);
         } else if competes && !is_elsewhere && speaks {
@@ -307,7 +309,10 @@ impl Membership {
     /// Returns until when members of a running cluster can be expected to respond, if this node would wait
     /// for its name and that time has not passed.
     fn awaits_members_until(&self, now: Time) -> Option<Time> {
-        let me = self.ctx.members.get(SELF).filter(|_| self.own_name.waits && !self.established)?;
+        if !self.ctx.policy.hear_members_first || !self.own_name.waits || self.established {
+            return None;
+        }
+        let me = self.ctx.members.get(SELF)?;
         let settings = &self.ctx.settings;
         // On loopback, a member responds to an announcement immediately.
         let awaits_multicast = settings.multicast_enabled && !me.address().ip().is_loopback();
@@ -352,8 +357,11 @@ impl Membership {
         }
         let takes_newcomers = self.awaits_members_until(now).is_none();
         let packets = packets(request, self.ctx.cluster_tag).map_while(Result::ok);
-        let has_met = packets.flat_map(|packet| packet.records.map_while(Result::ok)).any(|it| {
-            matches!(it, Record::Member(_)) || takes_newcomers && matches!(it, Record::Newcomer(_))
+        let mut records = packets.flat_map(|packet| packet.records.map_while(Result::ok));
+        // A node that waits for its name sends neither record.
+        let has_met = records.any(|record| {
+            matches!(record, Record::Member(_))
+                || takes_newcomers && matches!(record, Record::Newcomer(_))
         });
         if has_met {
             self.establish(layers, now, None);

@@ -73,8 +73,10 @@ async def call_while_held(function: Function, run: Run) -> None:
     lost = asyncio.create_task(result(run._native.watch()))
 
     def cancel_again() -> None:
-        withdraw(work)
-        work.cancel()
+        # With older defaults, an application can rely on a cleanup that is never interrupted.
+        if run._native.fails_if_stopped():
+            withdraw(work)
+            work.cancel()
 
     cancellation = None
     try:

@@ -199,7 +199,7 @@ fn waits(world: &World, node: usize) -> bool {
 #[test]
 fn successors_that_meet_each_other_first_still_wait_for_their_names() {
     for seed in 0..12 {
-        let mut world = replicas(seed, plain_or_encrypted(seed));
+        let mut world = replicas(seed, plain_or_encrypted(seed).defaults("0.6"));
         let apart = [0, 0, 300, 4000][seed as usize / 3];
         for node in 4..8 {
             start_replica(&mut world, node, &[0, 1, 2, 3, 4, 5, 6, 7]);
@@ -217,6 +217,16 @@ fn successors_that_meet_each_other_first_still_wait_for_their_names() {
 }
 
 #[test]
+fn with_older_defaults_named_nodes_that_start_together_meet_immediately() {
+    let mut world = started(1, plain().defaults("0.5"), 5);
+    (0..5).for_each(|node| world.crash(node));
+    world.configure(plain().defaults("0.5").wait_for_name(true));
+    world.run(seconds(1));
+    (0..4).for_each(|node| start_replica(&mut world, node, &[0, 1, 2, 3, 4]));
+    world.wait_until(millis(300), |world| (0..4).all(|node| world.healthy(node) == 4));
+}
+
+#[test]
 fn a_node_that_waits_for_its_name_is_no_cluster_for_another_newcomer() {
     for (first_seeds, second_seeds) in [(vec![0], vec![4]), (vec![0, 5], vec![])] {
         let mut world = replicas(1, plain());
@@ -228,6 +238,37 @@ fn a_node_that_waits_for_its_name_is_no_cluster_for_another_newcomer() {
         world.contact(5, &[2]);
         assert_eq!(run_and_close(&mut world, seconds(6)), []);
         assert!(waits(&world, 5));
+    }
+}
+
+/// Safety test: never retried.
+#[test]
+fn successors_whose_predecessors_leave_together_do_not_each_win_a_claim() {
+    for seed in 0..4 {
+        let mut world = replicas(seed, plain());
+        for node in 4..8 {
+            start_replica(&mut world, node, &[0, 1, 2, 3, 4, 5, 6, 7]);
+            world.run(seconds(2));
+            // The runtime counts a response of the predecessor as a seed that was reached.
+            world.command(node, |engine, now| engine.set_unreached_seeds(now, None));
+        }
+        world.run(seconds(10));
+        for node in 4..8 {
+            let times = (seconds(3600), seconds(30));
+            world.call(node, |engine, now| engine.claim(now, "report", times, node as u64));
+        }
+        (0..4).for_each(|node| world.crash(node));
+        // The runtime contacts the seeds again when the wait has ended.
+        let mut waiting = vec![4, 5, 6, 7];
+        while !waiting.is_empty() {
+            world.wait_until(seconds(5), |world| waiting.iter().any(|node| !waits(world, *node)));
+            for node in waiting.extract_if(.., |node| !waits(&world, *node)).collect::<Vec<_>>() {
+                world.contact(node, &[4, 5, 6, 7]);
+            }
+        }
+        world.run(seconds(31));
+        let winners = world.claimed.iter().filter(|(_, result)| *result == Ok(true));
+        assert_eq!(winners.count(), 1, "seed {seed}: {:?}", world.claimed);
     }
 }
 

@@ -210,7 +210,8 @@ fn a_run_that_an_exited_process_may_have_done_causes_one_warning() {
     for (config, has_disk, late_seconds, expected) in [
         (plain(), false, 600, 1),
         (listing([0]), false, 600, 1),
-        (plain(), false, 10, 0),
+        (plain(), false, 21, 1),
+        (plain(), false, 19, 0),
         (plain(), true, 600, 0),
         (store(), false, 600, 0),
     ] {
