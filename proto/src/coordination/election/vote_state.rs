@@ -108,7 +108,7 @@ impl VoteState {
             Self::NotAskedYet => ("not_asked_yet", "has not reported yet whether it votes"),
             Self::OtherList => ("other_list", "has another voter list"),
             Self::OtherSettings => {
-                ("other_settings", "has another leader_lease_millis or leader_scope")
+                ("other_settings", "has another leader_lease_millis, leader_scope or job_leases")
             }
             Self::Unreachable => ("unreachable", "is not a healthy member"),
         }
@@ -127,7 +127,9 @@ impl VoteState {
             Self::DiskError => "free or repair the disk of the voter's state_dir",
             Self::ListConflict | Self::OtherList => "restart the nodes with the same lighthouses",
             Self::NameInDoubt => "stop the other process that has the voter's name",
-            Self::OtherSettings => "give all nodes the same leader_lease_millis and leader_scope",
+            Self::OtherSettings => {
+                "give all nodes the same leader_lease_millis, leader_scope and job_leases"
+            }
             Self::Leaving | Self::Unreachable => "start the voter, or repair its network",
             Self::Ready
             | Self::Silent
