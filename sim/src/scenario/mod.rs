@@ -64,7 +64,7 @@ impl Plan {
         results
     }
 
-    /// The same for worlds that have one result for each trial.
+    /// Runs all seeds, and returns the results of all their trials in one list.
     fn trials_of<T: IntoIterator + Send>(&self, work: impl Fn(u64) -> T + Sync) -> Vec<T::Item> {
         self.results(work).into_iter().flatten().collect()
     }

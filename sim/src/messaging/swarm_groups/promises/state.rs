@@ -26,7 +26,7 @@ pub(super) struct State {
     common: BTreeMap<Process, BTreeSet<u64>>,
     /// What programs have left behind that left in order and undisturbed.
     left: BTreeSet<u64>,
-    /// The same for programs that had the time and a healthy member to hand their state over.
+    /// The part of `left` whose programs had the time and a healthy member to hand their state over.
     handed_over: BTreeSet<u64>,
     /// When each entry was published.
     published: BTreeMap<u64, Time>,
