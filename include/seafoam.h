@@ -44,12 +44,12 @@
  */
 
 /** Version of this header. `seafoam_version` returns the version of the library. */
-#define SEAFOAM_VERSION "0.5.0"
+#define SEAFOAM_VERSION "0.6.0"
 #define SEAFOAM_VERSION_MAJOR 0
-#define SEAFOAM_VERSION_MINOR 5
+#define SEAFOAM_VERSION_MINOR 6
 #define SEAFOAM_VERSION_PATCH 0
 /** A number that rises with the version: major * 1000000 + minor * 1000 + patch. */
-#define SEAFOAM_VERSION_NUMBER 5000
+#define SEAFOAM_VERSION_NUMBER 6000
 
 /**
  * Result of a call. Later versions may add values.
