@@ -51,8 +51,8 @@ pub async fn start_beside<T>(
 }
 
 /// Returns the configuration of a member that can run beside the configured node: it has another
-/// name and any port, does not vote, and has that node among its seeds. Its name begins with that
-/// of the command.
+/// name and any port, and does not vote. That node becomes a seed if it listens on one address and
+/// a fixed port. The name begins with that of the command.
 pub fn with_any_port(command: &str, mut config: Config, settings: &Settings) -> Outcome<Config> {
     let name = format!("{command}-{}-{}", std::process::id(), seafoam::now_millis());
     // The advertised port is that of the configured node, so only the host is kept.

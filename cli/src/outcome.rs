@@ -14,8 +14,8 @@ pub const UNREACHABLE: u8 = 3;
 /// The node refuses or fails to do it.
 pub const REFUSED: u8 = 4;
 
-/// Exit code of `lead` and `once` if they time out. They otherwise pass on the exit code of their
-/// command, so their own codes are those of `timeout` and of shells.
+/// Exit code of `lead` and `once` if they time out, and of `lead --once` if it loses the lead. Both
+/// pass on the exit code of their command, so their own codes are those of `timeout` and of shells.
 pub const TIMED_OUT: u8 = 124;
 pub const FAILED: u8 = 125;
 const NOT_RUNNABLE: u8 = 126;

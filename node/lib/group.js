@@ -265,7 +265,7 @@ class Group {
     group.#native.leaveUnconfirmed(true)
   }
 
-  /** Drops the queued events at exit. Confirms the removal of keys, and rejects new keys and all requests. */
+  /** Drops the queued events at exit. Confirms work events that add no key, and rejects the rest. */
   static discard(group) {
     for (let event = group.#events.take(); event !== undefined; event = group.#events.take()) {
       if (event.type === 'work' && event.added.length === 0) group.reply(event.id, '')

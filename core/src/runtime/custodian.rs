@@ -53,9 +53,9 @@ pub(super) async fn listen(shared: Arc<Shared>, listener: Listener) {
     }
 }
 
-/// Stores the will of one connection, and returns it when its process and that process's children
-/// have exited. Returns `None` on any error or timeout: the work then moves only when its lease
-/// expires.
+/// Stores the will of one connection, and returns it when its process has exited, and also its
+/// children if the will awaits them. Returns `None` after a revocation, an error or a timeout: the
+/// will then moves no work.
 async fn keep(shared: &Shared, mut connection: Receiver) -> Option<Will> {
     let (mut deposit, mut buffer) = (Deposit::default(), vec![0; FRAME_BYTES]);
     let mut length = timeout(FIRST_FRAME, connection.receive(&mut buffer)).await.ok()?.ok()?;
@@ -66,7 +66,7 @@ async fn keep(shared: &Shared, mut connection: Receiver) -> Option<Will> {
         length = connection.receive(&mut buffer).await.ok()?;
     }
     // A closed connection does not prove an exit (see `PROCESS_END`). Executing the will of a
-    // running process would give its work to a second one.
+    // running process would give its work to a second one. Without a pidfd, the close must suffice.
     let will = deposit.will()?.clone();
     timeout(PROCESS_END, connection.process_ended()).await.ok()?.ok()?;
     timeout(CHILDREN_END, connection.children_ended()).await.ok()?.ok()?;

@@ -313,9 +313,8 @@ impl Driver {
         });
     }
 
-    /// Sends the pending changes of the will to the custodian. Drops the collected packets if the
-    /// custodian has an outdated will, because the will must cover every permit that leaves the
-    /// process.
+    /// Sends the pending changes of the will to the custodian. Drops the collected packets if a
+    /// revocation has failed, because the will must cover every permit that leaves the process.
     fn update_will(&mut self) {
         let Self { shared, will, will_out, .. } = self;
         while !will_out.is_empty() {

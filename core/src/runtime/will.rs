@@ -143,8 +143,8 @@ impl OwnWill {
         let Some(link) = self.link.take().filter(|link| link.has_will) else { return Ok(()) };
         match link.sender.send_from_reserve(REVOKE) {
             Err(error) if !custodian_has_closed.contains(&error.kind()) => {
-                // Closing the connection without a revocation would make the custodian execute the
-                // will.
+                // A custodian whose kernel does not show it the exit of this process would take a
+                // closed connection for that exit, and execute the will.
                 forget((link, self.children.take()));
                 Err(error)
             }

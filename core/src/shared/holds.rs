@@ -271,7 +271,8 @@ impl HoldCalls {
         let Some(users) = self.users.get_mut(key) else { return };
         users.expire_offers(engine, now, key);
         users.wake(engine, now, key, &mut self.due);
-        // The node is a candidate only while a call waits for the tenure.
+        // The engine keeps asking for the hold while its work runs, and for a short time after
+        // the last waiting call.
         if !users.waiters.iter().any(Waiter::is_candidate) {
             let _infallible = engine.want_hold(now, key, false);
         }

@@ -120,8 +120,8 @@ impl Supervisor {
         let (after, pause) = (state.after, state.not_before.since(self.shared.now()));
         drop(state);
         let wake = CompleteReady(Arc::clone(self));
-        // During the backoff the node is no candidate. `start` then finds no tenure, and the caller
-        // calls `ready` again.
+        // During the backoff this runner waits for no tenure, although its node can still lead.
+        // `start` then finds none, and the caller calls `ready` again.
         if !pause.is_zero() && self.shared.check().is_ok() {
             let shared = Arc::clone(&self.shared);
             self.shared.tasks.spawn(Box::pin(async move {

@@ -41,7 +41,7 @@ use rows::{Rows, count_moved};
 use stalled::StalledSessions;
 
 /// Lists the privileges in `$2` that the role lacks on the table `$1`. It also has a row if row
-/// security is active, and no policy lets the role read, insert or update.
+/// security is active, and the role lacks a policy for one of `SELECT`, `INSERT` and `UPDATE`.
 const MISSING_PRIVILEGES: &str = "SELECT privilege FROM unnest(string_to_array($2::text, ', ')) privilege \
     WHERE NOT has_table_privilege($1, privilege) \
     UNION SELECT 'a row security policy' FROM unnest(ARRAY['r', 'a', 'w']) command \

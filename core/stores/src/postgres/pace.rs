@@ -1,8 +1,8 @@
 //! When a write waits, so that it can share its commit with others.
 //!
 //! With fast commits, no write waits: on a distant server, that would cost a round trip.
-//! Writes wait only while commits take 100 ms longer than a round trip. After such a commit, the
-//! node also gathers writes for 20 ms.
+//! Writes wait for the running commit if it is slow, or if another one was slow recently. After a
+//! slow commit, the node also gathers writes for a moment.
 
 use std::pin::Pin;
 use std::task::Context;
