@@ -31,9 +31,9 @@ impl Backups {
         self.wanted.iter().any(|copy| copy.id == id)
     }
 
-    /// Sets `wanted`. It prefers, in this order: other machines, servers, other IP addresses, and
-    /// then the youngest and the oldest process. A deployment stops the youngest last, and a
-    /// rollback or a scale-in the oldest.
+    /// Sets `wanted`. It prefers, in this order: lasting processes that are not on probation, other
+    /// machines, servers, other IP addresses, and then the youngest and the oldest process. A
+    /// deployment stops the youngest last, and a rollback or a scale-in the oldest.
     pub(super) fn choose_among(
         &mut self,
         io: &MapIo<'_>,

@@ -466,8 +466,8 @@ impl Membership {
         let wanted = self.confirmations_needed(id) + 1;
         // For a member that this node does not monitor, the verdict of its own datacenter suffices.
         let is_decided_elsewhere = suspicion.claimed && !self.monitors(id);
-        // An isolated node gets no confirmations. `postponed_until` has made it wait for the
-        // isolation timeout, so its earlier failed probes now suffice.
+        // An isolated node gets no confirmations, so its earlier failed probes suffice. With more than
+        // two members, `postponed_until` has made it wait for the isolation timeout.
         let has_failed_in_isolation = self.is_isolated_except(now, id)
             && self.ctx.members.get(id).is_some_and(|member| member.timeouts > 0);
         if suspicion.own_failed

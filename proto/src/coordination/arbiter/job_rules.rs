@@ -84,8 +84,8 @@ impl JobMode {
         own: JobTerms,
     ) -> Option<JobTerms> {
         let Write { entry, sent, .. } = write;
-        // Terms may be stated only when all plain permits have expired, this node's and the
-        // inherited ones.
+        // A node that has inherited no terms may introduce them only when all plain permits have
+        // expired, its own and the inherited ones.
         if entry.leads && *sent >= contender.inherited_permits().max(self.plain_until) {
             self.terms.get_or_insert(own);
         }

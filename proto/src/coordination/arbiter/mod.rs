@@ -393,7 +393,8 @@ impl Arbiter {
         {
             self.contender.note_written(latest.term, latest.sequence, at);
         }
-        // A newly read entry has its full waits, even if its holder is known to have exited.
+        // The read may have replaced an entry whose waits a will had shortened, so the wills are
+        // applied again.
         for will in self.wills.iter() {
             self.contender.note_exit(will.owner.instance);
         }

@@ -115,8 +115,8 @@ impl KeptRows {
         registers: &[RegisterRow],
     ) -> bool {
         let sender = io.ctx.members.by_short_id(sender);
-        // With voters, only a sole voter without a disk hands rows over, to the new voters of its
-        // list.
+        // With voters, only a sole voter without a disk hands rows over. The receivers are the new
+        // voters of a longer list that includes it.
         let is_successor = io.voters.includes_self
             && self.is_blank()
             && io.voters.members(io.ctx).any(|voter| Some(voter) == sender);

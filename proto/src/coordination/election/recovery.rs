@@ -4,8 +4,8 @@
 //! otherwise be used twice. It does not vote before it has a file again. So every voter of a
 //! majority that voted has a file, and at most a minority ever has to ask.
 //!
-//! It takes the highest term that a majority reports. At the first start of the cluster, all voters must
-//! respond. With fewer than three voters, a damaged file prevents the start.
+//! It waits for the responses of a majority, and takes the highest term in any of them. At the first start of
+//! the cluster, all voters must respond. With fewer than three voters, a damaged file prevents the start.
 //!
 //! The exception is a configured list that has at least doubled. The earlier voters recognize that by their
 //! files, and report it. A new voter then needs the responses of all voters, which include the whole earlier list.

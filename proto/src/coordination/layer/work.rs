@@ -193,7 +193,8 @@ impl Coordination {
         }
         if let Some(mut answer) = self.work.leader.assign(ctx, now, short_id, name, request) {
             if let Some(arbiter) = &self.arbiter {
-                // With an arbiter, a permit must expire before another node can take the leader's record.
+                // With an arbiter, a successor waits for permits only until a lease after this node's last
+                // write, so the work must have stopped by then.
                 let permit = &mut answer.assignment.permit;
                 *permit = arbiter.holder.longest_permit(now, ctx.lease()).min(*permit);
             }

@@ -149,7 +149,8 @@ impl Search {
         self.deadline().since(self.began)
     }
 
-    /// Returns whether too little time remains to take over the place of another waiter.
+    /// Returns whether too little time remains to take over the place of another waiter for a lock, or
+    /// to give way to an earlier occurrence of a task.
     pub(super) fn is_nearly_over(&self, now: Time) -> bool {
         self.deadline.since(now) < (self.duration() / 2).min(LONGEST_POLL)
     }

@@ -287,7 +287,8 @@ impl GroupKeys {
         self.schedule_division(ctx, now, members, delay);
     }
 
-    /// Schedules a division of the keys after `delay`, unless an earlier one is scheduled.
+    /// Schedules a division of the keys after `delay`, unless an earlier one is scheduled, or this node
+    /// still waits for its first keys.
     pub(super) fn schedule_division(
         &self,
         ctx: &mut Context,

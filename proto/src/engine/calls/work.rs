@@ -121,7 +121,7 @@ impl Engine {
     /// `not_valid` if the whole cluster elects no leader, `invalid_config` for a name that is not
     /// accepted, `busy` if the node has too many jobs.
     pub fn want_job(&mut self, now: Time, name: &str, wants: bool) -> Result<()> {
-        // A node that has begun to leave takes no further job.
+        // Once a leave no longer waits for the application's work, the node takes no further job.
         if !wants || self.shutdown.phase > Phase::StoppingWork {
             self.coordination.work.drop_jobs(&mut self.membership.ctx, now, Some(name));
             return Ok(());

@@ -6,7 +6,8 @@
 //! program has handled everything, and other members have its messages, answers and state.
 //! Its last frame to each member marks the end of its messages (`losses`).
 //!
-//! It waits for 10 s at most.
+//! These waits end after 10 s. Work that is still stopping can keep the group for longer, and a leave of the
+//! cluster delivers messages until its own timeout.
 
 use std::sync::Arc;
 use std::time::Duration;

@@ -102,9 +102,6 @@ impl Group {
         self.exchange.step_within(io, delay);
     }
 
-    /// A member leaves the group. If this node has asked it for the state, it asks another one, although
-    /// the first response may still come.
-    ///
     /// Handles a member that leaves the group. If this node has asked it for the state, it asks
     /// another one, although the first response may still come. A newcomer whose second exchange is
     /// due asks the leaving member once more, because that may be the last one with what was
