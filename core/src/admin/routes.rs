@@ -238,11 +238,11 @@ async fn judge_health(asked: Asked) -> Outcome {
 async fn list_members(asked: Asked) -> Outcome {
     listing::collect_descriptions(&*asked.member).await?;
     if let Ok(cluster) = asked.cluster() {
-        // A client that selects members, such as a load balancer's script, should not wait for other nodes.
+        // A client that selects members, such as a load balancer's script, should not wait for voters.
         if asked.query.is_empty() {
             voters::survey(cluster).await?;
-            failures::survey(cluster).await?;
         }
+        failures::survey(cluster).await?;
     }
     listing::answer(asked)
 }
