@@ -3,8 +3,8 @@
 //! An application that builds a table from both must not apply an old state after a newer one, even if one
 //! callback is [late](super::turns). Two rules prevent that, and neither adds an event:
 //!
-//! - An event waits while the other half handles an earlier event about the same member. A departure
-//!   also waits for the member's unread `node` events.
+//! - An event waits while the other half handles an earlier event about the same member. A `status`
+//!   event also waits for the member's unread `node` events.
 //! - If the other half has received a later event, the earlier one is updated or dropped when it is read.
 
 use std::collections::BTreeMap;

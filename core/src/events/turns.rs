@@ -227,9 +227,9 @@ impl Turns {
             let Some(node) = member_of(event).filter(|_| !self.is_closed) else { return false };
             self.readers.iter().any(|other| {
                 let is_handling = other.blocks_members() && other.precedes(half, &node.name, turn);
-                // After a departure, the member's unread `node` events would be dropped.
-                let is_departure = awaits_changes && !node.is_healthy();
-                is_handling || is_departure && other.has_unread_change(&node.name, turn)
+                // After a departure, the member's unread `node` events would be dropped. Its other
+                // statuses wait too, or they would overtake the departure.
+                is_handling || awaits_changes && other.has_unread_change(&node.name, turn)
             })
         };
         match inner.first_except(is_blocked) {

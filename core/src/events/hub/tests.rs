@@ -133,6 +133,22 @@ fn a_departure_waits_for_the_last_tags_of_its_member_but_not_for_long() {
 }
 
 #[test]
+fn a_return_does_not_overtake_a_death_that_waits() {
+    let hub = Arc::new(Hub::default());
+    let [changes, statuses] =
+        [EventKind::Node, EventKind::Status].map(|kind| callback(&hub, &[kind], LOOP));
+    let expected = [status(NodeStatus::Dead), status(NodeStatus::Alive)];
+    hub.publish([Event::Node { node: node("b", NodeStatus::Alive) }, change()]);
+    hub.publish(expected.clone());
+    assert_eq!(kinds(&changes), [EventKind::Node]); // and it blocks
+    let (start, mut read) = (Instant::now(), Vec::<Arc<Event>>::new());
+    for step in 0..200 {
+        assert!(hub.drain_in_turn(&statuses.queue, &mut read, 1, || start + STEP * step).is_ok());
+    }
+    assert_eq!(read, expected.map(Arc::new));
+}
+
+#[test]
 fn a_departure_does_not_wait_for_each_change_in_a_backlog() {
     let hub = Arc::new(Hub::default());
     let changes = open(&hub, EventKinds::of(&[EventKind::Node]), 100);
