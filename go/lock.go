@@ -80,7 +80,7 @@ func (l *Lock) unlock() error {
 //
 // The block runs only if the lock was acquired. If the lock is lost while the block runs, the block
 // is told to stop, and the call fails even if the block completes. Waiting nodes get the lock in
-// turn, so no caller starves.
+// turn.
 //
 // By default, the call waits without a time limit, even during an outage of the arbiter or the
 // voters. However, it fails after 30 s if PostgreSQL or its connection pooler is running but does

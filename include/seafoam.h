@@ -4484,7 +4484,7 @@ seafoam_code seafoam_cluster_job_lease(const seafoam_cluster *cluster,
  *
  * The block runs only if the lock was acquired. If the lock is lost while the block runs, the
  * block is told to stop, and the call fails even if the block completes. Waiting nodes get the
- * lock in turn, so no caller starves.
+ * lock in turn.
  *
  * By default, the call waits without a time limit, even during an outage of the arbiter or the
  * voters. However, it fails after 30 s if PostgreSQL or its connection pooler is running but does
