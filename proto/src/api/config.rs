@@ -725,6 +725,7 @@ fn wrapped_variable(environment: &Environment, key: &ConfigKey) -> Option<Zeroiz
 
 /// Checks a list of keys, or the address of an arbiter. The error never has their text.
 fn check_secret(key: &ConfigKey, label: &str, text: &str) -> Result<()> {
+    // An empty text and `none` both mean that there is no arbiter.
     let names_store = key.name == ARBITER && !text.is_empty() && bare(text) != NO_ARBITER;
     if names_store && ArbiterKind::of(bare(text)).is_none() {
         let text =

@@ -79,6 +79,7 @@ pub fn closest(name: &str, names: &[&'static str]) -> Vec<&'static str> {
 /// distant match.
 fn distance(name: &str, known: &str) -> Option<usize> {
     let edits = strsim::osa_distance(name, known);
+    // The tolerance grows with the length, or a short name would match unrelated ones.
     if edits <= (name.chars().count() / 3).clamp(1, 3) {
         return Some(edits);
     }

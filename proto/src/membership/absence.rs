@@ -95,6 +95,7 @@ impl Membership {
         let Some((since, ended)) = self.absence.silence else { return };
         let was_known_before =
             self.ctx.members.get(id).is_some_and(|member| member.joined() <= since);
+        // After a new member, the silence stays open for a while, because a known one may follow.
         if was_known_before || now.since(ended) >= RETURN_TIME {
             self.absence.silence = None;
         }

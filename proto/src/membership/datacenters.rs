@@ -438,6 +438,7 @@ impl Membership {
         record: &DatacenterRecord,
     ) {
         let mine = self.ctx.settings.datacenter;
+        // Each datacenter decides for itself, and never about itself.
         if record.observer != mine || record.number == mine {
             return;
         }
@@ -446,6 +447,7 @@ impl Membership {
         // Version numbers wrap around, so a forged version cannot block later ones.
         let ahead = record.version.wrapping_sub(view.version);
         let is_news = match ahead {
+            // The same version can only add witnesses. One up to half the range ahead is newer.
             0 => view.is_silent() && view.witnesses.merge(&record.witnesses),
             1..0x8000_0000 => {
                 (view.version, view.changed) = (record.version, now);
@@ -517,6 +519,7 @@ impl Membership {
             members.map(|(id, member)| (id, member.status, member.incarnation)).collect();
         let view = self.datacenters.view(number);
         let source = view.witnesses.as_slice().first().map_or(0, |witness| witness.short_id);
+        // The event needs a datacenter's number, and a single member causes only its status event.
         if members.len() > 1 && number != NO_DATACENTER && !view.is_published_as_lost {
             view.is_published_as_lost = true;
             self.ctx.emit(Event::Datacenter { number, lost: true });

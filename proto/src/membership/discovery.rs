@@ -127,6 +127,7 @@ impl Membership {
         let advertiser =
             self.ctx.members.by_address(address).and_then(|id| self.ctx.members.get(id));
         match advertiser {
+            // After an exit, a new process can have the address, and no exchange has reached it.
             Some(member) => !member.is_healthy() && !member.has_exited(),
             None => self.knows_at(address),
         }
@@ -169,6 +170,7 @@ impl Membership {
         reason: Option<Arc<str>>,
     ) {
         let search = &mut self.discovery.seed_search;
+        // A member's proof is final, although the driver may still fail to reach the seeds.
         if *search == SeedSearch::SettledByMember || self.discovery.unreached_seeds == reason {
             return;
         }
@@ -189,7 +191,8 @@ impl Membership {
         if self.discovery.seed_search == SeedSearch::Open { 0 } else { SEEDS_SETTLED }
     }
 
-    /// Handles the flags of another node, a short id, in a table exchange.
+    /// Handles the flags of another node, a short id, in a table exchange. Ends this node's wait
+    /// for its seeds if that node's search is over.
     pub(super) fn note_seed_flag(
         &mut self,
         layers: &mut impl Layers,
@@ -197,6 +200,7 @@ impl Membership {
         speaker: u32,
         flags: u8,
     ) {
+        // A seed can lead to this node itself, or to a node that has not become a member.
         let id = self.ctx.members.by_short_id(speaker).filter(|id| self.is_healthy_other(*id));
         if flags & SEEDS_SETTLED != 0 && id.is_some() && self.unreached_seeds().is_some() {
             self.set_unreached_seeds(layers, now, None);
@@ -208,7 +212,8 @@ impl Membership {
         id != SELF && self.ctx.members.get(id).is_some_and(Member::is_healthy)
     }
 
-    /// Starts a table exchange with an address, even if a member uses it.
+    /// Starts a table exchange with an address, even if a member uses it. Returns whether one is in
+    /// progress, which can be an earlier one.
     pub(crate) fn exchange_with(
         &mut self,
         admission: &mut dyn Admission,
@@ -246,6 +251,7 @@ impl Membership {
     /// Records which node has responded at an address, unless that is its advertised one.
     pub(super) fn note_alias(&mut self, at: SocketAddr, speaker: u32) {
         let advertiser = self.ctx.members.by_address(at).and_then(|id| self.ctx.members.get(id));
+        // The member table already resolves this address, so an alias would only become outdated.
         if advertiser.is_some_and(|member| member.is_healthy() || member.short_id == speaker) {
             self.discovery.aliases.remove(&at);
             return;
@@ -253,6 +259,7 @@ impl Membership {
         if speaker == self.ctx.short_id() && self.knows_at(at) {
             return; // a load balancer leads to other members too
         }
+        // Dropping all is harmless: the next exchange with an address restores its alias.
         if self.discovery.aliases.len() >= ASKED {
             self.discovery.aliases.clear();
         }
@@ -267,9 +274,12 @@ impl Membership {
         now: Time,
         from: SocketAddr,
     ) {
+        // A node that leaves needs no further members. In a wave of joins, the seed's table brings
+        // the new ones.
         if self.leaving.is_some() || self.waits_for_wave(now) {
             return;
         }
+        // Each datagram of the sender leads here, and an exchange costs two whole tables.
         let asked = &mut self.discovery.asked;
         if asked.get(&from).is_some_and(|at| now.since(*at) < ASK_PAUSE) {
             self.ctx.stats.dropped_rate_limited += 1;
@@ -286,7 +296,9 @@ impl Membership {
         self.sync_with(admission, now, from);
     }
 
-    /// Adds a node that the program named.
+    /// Adds a node that the program named. Returns the healthy member that is already there, or
+    /// else an UNKNOWN placeholder. The addresses in `resolved` are then contacted until a member
+    /// responds.
     pub(crate) fn add_node(
         &mut self,
         admission: &mut dyn Admission,
@@ -310,6 +322,7 @@ impl Membership {
         // Members that have ended do not count, because a new one replaces them in a full table.
         let count = self.ctx.members.healthy() + self.discovery.named.len();
         let before = self.discovery.named.get(address);
+        // A repeated call changes nothing, unless the name now resolves to other addresses.
         if let Some(before) = before.filter(|before| before.addresses == resolved) {
             return Ok(before.node.clone());
         }
@@ -370,12 +383,13 @@ impl Membership {
         };
         let (name, address) = (Arc::clone(&member.identity.name), member.address());
         let named = self.drop_named(&name).is_some();
+        // No event reports the removal of a placeholder, so one describes the member instead.
         if self.drop_named_at(address) || named {
             self.emit_node(id);
         }
     }
 
-    /// Removes all added nodes with this address.
+    /// Removes all added nodes with this address. Returns whether there was one.
     pub(super) fn drop_named_at(&mut self, address: SocketAddr) -> bool {
         let named = self.discovery.named.iter();
         let found = named.filter(|(_, named)| named.addresses.contains(&address));
@@ -386,7 +400,8 @@ impl Membership {
         !texts.is_empty()
     }
 
-    /// Removes a node from the table and leaves a tombstone for its generation.
+    /// Removes a node from the table and leaves a tombstone for its generation. An added node that
+    /// has never responded has no generation, and gets no tombstone.
     pub(crate) fn remove_node(
         &mut self,
         layers: &mut impl Layers,

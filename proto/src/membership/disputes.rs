@@ -44,6 +44,7 @@ impl Disputes {
             // Older senders depend on this node to spread their accusations.
             flags & SETTLES_DISPUTES != 0
         } else {
+            // Other records can only contradict a death, so this saves a lookup for each.
             ctx.members.status_count(Status::Dead) > 0
         };
         if !can_be_disputed {
@@ -54,6 +55,7 @@ impl Disputes {
         if member.lost && member.datacenter != ctx.settings.datacenter {
             return None; // it returns with its datacenter
         }
+        // A ping in progress decides about the latest record, so no second one is needed.
         match self.pinged.get_mut(&id) {
             Some(pinged) => *pinged = Some(record.clone()),
             None => {
@@ -99,6 +101,7 @@ impl Disputes {
     pub(super) fn next_ping(&mut self, members: &Members) -> Option<MemberId> {
         while self.pinged.len() < MAX_PINGS {
             let (id, record) = self.waiting.pop_first()?;
+            // Gossip may have settled the dispute while the member waited for its turn.
             let is_unsettled = |member: &Member| match &record {
                 Some(record) => is_disputed(member, record),
                 None => member.status == Status::Dead,

@@ -118,12 +118,14 @@ impl Membership {
             return;
         };
         let ExitMarks { known, deferred, calm_from, overdue_from, .. } = &mut self.exit_marks;
+        // This instance already has its lookup, or a place among the deferred ones.
         if known.get(&id).is_some_and(|mark| mark.instance == instance) || deferred.contains(&id) {
             return;
         }
         known.remove(&id);
         let was_calm = now >= *calm_from;
         *calm_from = now + CALM;
+        // A join after a calm period is no part of a mass start, so its lookup is not deferred.
         if was_calm || known.len() < EARLY_MARKS {
             self.look_for_mark(id);
         } else {

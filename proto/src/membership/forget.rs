@@ -220,6 +220,7 @@ impl Membership {
         if member.is_some_and(|member| member.spoke && now.since(member.heard) < age) {
             return;
         }
+        // An old tombstone that removes nothing here has most likely reached all members.
         let is_news = age < NEWS_AGE || member.is_some();
         self.accept_tombstone(layers, now, tombstone, source.gossips && is_news);
     }

@@ -147,6 +147,7 @@ impl Membership {
         let mut refilled = false;
         while targets.len() < fanout {
             let Some(id) = self.gossip.order.pop() else {
+                // There are fewer members than `fanout`.
                 if refilled {
                     break;
                 }
@@ -154,6 +155,7 @@ impl Membership {
                 self.gossip.order = self.new_round();
                 continue;
             };
+            // The order is from the start of the pass, and the table may have changed since.
             let member = self
                 .ctx
                 .members
@@ -263,6 +265,7 @@ impl Membership {
     }
 
     /// Adds a member's record to a datagram, and the list of its last broadcasts if it has left.
+    /// Returns whether the record fitted. `since` is when the receiver joined.
     fn push_news(
         &self,
         layers: &impl Layers,

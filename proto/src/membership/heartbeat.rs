@@ -114,7 +114,8 @@ impl Membership {
         asks.then_some(Repeat { millis: self.rest_interval_millis(), times: HEARTBEATS_PER_PING })
     }
 
-    /// Whether heartbeats of this member are expected, so that it need not be pinged.
+    /// Whether heartbeats of this member are expected, so that it need not be pinged. Shortly
+    /// before the promise runs out it returns false, so that a PING renews it.
     pub(super) fn is_watched(&self, now: Time, id: MemberId) -> bool {
         let watched = self.heartbeats.watched.filter(|watched| watched.id == id);
         watched.is_some_and(|watched| {

@@ -109,12 +109,14 @@ impl JoinWave {
 }
 
 impl Membership {
-    /// Gossips the record of a new member, unless it came with this node's first table (`gossips` is false)
-    /// or this node waits for the end of a wave.
+    /// Gossips the record of a new member, unless it came with this node's first table (`gossips`
+    /// is false) or this node waits for the end of a wave. It also counts the join, by which a wave
+    /// is detected.
     pub(super) fn spread_join(&mut self, now: Time, id: MemberId, gossips: bool) {
         let Some(member) = self.ctx.members.existing(id) else { return };
         let (generation, is_near) = (member.identity.generation, self.is_near(member));
         let age_millis = self.ctx.wall_millis(now).saturating_sub(generation);
+        // Of the members in the first table, only those that have just started belong to a wave.
         if is_near && (gossips || age_millis <= RECENT_MILLIS) {
             self.join_wave.count_join(now, generation, self.ctx.members.healthy());
         }

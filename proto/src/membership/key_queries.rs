@@ -69,6 +69,7 @@ impl Membership {
                 format!("{name}: encrypts with key {id} from now on, as {to} rotates the keys");
             self.ctx.info(text);
         }
+        // A node without encryption has no keys to report.
         if self.channel.is_some() {
             let ids = self.ring().ids().into_iter().map(|id| id.0).collect();
             let answer = Message::KeysTell { sequence, from: self.ctx.short_id(), ids };

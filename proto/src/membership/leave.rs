@@ -91,7 +91,8 @@ impl Membership {
     }
 
     /// Tells members that have not acknowledged the leave yet, those with the fewest attempts
-    /// first.
+    /// first. Among equal ones, lighthouses can come first, and then the members of this
+    /// datacenter.
     fn announce_leaving_to(&mut self, layers: &mut impl Layers, now: Time, most: usize) {
         let Some(leaving) = self.leaving.as_ref().filter(|leaving| !leaving.done) else { return };
         let probes = self.probing.waiting.values().filter(|probe| probe.kind == ProbeKind::Leave);

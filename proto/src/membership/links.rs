@@ -243,6 +243,7 @@ impl LinkMonitor {
             link.series_start = now;
         }
         link.rounds += 1;
+        // A broken link stays monitored without a limit, so that its repair is reported.
         if !link.is_broken() && link.rounds > MAX_ROUNDS {
             self.unwatch(ctx, id);
             return false;

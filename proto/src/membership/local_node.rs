@@ -122,6 +122,7 @@ impl Membership {
             return self.send_correction(layers, now, source, id);
         }
         let tags = Tags::of(Some(bytes));
+        // Malformed tags decode as missing, and must not replace valid ones.
         if theirs == ours || tags.bytes().is_none() {
             return;
         }
@@ -142,7 +143,8 @@ impl Membership {
         }
     }
 
-    /// Returns at most `most` members on other hosts.
+    /// Returns at most `most` members on other hosts. Members that are not healthy count only if no
+    /// healthy one is there.
     pub(crate) fn others(&self, most: usize) -> Others {
         let own = self.ctx.me().address.ip();
         let is_elsewhere = |ip: IpAddr| ip != own && !ip.is_loopback();

@@ -313,6 +313,7 @@ impl Membership {
                 if newer && status != Status::Left {
                     self.accept_alive(layers, now, id, record, *source);
                 } else if self.is_restored_by_record(id) {
+                    // The loss of its datacenter accused nobody, so the member has not refuted.
                     self.restore(layers, now, id);
                     self.enqueue_update(now, id);
                 }
@@ -352,6 +353,7 @@ impl Membership {
         // A record with older tags can have an outdated address.
         let moved = !self.is_behind(id, record) && self.relocate(id, record.address);
         let changed = moved || datacenter != record.datacenter;
+        // This precedes `note_reconnected`, after which no member is the first one back.
         if before == NodeStatus::Dead {
             let is_finder = self.has_found(id);
             self.exchange_after_return(layers.admission(), now, id, is_finder);

@@ -115,7 +115,7 @@ pub(crate) struct Membership {
     heard: [(MemberId, Time); 2],
     /// Until when members get time to respond after this node was isolated.
     no_verdict_until: Time,
-    /// Whether other nodes may know this instance. From then on, its generation is fixed.
+    /// Whether other nodes may know this instance. From then on, it is no newcomer.
     pub(crate) established: bool,
     /// Whether another process keeps this node's name.
     pub(crate) name_taken: bool,

@@ -165,6 +165,7 @@ impl Membership {
         }
         self.ctx.stats.multicast_received += 1;
         let known = self.ctx.members.with_name(&record.identity.name);
+        // A healthy member needs no response. A DEAD one or a new instance must join again.
         if known.is_some_and(|known| known.identity == record.identity && known.is_healthy()) {
             return;
         }
@@ -196,6 +197,8 @@ impl Membership {
         let scores =
             self.ctx.members.healthy_others().map(|(_, other)| score(&other.identity.name));
         let rank = scores.filter(|score| *score > mine).take(answerers).count();
+        // The nearest member responds whatever its rank, unless it is on the same host and so had
+        // its turn above.
         let is_selected = rank < answerers || (is_nearest && !is_immediate);
         if is_selected && self.discovery.answers.take(now) {
             self.announcers.note_answer(instance);

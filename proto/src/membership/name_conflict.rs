@@ -146,7 +146,8 @@ struct NameRival {
 }
 
 impl Membership {
-    /// Applies a received record with this node's own name.
+    /// Applies a received record with this node's own name. It is about this very instance, a rival
+    /// that may be running, or an earlier instance.
     pub(super) fn apply_to_self(
         &mut self,
         layers: &mut impl Layers,
@@ -165,11 +166,13 @@ impl Membership {
         if !lives
             && self.own_name.asked_rival().is_some_and(|rival| rival.identity == record.identity)
         {
+            // A newcomer can now take the name. Any other node has it already.
             if self.is_newcomer(now) {
                 return self.rival_is_gone(layers, now);
             }
             self.close_question();
         }
+        // A node that leaves, or has given the name up, no longer defends it.
         let competes = lives && self.leaving.is_none() && !self.name_taken;
         let is_elsewhere = record.address != me.address && is_usable(record.address);
         let speaks = source.speaker == record.identity.short_id();
@@ -177,6 +180,7 @@ impl Membership {
         if competes && is_elsewhere && (order.is_gt() || self.is_newcomer(now)) {
             self.ask_rival(layers, now, record, *source);
         } else if competes && !is_elsewhere && speaks {
+            // The sender advertises this node's own address, so a query could not reach it.
             self.warn_of_twin(now, record);
         } else if order.is_gt() {
             self.outrank_earlier_instance(now, record);
@@ -194,12 +198,14 @@ impl Membership {
         record: &MemberRecord,
         source: UpdateSource,
     ) {
+        // A process at this address had exited before this one could bind the port.
         if record.address == self.ctx.me().address {
             return;
         }
         let (instance, short_id) = (record.identity.instance, record.identity.short_id());
         if source.speaker == short_id {
             self.own_name.namesake = Some(short_id);
+            // That process may have sent messages to groups, which this node has missed.
             self.departures.last_unreached = now;
         }
         // Records of earlier instances can arrive at any time, and must not silence a voter again.
@@ -255,7 +261,9 @@ impl Membership {
         }
     }
 
-    /// Returns whether this node waits for its name, and therefore ignores this record of another member.
+    /// Returns whether this node waits for its name, and therefore ignores this record of another
+    /// member. It keeps the addresses of the last few ALIVE members, by which it joins when the
+    /// name is free.
     pub(super) fn defers_member(&mut self, record: &MemberRecord) -> bool {
         let Some(NameWait { members, .. }) = &mut self.own_name.waiting else { return false };
         if record.status == Status::Alive && !members.contains(&record.address) {
@@ -265,6 +273,7 @@ impl Membership {
         true
     }
 
+    /// Keeps this node outside the cluster, and schedules the next query to the process at `other`.
     fn begin_waiting(&mut self, layers: &mut impl Layers, now: Time, other: SocketAddr) {
         if self.own_name.waiting.is_none() {
             let name = self.ctx.name();
@@ -273,17 +282,20 @@ impl Membership {
             self.ctx.info(reason.clone());
             let (reason, report_at) = (reason.into(), Some(now + WAIT_PATIENCE));
             self.own_name.waiting = Some(NameWait { reason, report_at, members: Vec::new() });
+            // A node that waits must not meet newcomers, which would take it for a cluster.
             self.own_name.postponed.clear();
             layers.on_event(self, now, MembershipEvent::NameDoubtChanged);
         }
         self.ctx.timers.arm(now + WAIT_INTERVAL, MembershipTimer::Name);
     }
 
+    /// Joins the cluster by the addresses in `members`, because the name is free.
     fn end_waiting(&mut self, layers: &mut impl Layers, now: Time, members: Vec<SocketAddr>) {
         let text = format!("the name {} is free: this node joins", self.ctx.name());
         self.ctx.info(text);
         layers.on_event(self, now, MembershipEvent::NameWaitEnded);
         layers.on_event(self, now, MembershipEvent::NameDoubtChanged);
+        // Senders of group messages may have come and gone while this node was outside.
         self.report_departure(layers, now, now);
         // The members that this node remembers may all have been replaced too.
         self.ctx.timers.arm(now, MembershipTimer::Announce);
@@ -316,6 +328,8 @@ impl Membership {
         let settings = &self.ctx.settings;
         // On loopback, a member responds to an announcement immediately.
         let awaits_multicast = settings.multicast_enabled && !me.address().ip().is_loopback();
+        // If the seeds are settled, the node has met a member or is the first one. Otherwise the
+        // members that an announcement selects respond within a probe interval.
         let patience = if self.unreached_seeds().is_some() {
             MEMBERS_FIRST
         } else if awaits_multicast && self.seed_flag() == 0 {
@@ -326,12 +340,14 @@ impl Membership {
         Some(me.healthy_since + patience).filter(|until| now < *until)
     }
 
-    /// Returns whether to apply the record of a node that does not know yet whether its name is free.
+    /// Returns whether to apply the record of a node that does not know yet whether its name is
+    /// free. While members can still respond, it stores the newcomer's address to contact it later.
     pub(super) fn admits_newcomer(&mut self, now: Time, newcomer: &MemberRecord) -> bool {
         if self.own_name.waiting.is_some() {
             return false;
         }
         let Some(until) = self.awaits_members_until(now) else {
+            // If a running member has the name, the newcomer's record could replace it.
             return !self.is_name_in_use(newcomer);
         };
         let (postponed, address) = (&mut self.own_name.postponed, newcomer.address);
@@ -351,6 +367,7 @@ impl Membership {
     }
 
     /// Handles another node's request for a table exchange, after its records were applied.
+    /// Establishes this node if the request counts as a meeting, as the module defines it.
     pub(super) fn note_request(&mut self, layers: &mut impl Layers, now: Time, request: &[u8]) {
         if self.established {
             return;
@@ -370,7 +387,8 @@ impl Membership {
 
     // Earlier instances of this node, which have ended.
 
-    /// Exceeds the generation of an earlier instance, whose clock was ahead of today's.
+    /// Exceeds the generation of an earlier instance, whose clock was ahead of today's. An instance
+    /// that keeps raising its own generation is still running, so this node then only warns.
     fn outrank_earlier_instance(&mut self, now: Time, record: &MemberRecord) {
         if self.leaving.is_some() || self.name_taken {
             return; // its successor, most likely
@@ -424,6 +442,7 @@ impl Membership {
         let is_first = self.ctx.me().address.ip().is_loopback()
             && !is_young(&self.ctx, now)
             && self.own_name.waiting.is_none();
+        // A newcomer that has lost the name stays hidden until the driver closes it.
         given && (self.is_newcomer(now) && !is_first || self.name_taken && !self.established)
     }
 
@@ -443,11 +462,13 @@ impl Membership {
             return;
         }
         let (identity, address) = (record.identity.clone(), record.address);
+        // If the record is part of the rival's own response, that response settles the question.
         let answers = self.own_name.reads_answer && source.speaker == identity.short_id();
         self.own_name.rival = Some(NameRival { identity, address, asked: now, is_open: true });
         if !answers {
             self.sync_with(layers.admission(), now, address);
         }
+        // Only a newcomer needs a timer, because it stays hidden until the question is settled.
         if self.is_newcomer(now) && self.own_name.waits {
             self.begin_waiting(layers, now, address);
         } else if self.is_newcomer(now) {
@@ -466,6 +487,7 @@ impl Membership {
         speaker: u32,
         flags: u8,
     ) {
+        // Only the last response from an address counts, because the namesake may have exited.
         self.own_name.namesake_at.take_if(|at| *at == to);
         if self.own_name.namesake == Some(speaker) {
             self.own_name.namesake_at = Some(to);
@@ -476,6 +498,7 @@ impl Membership {
         if let Some(rival) = self.own_name.asked_rival() {
             if rival.identity.short_id() == speaker {
                 let (identity, address) = (rival.identity.clone(), rival.address);
+                // The rival still runs. The question stays open, so that its exit ends the wait.
                 if let Some(waiting) = &mut self.own_name.waiting {
                     return waiting.report(&mut self.ctx, now, address);
                 }
@@ -485,6 +508,7 @@ impl Membership {
                 self.rival_is_gone(layers, now); // another process has its address
             }
         }
+        // A response without members, as from a node that hides its name, is no meeting.
         if self.ctx.members.len() > 1 {
             self.establish(layers, now, Some((to, speaker)));
         }
@@ -508,6 +532,7 @@ impl Membership {
         self.contact_postponed(layers, now);
         let Some((to, short_id)) = self.own_name.joined_by.take() else { return };
         let member = self.ctx.members.with_short_id(short_id);
+        // No datagram has come from that member, so this node's record may not have reached it.
         if member.is_some_and(|member| member.direct == Time::ZERO) {
             self.sync_with(layers.admission(), now, to);
         }
@@ -524,6 +549,7 @@ impl Membership {
         if !was_newcomer {
             return; // the others find out, and say so
         }
+        // Members would otherwise ignore this node as an instance older than the one that is gone.
         if instance_rank(&identity) > instance_rank(&self.ctx.me().identity) {
             self.rise_above(identity.generation);
             self.enqueue_update(now, SELF);
@@ -552,6 +578,8 @@ impl Membership {
         flags: u8,
     ) {
         let is_above = instance_rank(rival) > instance_rank(&self.ctx.me().identity);
+        // A newcomer always yields. A higher generation alone means that the rival started later,
+        // unless the flag shows that it has raised its generation to keep the name.
         if self.is_newcomer(now) || is_above && flags & KEEPS_NAME != 0 {
             return self.yield_name(layers, now, address);
         }
@@ -577,7 +605,7 @@ impl Membership {
     }
 
     /// Notes that other nodes know this one from now on, unless it still checks its name. The node
-    /// that it joined by is told at once.
+    /// that it joined by is told at once. `joined_by` has its address and short id.
     fn establish(
         &mut self,
         layers: &mut impl Layers,
@@ -593,8 +621,10 @@ impl Membership {
         layers.on_event(self, now, MembershipEvent::Established);
         self.contact_postponed(layers, now);
         if was_hidden {
+            // The exchanges so far had no member record of this node, so it must be sent now.
             let Some((to, short_id)) = joined_by else { return self.enqueue_update(now, SELF) };
             self.send_update(layers, now, to, SELF);
+            // The ACK shows that datagrams pass. Without one, `name_timer` falls back to TCP.
             if let Some(id) = self.ctx.members.by_short_id(short_id) {
                 self.probe(layers, now, id, ProbeKind::Reconnect);
             }
@@ -603,7 +633,8 @@ impl Membership {
         }
     }
 
-    /// Returns whether another process that may be running has the name of a joining node.
+    /// Returns whether another process that may be running has the name of a joining node. A member
+    /// at the newcomer's own address does not count, because the newcomer has its port now.
     fn is_name_in_use(&self, newcomer: &MemberRecord) -> bool {
         self.ctx.members.with_name(&newcomer.identity.name).is_some_and(|member| {
             member.is_healthy()

@@ -502,6 +502,7 @@ impl Membership {
         let is_digest_due = self.probing.digest_intervals > 0
             || self.probing.intervals.is_multiple_of(DIGEST_EVERY);
         let digest = probe.kind.is_routine() && is_digest_due;
+        // A stranger would use up the transmissions of updates that are meant for members.
         let is_member = probe.target.is_some();
         let mut attached =
             Attachments { first, digest, piggyback: is_member, ..Attachments::default() };
@@ -578,6 +579,7 @@ impl Membership {
         sequence: u32,
         probe: &mut Probe,
     ) {
+        // A suspected relay may be down itself, and its missing NACK would count against this node.
         let others = self
             .ctx
             .members
@@ -615,6 +617,7 @@ impl Membership {
         self.probing.flaps.forget(id);
         self.probing.blocked.forget(id);
         self.tcp_probes.refused.remove(&id);
+        // The other kinds run on, because a call, a leave or another member waits for their result.
         let is_obsolete = |probe: &Probe| {
             probe.target == Some(id)
                 && (probe.kind.judges()
@@ -885,6 +888,7 @@ impl Membership {
         let is_direct = self.is_direct(late.target, from);
         let promises = self.heartbeats.has_promise();
         if late.answered.is_some() {
+            // A heartbeat repeats the sequence number much later, and would look like a slow link.
             let is_heartbeat = late.promises && !promises;
             match late.ping_time(now).filter(|_| is_direct && !is_heartbeat) {
                 Some(time) => self.note_answer(layers, now, late.target, short_id, Some(time)),
@@ -892,6 +896,7 @@ impl Membership {
             }
             return;
         }
+        // The entry stays for a second ACK. The time of a relayed one would include the detour.
         if is_direct {
             let late = Late { answered: Some(now), promises, ..late };
             self.probing.late.insert(sequence, late);
@@ -1003,6 +1008,7 @@ impl Membership {
             return Err(Error::busy(text));
         }
         let kind = ProbeKind::User { ticket, until: now + timeout };
+        // A call with a short timeout must still retransmit its PING.
         let repeat_after = self.timeout_of(to.member).min(timeout);
         self.begin_probe(layers, now, to, repeat_after, kind);
         Ok(())
@@ -1015,6 +1021,7 @@ impl Membership {
         else {
             return;
         };
+        // A ping by address has the short id 0, which the new instance accepts as it is.
         let is_ping_by_name = |probe: &Probe| {
             let is_user_ping = matches!(probe.kind, ProbeKind::User { .. });
             is_user_ping && probe.target == Some(id) && probe.short_id != 0

@@ -155,6 +155,7 @@ impl Membership {
             }
             Message::PingReq { sequence, to, target, .. } => {
                 self.handle_records(layers, now, origin, records);
+                // Only a member may make this node ping another one.
                 if known.is_some() {
                     let asker = self.links.relayed_query(sender);
                     let kind = ProbeKind::Indirect { requester: from, sequence, asker };
@@ -293,6 +294,7 @@ impl Membership {
                 member.direct = now;
             }
         });
+        // The two entries must name different members.
         if self.heard[0].0 != id {
             self.heard[1] = self.heard[0];
         }

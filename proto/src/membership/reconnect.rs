@@ -72,6 +72,7 @@ impl Membership {
         };
         let missing = self.ctx.members.dead().filter(|(_, member)| is_missing(member));
         let missing: Vec<_> = missing.map(|(id, _)| id).take(max_stragglers + 1).collect();
+        // While more are missing, gossip is still at work, and the pings of all nodes would add up.
         if missing.len() <= max_stragglers {
             for id in missing {
                 self.probe(layers, now, id, ProbeKind::Reconnect);
@@ -101,7 +102,8 @@ impl Membership {
         self.ctx.timers.arm_once(now + INTERVAL, MembershipTimer::Retry);
     }
 
-    /// Probes the dead members that are due, and contacts added addresses without an answer.
+    /// Probes the dead members that are due, and contacts added addresses without an answer. It
+    /// also removes the dead members whose time is up.
     pub(super) fn retry_tick(&mut self, layers: &mut impl Layers, now: Time) {
         if self.leaving.is_some() {
             return;

@@ -58,6 +58,7 @@ impl Membership {
         if !self.probing.waiting.values().any(is_for_other_instance) {
             return;
         }
+        // A sender that advertises another address proves nothing about the members at this one.
         let responder = self.ctx.members.by_short_id(sender);
         let Some(responder) = responder
             .filter(|id| self.ctx.members.get(*id).is_some_and(|member| member.is_at(from)))

@@ -119,6 +119,7 @@ impl Membership {
         let incarnation = member.incarnation;
         let silence = self.ctx.ran_since(now, self.heard_other_than(id));
         let min_silence = MIN_ISOLATED_SUSPICION.max(self.probe_interval() * 4);
+        // A short silence of all members can be chance, and a suspicion keeps its first deadline.
         if member.status != Status::Alive || silence <= min_silence {
             return;
         }
@@ -301,6 +302,7 @@ impl Membership {
         };
         let earlier = suspicion.witnesses;
         let grew = suspicion.witnesses.merge(&witnesses) && is_news(&earlier, &suspicion.witnesses);
+        // A report of another member, or a probe outside of isolation, makes the suspicion public.
         suspicion.private = false;
         if before == NodeStatus::Alive {
             self.set_status(layers, now, id, Status::Suspected, incarnation, source);
@@ -359,6 +361,7 @@ impl Membership {
         let wanted = self.confirmations_needed(id);
         let gone = suspicion.witnesses.count(Evidence::Gone);
         let hung = suspicion.witnesses.count(Evidence::Hung);
+        // Witnesses that contradict each other leave the ordinary timeout.
         if gone > wanted && hung == 0 {
             // The host's kernel has reported to several witnesses that the process has ended. Only
             // a refutation that is already on its way is waited for.
@@ -374,7 +377,8 @@ impl Membership {
     }
 
     /// Returns the position at which this node confirms a suspicion. A hash of suspect and observer
-    /// gives the same order on every node without coordination.
+    /// gives the same order on every node without coordination. Returns `None` if this node does
+    /// not monitor the member.
     fn confirmer_rank(&self, id: MemberId) -> Option<usize> {
         let suspect = self.ctx.members.get(id).filter(|_| self.monitors(id))?;
         if self.far_of(id).is_some() {
@@ -434,6 +438,7 @@ impl Membership {
             // Its own datacenter decides.
             self.ctx.members.update_suspicion(id, |suspicion| suspicion.claimed = true);
         } else if before == NodeStatus::Alive {
+            // The timeout has ended elsewhere, so this node probes whatever its rank.
             self.probe(layers, now, id, ProbeKind::Confirm);
         }
     }

@@ -162,8 +162,9 @@ impl Membership {
         self.sync_up_to(admission, now, to, limits::SYNCS);
     }
 
-    /// Like [`sync_with`](Self::sync_with), with a lower limit for exchanges that strangers cause,
-    /// so that they leave room for the addresses that the user configured.
+    /// Starts an exchange, unless one with this address or `most` in all are in progress. Seeds and
+    /// added addresses get a higher limit than [`sync_with`](Self::sync_with) has, so that the
+    /// exchanges which strangers cause cannot displace them.
     pub(super) fn sync_up_to(
         &mut self,
         admission: &mut dyn Admission,
@@ -182,6 +183,7 @@ impl Membership {
         now: Time,
         to: SocketAddr,
     ) {
+        // The short offer has a member record, which would announce a hidden name.
         let offer = if self.hides_name(now) { SyncOffer::Table(&[]) } else { SyncOffer::OwnRecord };
         self.begin_sync(admission, now, to, limits::SYNCS, offer);
     }
@@ -193,6 +195,7 @@ impl Membership {
         now: Time,
         to: SocketAddr,
     ) {
+        // The short offer has a member record, which would announce a hidden name.
         let offer = if self.hides_name(now) { SyncOffer::Table(&[]) } else { SyncOffer::Statement };
         self.begin_sync(admission, now, to, limits::SYNCS, offer);
     }
@@ -231,7 +234,7 @@ impl Membership {
     }
 
     /// Starts an exchange with this offer, unless one with the address or `most` in all are in
-    /// progress.
+    /// progress. While admission is undecided, it passes the address on for a later attempt.
     fn begin_sync(
         &mut self,
         admission: &mut dyn Admission,
@@ -325,6 +328,7 @@ impl Membership {
     }
 
     /// Responds to the first side of a table exchange. `asker` is the short id of its sender.
+    /// Returns `None` if the request is malformed, or admission is still undecided.
     pub(crate) fn serve_exchange(
         &mut self,
         layers: &mut impl Layers,
@@ -336,6 +340,7 @@ impl Membership {
         // The answer is this node's table before the request is applied, so that the peer does not
         // get its own records back.
         let was_hidden = self.hides_name(now);
+        // A statement has this node's member record, which would announce a hidden name.
         let is_statement = !was_hidden && asks_for_statement(request, self.ctx.cluster_tag);
         let offer = if is_statement { SyncOffer::Statement } else { SyncOffer::Table(request) };
         let flags = self.flags_for(asker) | self.seed_flag() | offer.flags();
@@ -369,6 +374,7 @@ impl Membership {
             let message = Message::SyncResponse { from: self.ctx.short_id(), flags };
             answer = self.encode_offer(layers.admission(), now, &message, offer);
         }
+        // A seed can lead back to this node, which has then met no other.
         if asker != Some(self.ctx.short_id()) {
             self.note_request(layers, now, request);
         }
@@ -389,6 +395,7 @@ impl Membership {
         answer: Result<Vec<u8>, StreamFailure>,
     ) {
         let Some(to) = self.syncs.under_way.remove(&token) else { return };
+        // A refusal shows that no process runs there. Other failures can hide a sender.
         if matches!(answer, Err(StreamFailure::TimedOut | StreamFailure::Broken)) {
             self.departures.last_unreached = now;
         }
@@ -406,6 +413,7 @@ impl Membership {
         }
         let is_admitted = !is_query && verdict != Some(false);
         let answer = answer.ok().filter(|table| is_admitted && !table.is_empty());
+        // A successful query for the credential has no table either, but is no silence.
         if answer.is_none() && verdict != Some(true) {
             self.note_silence(layers, now, to);
         }
@@ -440,6 +448,7 @@ impl Membership {
         self.own_name.reads_answer = false;
         let (speaker, flags) = taken.map_err(|error| self.count_refused(error)).ok()?;
         self.ctx.stats.syncs_completed += 1;
+        // A statement is no table, so it shows neither a change nor which members the peer lacks.
         if flags & STATEMENT_ONLY != 0 {
             return Some((speaker, flags));
         }
@@ -462,7 +471,9 @@ impl Membership {
         Some((speaker, flags))
     }
 
-    /// Applies the frames of one side of an exchange. Returns the sender's short id and flags.
+    /// Applies the frames of one side of an exchange. Returns the sender's short id and flags. With
+    /// `gossips`, new information is passed on. `listed` receives the short ids of the members in
+    /// the table, from which the caller finds those that the sender lacks.
     fn apply_frames(
         &mut self,
         layers: &mut impl Layers,
@@ -495,6 +506,8 @@ impl Membership {
                         }
                         // A disputed accusation waits for a ping, unless the exit mark proves it
                         // first.
+                        // A disputed ALIVE record can be applied: its incarnation is too low to
+                        // revive the member, so it only brings newer tags.
                         match self.disputes.note(&self.ctx, &member, sender_flags) {
                             Some(id) if member.status.is_accusation() => {
                                 self.exit_marks.recheck(id);
@@ -525,7 +538,8 @@ impl Membership {
         Ok((source.speaker, sender_flags))
     }
 
-    /// Notes that a member was heard over TCP. Returns whether it is known.
+    /// Notes that a member was heard over TCP. Returns whether it is known. A stream also shows
+    /// that the member's datacenter is reachable, and that UDP may be blocked.
     fn note_stream_sender(&mut self, layers: &mut impl Layers, now: Time, speaker: u32) -> bool {
         let known = self.ctx.members.by_short_id(speaker);
         if let Some(id) = known {

@@ -236,6 +236,7 @@ impl Tunnels {
             doubt.next_check = now + if is_steady { STEADY_INTERVAL } else { INTERVAL };
             (doubt.is_checking, doubt.is_used) = (true, false);
             self.udp_checks.push_back((*address, ping(ctx, doubt.udp_sequence)));
+            // Once UDP counts as blocked, only its return is of interest.
             if !doubt.is_blocked() {
                 self.tunneled.push_back((*address, ping(ctx, doubt.tunnel_sequence)));
             }

@@ -131,6 +131,7 @@ impl Membership {
                 outgoing.pause = FIRST_PAUSE;
             }
         }
+        // A connection that was declined or never opened suggests no exit.
         if let Some(peer) = peer.filter(|peer| end == WatchEnd::Lost && self.is_current(peer)) {
             self.probe_after_loss(layers, now, peer);
         }

@@ -221,6 +221,7 @@ impl SecureChannel {
         }
         let cookie = peer.cookie.filter(|(received, _)| now.since(*received) < COOKIE_USE);
         let nonce = self.nonce()?;
+        // A restarted process cannot check the cookie of its predecessor.
         if let Some((_, cookie)) = cookie.filter(|_| !may_have_restarted) {
             return self.long(&nonce, session, Some(&cookie), body);
         }
@@ -306,6 +307,7 @@ impl SecureChannel {
             Some(_) => Err(DropReason::Version),
             None => Err(DropReason::Malformed),
         };
+        // Only these outcomes show which key the sender uses.
         if matches!(outcome, Ok(_) | Err(DropReason::WrongKey)) {
             let own = self.ring.first().map(Key::id);
             self.other_keys.record(now, from, key_id(bytes).filter(|id| Some(*id) != own));
@@ -384,6 +386,7 @@ impl SecureChannel {
         }
         let is_for_me = to == self.session;
         let has_kind = |wanted: u8| body.first() == Some(&wanted);
+        // A challenge proves itself by its quote, and so needs no known session.
         if has_kind(kind::CHALLENGE) {
             return if is_for_me {
                 self.on_challenge(from, &nonce, body).map(|()| None)
@@ -394,6 +397,8 @@ impl SecureChannel {
         // A packet for another session may be a recording from before this process started.
         if is_for_me && self.sessions.get_mut(nonce.session).is_some() {
             self.accept(from, nonce.session, nonce.counter, body)?;
+            // The process sends from a further address. One that has a session changes only with a
+            // new proof.
             if self.sessions.id_at(from).is_none() {
                 self.sessions.assign_address(self.now, from, nonce.session, self.now);
             }

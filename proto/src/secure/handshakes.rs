@@ -48,6 +48,7 @@ impl Handshakes {
         }
         let new = || Handshake { last_sent: now, ..Handshake::default() };
         let handshake = self.handshakes.get_or_insert_with(to, new);
+        // A retransmission must not displace another packet from the few places.
         if handshake.packets.iter().any(|other| other == body) {
             return;
         }

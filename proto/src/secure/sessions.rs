@@ -199,6 +199,7 @@ impl Sessions {
 
     /// Removes idle sessions from a full table. Returns false if there is still no room.
     fn remove_idle(&mut self, now: Time) -> bool {
+        // A search visits the whole table, and each packet of a new session could cause one.
         if now.since(self.last_search) < SEARCH_INTERVAL && self.last_search != Time::ZERO {
             return false;
         }

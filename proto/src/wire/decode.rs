@@ -293,6 +293,7 @@ fn decode_record(reader: &mut Reader<'_>) -> Result<Option<Record>, DecodeError>
     }))
 }
 
+/// Older versions send no interval. A missing or invalid one gives a plain beacon, not an error.
 fn decode_beacon(body: &mut Reader<'_>) -> Result<Record, DecodeError> {
     let (lighthouse, sequence, age) = (body.u32()?, body.varint_u32()?, body.varint_u32()?);
     Ok(match body.varint_u32().ok().filter(|interval| BEACON_INTERVALS.contains(interval)) {
@@ -301,6 +302,7 @@ fn decode_beacon(body: &mut Reader<'_>) -> Result<Record, DecodeError> {
     })
 }
 
+/// The lease is optional. A missing or invalid one gives a plain announcement, not an error.
 fn decode_announcement(body: &mut Reader<'_>) -> Result<Record, DecodeError> {
     let (scope, term, sequence, leader) = (body.u8()?, body.u64()?, body.u32()?, body.u32()?);
     let announcement = LeaderAnnouncement { scope, term, sequence, leader };

@@ -200,6 +200,7 @@ pub(crate) fn from_stream(
     let (mut message, mut payload) = (None, Vec::new());
     for packet in packets(bytes, cluster_tag) {
         let packet = packet?;
+        // Each frame of a stream repeats the same message.
         if *message.get_or_insert(packet.message) != packet.message {
             return Err(DecodeError::BadField("message kind"));
         }

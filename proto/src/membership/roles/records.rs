@@ -135,6 +135,7 @@ impl Context {
             self.log(LogLevel::Warn, text);
         }
         let tag = if self.roles.shares_connections { tag.with_shared_connections() } else { tag };
+        // The new tag is built from the roles alone, and must keep this mark of the old one.
         let has_failures = self.members.get(SELF).is_some_and(|me| me.tags.groups().has_failures);
         Some(if has_failures { tag.with_failures(true) } else { tag })
     }
@@ -190,6 +191,7 @@ impl Context {
         for (at, id, to, short_id) in
             outdated.into_iter().take(MAX_REQUESTS.saturating_sub(in_flight))
         {
+            // The list is sorted by time, so no later request is due either.
             if at > now {
                 return self.timers.arm(at, MembershipTimer::Roles);
             }

@@ -120,6 +120,7 @@ impl Tag {
             render_entry(name, Role { state, origin: None, list: None, ..*role })
         });
         let short = fitting_entries(short, &format!("{REVISION_3} {INCOMPLETE}"));
+        // Version 0.1.0 does not know `#`, so `~` is added if there is room for it.
         let with_both = join(short.clone(), &[REVISION_3, NEWER_FRAMES, INCOMPLETE]);
         let fits = with_both.len() <= GROUP_NAMES_BYTES;
         Self::parse(&if fits { with_both } else { join(short, &[REVISION_3, INCOMPLETE]) })

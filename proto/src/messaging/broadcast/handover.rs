@@ -224,6 +224,7 @@ impl Broadcasts {
     /// broadcasts, and can repair what it lacks.
     pub(crate) fn on_silent_receiver(&mut self, member: u32, has_exited: bool) {
         let BroadcastHandover { records, has_unsent, members, .. } = &mut self.handover;
+        // `EXITED` also lies behind all records, but such a member can repair nothing.
         let has_all = |delivery: &MemberDelivery| {
             delivery.next != EXITED && records.range(delivery.next..).next().is_none()
         };

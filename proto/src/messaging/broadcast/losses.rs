@@ -150,7 +150,8 @@ impl Broadcasts {
         is_start_unknown && !is_reported && (was_ready || has_joined(ctx, account.first_copy))
     }
 
-    /// Reports a possible loss, unless the origin has returned in time for the repair.
+    /// Reports a possible loss, unless the origin has returned in time for the repair. It also
+    /// omits the report if the application got one while the timer ran.
     pub(crate) fn lost_origin_timer(&mut self, ctx: &mut Context, now: Time, origin: u32) {
         let is_reported = self.reported.is_some_and(|at| now.since(at) < BROADCAST_KEPT);
         if !is_reported && !ctx.is_healthy(origin) {

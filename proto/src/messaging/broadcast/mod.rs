@@ -158,6 +158,7 @@ impl Broadcasts {
     ) -> Option<Delivered> {
         let (name, instance) = (&record.origin.name, record.origin.instance);
         let me = ctx.members.get(SELF).map(|me| &me.identity);
+        // Gossip returns a broadcast to its origin, whose generation may have risen since.
         let is_own = me.is_some_and(|me| me.name == *name && me.instance == instance);
         let seen = match is_own {
             true => Seen::Before,
@@ -174,6 +175,7 @@ impl Broadcasts {
         ctx.stats.broadcasts_received += 1;
         let member = ctx.members.by_name(name).filter(|id| *id != SELF);
         if let Some(id) = member {
+            // The copy can arrive after the origin has died or left.
             self.check_departure(ctx, now, id);
         }
         let node = member.and_then(|id| ctx.node(id));

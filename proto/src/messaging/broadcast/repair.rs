@@ -204,6 +204,7 @@ impl Broadcasts {
     ) {
         let sets = offers.iter().take(SETS).filter_map(|set| self.missing(ctx, *set));
         let sets: Vec<_> = sets.collect();
+        // The mark of a handover is requested like the others, but names no broadcast.
         for set in sets.iter().filter(|set| !super::handover::is_mark(offers, **set)) {
             self.note_offer(ctx, now, *set);
         }
@@ -215,6 +216,7 @@ impl Broadcasts {
     /// The broadcasts of a set that this node lacks. Returns `None` if it has all of them. The origin need not be in
     /// the table: it can have started and left while this node was cut off.
     pub(crate) fn missing(&self, ctx: &Context, offered: IndexSet) -> Option<IndexSet> {
+        // This node keeps no account of its own broadcasts, so all of them would seem missing.
         if offered.origin == ctx.short_id() {
             return None;
         }

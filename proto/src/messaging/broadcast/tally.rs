@@ -71,6 +71,7 @@ impl Tallies {
 
     /// Notes that a member needs no tally of the broadcasts up to `index`.
     fn confirm(&mut self, members: &Members, member: u32, index: u32) {
+        // Entries of former members are removed in batches, because that takes a pass over all.
         if self.confirmed.len() > 2 * members.len() {
             self.earlier.retain(|member, _| members.by_short_id(*member).is_some());
             self.confirmed.retain(|member, _| members.by_short_id(*member).is_some());
@@ -144,9 +145,11 @@ impl Broadcasts {
                 Some((member.address(), self.tally_for(ctx, now, member.short_id)?))
             })
             .collect();
+        // Rounds go on until all members have confirmed, and all broadcasts have settled.
         if !due.is_empty() || !self.tallies.recent.is_empty() {
             self.schedule_tallies(ctx, now);
         }
+        // Members that never confirm must not take the same places in each round.
         if due.len() > RECEIVERS {
             ctx.shuffle(&mut due);
         }
@@ -168,6 +171,7 @@ impl Broadcasts {
             self.tallies.earlier.remove(&sender);
             return self.tallies.confirm(&ctx.members, sender, tally.last);
         }
+        // The tally may be for an earlier process at this address, which was owed other broadcasts.
         let is_meant = (tally.origin, tally.member) == (sender, ctx.short_id());
         let Some(member) = ctx.members.with_short_id(sender).filter(|_| is_meant) else { return };
         let sent = now - from_millis(tally.age_millis);
@@ -180,6 +184,7 @@ impl Broadcasts {
             && tally.after == tally.last
             && is_owed
             && (account.start != 0 || account.lacks(tally.last));
+        // The first tally replaces the estimated start, which can be too late or too early.
         if !account.has_tally {
             account.owe_after(tally.after);
             account.write_off(tally.after);

@@ -80,6 +80,7 @@ impl Calls {
         self.finish_delivery(ctx, ticket);
     }
 
+    /// Starts to wait for the responses to a request. A request without receivers ends immediately.
     pub(super) fn begin_request(
         &mut self,
         ctx: &mut Context,

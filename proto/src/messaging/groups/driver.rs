@@ -101,6 +101,7 @@ impl Groups {
         true
     }
 
+    /// Handles the end of a connection, unless this node has closed it before.
     pub(crate) fn disconnected(&mut self, Env { ctx, now, .. }: Env<'_>, id: ConnectionId) {
         let transport = &mut self.shared.transport;
         let Some(at) = transport.connections.get(id).map(|connection| connection.peer()) else {
@@ -124,7 +125,8 @@ impl Groups {
         self.shared.transport.connections.has_stalled(id)
     }
 
-    /// Returns whether a connection that has carried nothing for a while can be closed.
+    /// Returns whether a connection that has carried nothing for a while can be closed. Only the
+    /// sender closes it, because only the sender knows whether frames are outstanding.
     pub(crate) fn is_idle(&self, id: ConnectionId) -> bool {
         self.channel_of(id)
             .is_none_or(|(channel, is_incoming)| !is_incoming && !channel.sending.is_busy())

@@ -207,8 +207,11 @@ impl StateExchanges {
         may_miss_members: bool,
         random: u64,
     ) -> ExchangeStep {
+        // An origin that no member publishes any more cannot cause an exchange, so it is dropped.
         self.merged.retain(|origin| others.iter().any(|other| other.origin == Some(*origin)));
         let with = self.with.filter(|id| others.iter().any(|other| other.id == *id));
+        // A newcomer, and an exchange that is due, prefer an older member with the state. The
+        // member in `with` goes first, unless this node is still a newcomer.
         if !self.is_current || (self.is_due && with.is_none()) {
             if let Some(member) = self.choose(now, others, random) {
                 self.seen = Some(now);
@@ -233,6 +236,7 @@ impl StateExchanges {
         // An exchange with a chosen member does not replace the one that is due.
         let was_chosen = self.with.take() == Some(member);
         self.is_due &= was_chosen;
+        // An overdue attempt stays beside the new one, because its response still counts.
         self.attempts.retain(|attempt| attempt.member != member || attempt.is_overdue(now));
         if self.attempts.len() >= MAX_ATTEMPTS {
             self.attempts.remove(0);
@@ -284,7 +288,7 @@ impl StateExchanges {
     }
 
     /// Notes that the application has merged a member's state. Returns whether that was the first
-    /// time.
+    /// time. The first time makes the second exchange due.
     pub(super) fn finish(&mut self, member: MemberId) -> bool {
         self.forget(member);
         (self.patience, self.has_state) = (PATIENCE, true);

@@ -59,6 +59,7 @@ impl Group {
     pub(super) fn poll_members(&mut self, io: &mut GroupIo<'_>) -> Awaited {
         let (now, mut awaited) = (io.now, Awaited::default());
         let Some(leaving) = &self.leaving else { return awaited };
+        // There is no point in waiting for messages that the application could not take.
         let has_room = !self.only_sends && self.inbox.has_room();
         let receives = has_room && !leaving.is_closed && now < leaving.since + MESSAGE_PATIENCE;
         let interval = INTERVAL * self.peers.len().div_ceil(MEMBERS) as u32;

@@ -99,6 +99,8 @@ impl Inbox {
         self.unread < limits::SUBSCRIPTION_BYTES
     }
 
+    /// Subtracts the cost of events that the application has read, and resumes the held connections
+    /// once there is capacity.
     pub(super) fn read(&mut self, transport: &mut Transport, cost: usize) {
         self.reads += 1;
         self.unread = self.unread.saturating_sub(cost);

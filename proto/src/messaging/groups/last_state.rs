@@ -74,6 +74,7 @@ impl Group {
         let (now, peers) = (io.now, &mut self.peers);
         let Some(leaving) = &mut self.leaving else { return false };
         let Some(mut last) = leaving.last_state.take() else { return false };
+        // A receiver that leaves too would take the state with it, so it does not count.
         let staying = last.receivers.iter().filter_map(|receiver| {
             Some((receiver, peers.get(&receiver.member).filter(|peer| peer.left.is_none())?))
         });

@@ -170,6 +170,7 @@ impl Group {
                 return false;
             }
             (leaving.is_closed, leaving.progress_at) = (true, now);
+            // Without time or a reader, the request for the state would get no useful reply.
             if !is_over && !leaving.is_read {
                 self.ask_last_state(io);
             }

@@ -55,6 +55,7 @@ impl Losses {
 
 /// Handles the return of `ready`. `reached` has the short ids of the members that know this node or have exited.
 pub(crate) fn on_ready(group: &mut Group, io: &GroupIo<'_>, ready: Ready, reached: &PagedSet<u32>) {
+    // Messages are owed from the first return on, which a later call must not postpone.
     if group.losses.ready.is_some() {
         return;
     }
@@ -128,6 +129,8 @@ pub(super) fn absence_timer(group: &mut Group, io: &mut GroupIo<'_>) {
 /// Handles a sender that may have departed unseen, at `departure` or earlier.
 pub(crate) fn on_departure(group: &Group, io: &mut GroupIo<'_>, departure: Time) {
     let Losses { reported, joining_until, ready, .. } = &group.losses;
+    // A sender that departed while this node still joined owed it nothing, and an earlier `lagged`
+    // covers the departures before it.
     let is_owed =
         departure > *joining_until || ready.as_ref().is_some_and(|ready| departure > ready.at);
     if is_owed && departure >= *reported {
@@ -157,12 +160,14 @@ pub(super) fn on_start(group: &mut Group, io: &mut GroupIo<'_>, member: MemberId
     let Losses { reported, joining_until, ready, .. } = &group.losses;
     let sender = io.ctx.members.short_id_of(member).unwrap_or(0);
     let is_owed = is_owed(ready.as_ref(), io.now > *joining_until, sender, io.now - age, io.now);
+    // A message from before the join or the last `lagged` needs no report.
     if is_owed && age < io.now.since(*reported) {
         report_loss(group, io);
     }
 }
 
-/// Emits `lagged` with an unknown number, as soon as the application's queue has capacity.
+/// Emits `lagged` with an unknown number, as soon as the application's queue has capacity. An
+/// application that leaves, or reads no messages, gets none.
 pub(super) fn report_loss(group: &mut Group, io: &mut GroupIo<'_>) {
     if group.is_leaving() || (group.only_sends && !group.routing.observes) {
         return;

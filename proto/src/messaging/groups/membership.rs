@@ -138,7 +138,8 @@ impl Group {
     }
 
     /// Handles a member that has left the group. It gets no further messages, but can finish what
-    /// it has begun. `is_running` is true if it still belongs to the cluster.
+    /// it has begun. `is_running` is true if it still belongs to the cluster. The timer `GroupLeft`
+    /// leads here again, until the peer is removed.
     fn on_left(&mut self, io: &mut GroupIo<'_>, id: MemberId, is_running: bool) {
         let Some(peer) = self.known_peer(id) else { return };
         peer.channel.stop_delaying_acks(io.transport);
@@ -185,11 +186,13 @@ impl Group {
         let (has_left, instance) = (peer.left.is_some(), peer.channel.instance());
         // Earlier versions leave without marking the end.
         let lacks_end = peer.lacks_end && (!has_left || io.ctx.roles_of(id).has_revision_3);
+        // A member that never learned of this node may have published without it.
         if peer.is_unaware {
             losses::suspect_loss(self, io);
         } else if lacks_end {
             losses::on_sender_gone(self, io, id, instance);
         }
+        // `on_left` has already cleared the role of a member that has left.
         if !has_left {
             self.clear_role(io, id);
         }

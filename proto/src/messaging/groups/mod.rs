@@ -219,6 +219,7 @@ impl Groups {
         io.questions.retain(|question| question.peer.group != id);
         io.transport.absent.leave(id);
         io.ctx.timers.disarm(MessagingTimer::GroupState(id));
+        // Large tables are freed in slices, so that the engine does not stall.
         if group.routing.is_active && self.discarded.len() < limits::GROUPS {
             self.discarded.insert(id, group.routing.subjects);
             io.ctx.timers.arm(io.now + routing::SLICE_INTERVAL, MessagingTimer::GroupSubjects(id));

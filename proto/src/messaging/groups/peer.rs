@@ -168,7 +168,8 @@ impl Peer {
         self.left.is_none() && !self.channel.is_receiving() && self.admitted.is_some_and(is_same)
     }
 
-    /// Whether a member that has left the group can still answer requests or send its last messages.
+    /// Whether a member that has left the group can still answer requests or send its last
+    /// messages. Always true for a member that has not left.
     pub(super) fn is_needed(&self, now: Time) -> bool {
         let Some(left) = self.left else { return true };
         if left.is_running && self.channel.has_newer_frames {

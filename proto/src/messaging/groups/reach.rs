@@ -123,7 +123,8 @@ impl Peer {
         io.arm_within(delay, MessagingTimer::GroupConnect);
     }
 
-    /// Ends the calls that have waited long enough. Returns whether the member has just become unreachable.
+    /// Ends the calls that have waited long enough. Returns whether the member has just become
+    /// unreachable. It also updates the silence, and informs the member of a lasting blockage.
     fn check_reach(&mut self, io: &mut GroupIo<'_>) -> bool {
         let was_unreachable = self.is_unreachable();
         self.measure_silence(io);

@@ -30,6 +30,8 @@ impl Group {
         let is_leaving = self.is_leaving();
         let peer = self.known_peer(member)?;
         let channel = &mut peer.channel;
+        // The only valid frame without a number sets the pace of acknowledgements. It must not
+        // delay them during a leave, which waits for them.
         if !frame.kind.is_numbered() {
             channel.on_pace(io.transport, io.ctx, &frame)?;
             if is_leaving || peer.left.is_some() {
@@ -69,12 +71,15 @@ impl Group {
         batch: GroupRun,
     ) -> Option<Arc<Node>> {
         let fits = self.inbox.unread + batch.cost() <= limits::SUBSCRIPTION_BYTES;
+        // `deliver` drops the messages of an application that only sends, and notes their time
+        // during a leave.
         let has_room = fits && !self.only_sends && self.leaving.is_none();
         let channel = &mut self.known_peer(member)?.channel;
         if channel.arrival(batch.first(), has_room) != Arrival::Next {
             return None;
         }
         channel.mark_delivered(batch.first(), batch.count());
+        // Without a time, the acknowledgement cannot be delayed.
         match now {
             Some(now) => channel.acknowledge_soon(transport, ctx, now, batch.cost()),
             None => channel.acknowledge_on(transport, connection),

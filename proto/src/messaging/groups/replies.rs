@@ -32,6 +32,8 @@ impl Group {
                 local_requests::respond(io, Ticket(ticket), reply);
             }
             Purpose::Answer(number) => {
+                // The request has brought a newcomer the state, which the application has now
+                // merged.
                 if self.exchange.is_offer(id) && reply.is_ok() {
                     state::on_merged(self, io, peer.member, true);
                 }

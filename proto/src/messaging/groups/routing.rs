@@ -102,6 +102,7 @@ impl Routing {
 
     /// Sends a member the updates of subscriptions and presence that are due, a few in each step.
     fn send_update(&mut self, io: &mut GroupIo<'_>, peer: &mut Peer) {
+        // A member that has left needs no updates, and version 0.1.0 does not understand them.
         if peer.left.is_some() || !peer.channel.has_revision_2 {
             return;
         }
@@ -209,6 +210,7 @@ impl Router<'_> {
             self.continue_after(io, slice);
         }
         let changes = self.routing.subjects.take_presence_changes();
+        // The changes are dropped: a node that leaves reports no presence and sends no updates.
         if self.is_leaving {
             return;
         }
@@ -369,6 +371,7 @@ impl Router<'_> {
     ) -> Option<()> {
         let peer = self.sender.peers.get_mut(&id).invariant("the member is a peer of the group")?;
         peer.channel.has_revision_2 = true; // its tag may not have arrived
+        // A late update must not restore the subscriptions and entries of a member that has left.
         if peer.left.is_none() {
             self.routing.subjects.add_member(io.now, id, peer.channel.instance());
         }

@@ -150,6 +150,8 @@ impl Sender<'_> {
         let ticket = call.map(|call| call.ticket);
         self.each_peer(ready, |peer| peer.send_messages(io, kind, payloads, ticket));
         self.each_peer(full, |peer| peer.skip(io, payloads.len(), ticket));
+        // Members that were declared dead get the messages if they return. `One` names a peer,
+        // which is never among them.
         if io.transport.absent.len() > 0 {
             let instances: Vec<_>;
             let to = match to {
@@ -187,6 +189,7 @@ impl Sender<'_> {
             self.receivers(io, to, kind, std::slice::from_ref(payload), true)?;
         let sending = |id: &MemberId| self.peers.get(id).map(|peer| &peer.channel.sending);
         let numbered = |id: &MemberId| Some((*id, sending(id)?.next_number()));
+        // Members that get no request are listed too, so that the call reports an error for each.
         let waiting = ready.iter().chain(&full).filter_map(numbered).collect();
         let (ready, overloaded): (Vec<_>, Vec<_>) = ready.into_iter().partition(|id| {
             sending(id).is_some_and(|sending| sending.load() < limits::GROUP_REQUESTS)
@@ -263,6 +266,7 @@ impl Sender<'_> {
         let all = self.peers.iter().take(if to.listed().is_none() { usize::MAX } else { 0 });
         let chosen = all.chain(listed.filter_map(|id| Some((id, self.peers.get(id)?))));
         let mut receivers = Receivers { ready: Vec::new(), full: Vec::new() };
+        // Subscribers were chosen before, and include members that only send but observe.
         let has_subscribed = matches!(to, Audience::Subscribers { .. });
         for (id, peer) in chosen.filter(|(_, peer)| has_subscribed || peer.reads()) {
             // A call may exceed the queue's limit, because its caller waits and so applies

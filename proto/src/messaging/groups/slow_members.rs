@@ -112,6 +112,7 @@ impl Peer {
                 wait == AwaitedMembers::Readers || (wait == AwaitedMembers::Reader && !may_heal)
             });
         }
+        // The timer repeats until the member has recovered or counts as stuck.
         if !self.takes_nothing(io.now) && (full_since.is_some() || self.suspected_since.is_some()) {
             io.arm_within(FULL_PATIENCE, MessagingTimer::GroupSlow(self.channel.peer()));
         }
@@ -147,6 +148,7 @@ impl Peer {
     fn stop_waiting(&mut self, io: &mut GroupIo<'_>, ticket: Ticket) {
         let is_publish = io.calls.wait(ticket) == Some(AwaitedMembers::Readers);
         if let Some(node) = self.current_node(io.ctx) {
+            // `give_up` would count the message of a `send` as delivered.
             if self.is_unreachable() {
                 return io.calls.fail(io.ctx, ticket, self.id(), &node);
             }

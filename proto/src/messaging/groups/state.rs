@@ -90,6 +90,7 @@ impl Group {
         let returns = io.transport.has_known(peer.channel.instance())
             || (has_state && peer.role.origin.is_none() && is_from_elsewhere(io.ctx, io.now, id));
         let has_other_changes = (has_joined && returns) || exchange.lacks(peer.role.origin);
+        // A newcomer that has asked a member waits for that response before it tries a new source.
         let delay = if !exchange.is_current && exchange.has_asked_nobody() {
             FIRST_DELAY
         } else if !exchange.is_current && has_state {
@@ -146,6 +147,8 @@ impl Group {
                 self.exchange.has_state = true;
                 self.exchange.origin.get_or_insert_with(|| origin_begun_by(io.ctx, SELF));
                 io.ctx.timers.arm(io.now, MessagingTimer::GroupEntries);
+                // A node that is alone is not current yet: it still takes the state of a member
+                // that appears.
                 if others.is_empty() {
                     return; // the next member that joins sets the timer
                 }
@@ -209,6 +212,7 @@ pub(super) fn on_merged(group: &mut Group, io: &mut GroupIo<'_>, member: MemberI
     if !is_done {
         return group.exchange.fail(io, member);
     }
+    // A node that leaves publishes no role and begins no further exchange.
     if group.is_leaving() {
         return;
     }

@@ -64,6 +64,7 @@ impl Messaging {
             return;
         }
         let RepairRecords { offered, wanted, tally } = std::mem::take(&mut self.repair);
+        // The responses are longer than the records, so a forged source address must get none.
         let Some(id) = membership.member_at(speaker, from) else { return };
         self.broadcasts.request_missing(&mut membership.ctx, now, from, &offered);
         // Requests either respond to an offer of this node's leave, or belong to an ordinary

@@ -85,6 +85,7 @@ impl Messaging {
         stuck
     }
 
+    /// Runs a call that sends in a group, unless this node has left the group or lacks its name.
     pub(crate) fn send_in_group(
         &mut self,
         membership: &mut Membership,
@@ -162,6 +163,8 @@ impl Messaging {
         membership.ctx.stats.dropped_malformed += u64::from(handled.is_none());
     }
 
+    /// Counts a batch as delivered, and returns its group and its sender. Returns `None` if its
+    /// frames must be handled one by one.
     pub(crate) fn on_group_batch(
         &mut self,
         ctx: &mut Context,

@@ -56,6 +56,7 @@ impl Introductions {
         group: Option<GroupId>,
         timeout: Duration,
     ) {
+        // At the limit, the call completes without waiting for confirmations, instead of failing.
         let may_wait = self.calls.len() < limits::SUBSCRIPTIONS;
         let until = if may_wait { now + timeout.min(PATIENCE) } else { now };
         self.calls.push(ReadyCall { ticket, group, until });
@@ -102,6 +103,7 @@ impl Messaging {
                 self.introductions.calls.push(call);
             }
         }
+        // Members of groups that `ready` has not reached are asked until they confirm or are gone.
         let unaware: Vec<_> = self.groups.iter().flat_map(losses::unaware_members).collect();
         if !unaware.is_empty() {
             receivers.extend(unaware);
@@ -121,6 +123,8 @@ impl Messaging {
             true => members.healthy_others().map(|(id, _)| id).collect(),
             false => group.into_iter().flat_map(|group| self.other_members(group)).collect(),
         };
+        // A SUSPECTED member would most likely delay the call for a whole probe. It is treated like
+        // one that does not respond: what it sends without knowing this node causes `lagged`.
         awaited.retain(|id| {
             members.get(*id).is_some_and(|member| {
                 member.status == Status::Alive
@@ -130,6 +134,7 @@ impl Messaging {
         awaited
     }
 
+    /// Stores the result of an introduction. `failure` is `None` if the member has confirmed it.
     pub(super) fn end_introduction(
         &mut self,
         ctx: &mut Context,
@@ -150,6 +155,7 @@ impl Messaging {
                 groups.each(env, |group, io| losses::on_introduced(group, io, id));
             });
         } else {
+            // A leave also uses introductions, to probe the members that acknowledge no broadcast.
             self.broadcasts.on_silent_receiver(short_id, outcome == IntroductionOutcome::Exited);
         }
         self.wake_introductions(ctx, now);

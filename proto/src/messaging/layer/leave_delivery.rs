@@ -20,6 +20,7 @@ impl Messaging {
         now: Time,
         has_finished: bool,
     ) -> Option<Vec<MemberId>> {
+        // Once the application has finished, later messages no longer extend the delivery.
         if self.finished_at.is_none() {
             self.finished_at = has_finished.then_some(now);
             self.broadcasts.extend_handover(ctx, now);

@@ -101,6 +101,7 @@ impl Inbound {
                 (UpdateItem::Entry(name), None) => _ = presence.remove(*snapshot, name),
             }
         }
+        // The first update of a snapshot, and each incomplete one, is followed by another.
         self.expects_update = has(flags::RESET) || !has(flags::COMPLETE);
         if !has(flags::COMPLETE) {
             // An incomplete update can be the first of the two, but filtering resumes only with a

@@ -106,6 +106,7 @@ impl Subjects {
         let (name, value) = (EntryName::new(subject, key)?, checked_value(value)?);
         let presence = &mut self.tables.presence;
         let own = *self.own_snapshot.get_or_insert_with(|| presence.begin_snapshot(SELF, own_name));
+        // A new value for an existing entry is accepted even at the limit.
         if presence.count(SELF) >= limits::PRESENCE_ENTRIES && !presence.contains(own, name.clone())
         {
             let text = format!(
@@ -272,6 +273,7 @@ impl Subjects {
         let applied = update::decode(update).and_then(|(flags, changes)| {
             replica.inbound.apply(&mut self.tables, now, name, flags, changes).map(|()| flags)
         });
+        // The tables no longer match the member's log, so this node must not filter by them.
         let Some(flags) = applied else {
             replica.inbound.clear(&mut self.tables, now, None);
             return None;
@@ -317,6 +319,7 @@ impl Subjects {
         version: u64,
         condition: impl Fn(MemberId) -> Condition,
     ) -> bool {
+        // A member that is full or stuck, or has long owed an acknowledgement, delays no call.
         let is_awaited = |(id, replica): (&MemberId, &SubjectExchange)| {
             !replica.outbound.covers(version)
                 && condition(*id) == Condition::Healthy

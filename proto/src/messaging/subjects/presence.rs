@@ -131,6 +131,8 @@ impl Presence {
         former: Option<&Arc<Node>>,
     ) {
         self.snapshots.retain(|id, snapshot| {
+            // A snapshot with `former` belongs to an earlier holder of this id, and keeps that
+            // node.
             if snapshot.member != member || snapshot.former.is_some() || *id >= end {
                 return true;
             }

@@ -83,6 +83,7 @@ impl Channel {
         missed: u64,
     ) {
         ctx.stats.group_messages_missed += missed;
+        // Older members lack the frame `Missed`, and would close the connection.
         if missed > 0 && self.has_newer_frames {
             self.send_missed(ctx, now, missed);
         }
@@ -178,6 +179,7 @@ impl Channel {
         }
         let is_earlier = sending.copies_at.is_none_or(|at| resend.deadline() < at);
         self.advance(transport, ctx, now);
+        // `send_copies` also sets the timer, which must move if this frame is due first.
         if is_earlier || copies_now {
             self.send_copies(ctx, now);
         }
@@ -297,7 +299,8 @@ impl Channel {
         }
     }
 
-    /// Sends the response to a request. Returns false if too many wait, because the member reads slowly.
+    /// Sends the response to a request. Returns false if too many wait, because the member reads
+    /// slowly. It also keeps the response, in case the member asks for it again.
     pub(crate) fn respond(
         &mut self,
         transport: &mut Transport,
@@ -311,6 +314,7 @@ impl Channel {
         if let Some(connection) = self.receiving.connection {
             transport.connections.write(connection);
         }
+        // If requests have come as datagrams, the connection may be missing or stalled.
         if is_small(ctx, &response.payload) && response.number <= self.receiving.copied {
             self.send_copied(ctx, std::slice::from_ref(&response));
         }

@@ -95,6 +95,8 @@ impl Channel {
         let delayed = first_copy(ctx, now, self.peer.member);
         let is_due = self.sending.next_copy_of_queue().is_some_and(|at| at <= now);
         let mut frames = self.sending.due_copies(now, delayed, self.room_for_copies(ctx));
+        // A first message that is too long for a datagram is announced. Otherwise the member could
+        // not report its loss if this node exits before the connection has carried it.
         if is_due
             && frames.is_empty()
             && self.sending.lacks_first_message()

@@ -60,7 +60,8 @@ impl Channel {
         ctx.timers.arm_by(now + CHECK_INTERVAL, MessagingTimer::GroupConnect);
     }
 
-    /// Closes the outgoing connection if an address has changed, or if it has stalled.
+    /// Closes the outgoing connection if an address has changed, or if it has stalled. Otherwise it
+    /// schedules the next check, unless the connection is idle.
     pub(crate) fn check_connection(
         &mut self,
         transport: &mut Transport,
@@ -80,6 +81,7 @@ impl Channel {
             "an address has changed"
         } else if watch.has_stalled(now, &self.sending, self.has_newer_frames, is_expected) {
             self.sending.stalls = self.sending.stalls.saturating_add(1);
+            // A full queue explains the silence, so the driver must not blame the connection.
             if self.sending.full_since().is_none() {
                 transport.connections.note_stalled(id);
             }
@@ -162,6 +164,7 @@ impl Channel {
         id: ConnectionId,
     ) {
         transport.connections.forget(id);
+        // Only the sender opens a connection again, so the end of an incoming one needs no action.
         if self.receiving.connection.take_if(|own| *own == id).is_none() {
             debug_assert_eq!(self.sending.link.connection(), Some(id));
             self.sending.link = SendLink::Closed(now + RETRY_DELAY);

@@ -104,6 +104,7 @@ impl Receiving {
     /// Queues the response to a request. Returns false if the member reads too slowly.
     pub(super) fn answer(&mut self, now: Time, frame: GroupFrame) -> bool {
         let cost = cost(frame.payload.len());
+        // An empty queue takes any response, or one of the maximum size could never be sent.
         if !self.answers.is_empty() && self.cost + cost > limits::GROUP_QUEUE_BYTES {
             return false;
         }

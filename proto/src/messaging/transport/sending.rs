@@ -211,6 +211,7 @@ impl Sending {
         }
         self.calls += usize::from(ticket.is_some());
         let is_request = kind.is_request(&payload);
+        // A request waits for its response, so its acknowledgement may be delayed.
         if ticket.is_some() && !is_request {
             self.last_awaited = self.next_number();
         }
@@ -432,6 +433,7 @@ impl Sending {
                 && let Some(ticket) = item.ticket.take_if(|ticket| ends(*ticket))
             {
                 ended.push(ticket);
+                // No pending call accounts for the queue up to here. See `admits_call`.
                 self.released = self.released.max(front);
             }
         }

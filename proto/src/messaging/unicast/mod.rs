@@ -150,6 +150,7 @@ impl Unicast {
         let &SendRequest { to, member: id, payload, ticket, ping_timeout } = request;
         self.check_limits(to, payload.len())?;
         ctx.stats.messages_sent += 1;
+        // A message to this node needs no network. With keys, its packet would count as a replay.
         if id == Some(SELF) || (id.is_none() && to == ctx.me().address) {
             deliver(ctx, SELF, payload);
             ctx.notices.push_back(Notice::Sent { ticket: ticket.0, acknowledged: true });
