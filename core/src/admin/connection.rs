@@ -142,6 +142,7 @@ async fn run(state: &State, place: Place, request: Request<Incoming>) -> Outcome
         // Load balancers send any `Host` or none, and a probe reveals nothing to a web page.
         (method, path) = (&Method::GET, probe);
     } else if place == Place::Spare && !state.guard.has_token(&request) {
+        // Spare places are reserved for probes and for operators with the token.
         return Err(Failure::busy("too many connections are open"));
     } else {
         state.guard.check(&request)?;

@@ -137,6 +137,7 @@ pub(super) fn add_to_work(
 /// Sets the reason why a job is idle if all its members pause or hang. Such a job has no candidate,
 /// so it is added to `jobs` if the survey lacks it.
 fn explain_pause(jobs: &mut Vec<JobWork>, name: &Arc<str>, function: &FailingFunction) {
+    // The job is not idle for that reason if it has moved, or runs again.
     if function.successor.is_some()
         || function.failures.iter().any(|(_, failure)| failure.is_running)
     {
@@ -145,6 +146,7 @@ fn explain_pause(jobs: &mut Vec<JobWork>, name: &Arc<str>, function: &FailingFun
     let state = |(member, failure): &(Arc<str>, Failure)| {
         format!("{member} {}", if failure.is_blocked { "hangs" } else { "pauses after a failure" })
     };
+    // A member that has been waiting for the job for a long time neither pauses nor hangs.
     let unable = function.failures.iter().filter(|(_, failure)| !failure.is_passed_over);
     let states: Vec<_> = unable.map(state).collect();
     if states.is_empty() {
@@ -154,6 +156,8 @@ fn explain_pause(jobs: &mut Vec<JobWork>, name: &Arc<str>, function: &FailingFun
     let has_failed = |name: &Arc<str>| function.failures.iter().any(|(member, _)| member == name);
     match jobs.iter_mut().find(|job| job.name == *name) {
         Some(job) => {
+            // Any other reason is more specific, and a candidate that has not failed can still take
+            // the job.
             let is_moving = job.idle.as_ref().is_some_and(|idle| idle.reason == IdleReason::Moving);
             if is_moving && job.candidates.iter().all(has_failed) {
                 job.idle = idle;

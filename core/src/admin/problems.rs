@@ -213,9 +213,11 @@ fn of_voters(report: &VoterReport, quorum: &Validity) -> Vec<Problem> {
     let mut lists: Vec<_> = report.other_lists.iter().collect();
     lists.compact_sort_by_key(|list| (!list.blocks, !list.is_unsafe));
     let mut found: Vec<_> = lists.iter().take(NAMED).map(|list| of_list(&own, list)).collect();
+    // A blocking list has stopped this node, so that is the cause to report.
     if lists.iter().any(|list| list.blocks) {
         return found;
     }
+    // Without a quorum, its own headline explains why nobody is elected.
     if let Some(obstacle) =
         report.obstacle.as_ref().filter(|_| quorum.state == ValidityState::Valid)
     {
@@ -225,6 +227,8 @@ fn of_voters(report: &VoterReport, quorum: &Validity) -> Vec<Problem> {
         found.push(Problem { is_severe: true, blocks_election: true, ..warning });
         return found;
     }
+    // The headline of the quorum covers the first two cases, and the findings about other lists
+    // cover the third.
     let is_shown = |voter: &VoterStatus| {
         (voter.state == VoteState::Unreachable && quorum.missing.contains(&voter.name))
             || (voter.state == VoteState::LostTerm && quorum.seen.len() < quorum.needed as usize)

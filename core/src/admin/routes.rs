@@ -89,6 +89,7 @@ pub(super) fn find(method: &Method, path: &str) -> Result<(&'static Route, Strin
         return Err(Failure::new(StatusCode::NOT_FOUND, "not_found", text));
     }
     let text = format!("{path} does not accept {method}, but {}", others.join(", "));
+    // `Allow` must also list the methods that have no route of their own.
     others.extend(others.contains(&"GET").then_some("HEAD"));
     others.extend(probe(&Method::OPTIONS, path).map(|_| "OPTIONS"));
     Err(Failure::wrong_method(&others, text))

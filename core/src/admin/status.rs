@@ -157,6 +157,7 @@ fn may_have_quorum(cluster: &Cluster, report: &VoterReport, own: &VoterStatus) -
         if voter.state == VoteState::Unreachable {
             return !host(voter).is_some_and(is_down);
         }
+        // A voter with another list or other settings may be voting with those that share them.
         let differs = matches!(voter.state, VoteState::OtherList | VoteState::OtherSettings);
         differs || voter.state.can_vote() || voter.state.is_temporary()
     };

@@ -76,6 +76,8 @@ impl Delivered {
         if !is_running || has_more(&node.name) {
             return Some(event); // a later event of the same callback replaces it
         }
+        // No later event of this callback would correct the old state, so the event gets the newer
+        // one.
         let node = Arc::clone(newer);
         let Event::Status { status, previous, source, .. } = &*event else {
             return Some(Arc::new(Event::Node { node }));

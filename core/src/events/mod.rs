@@ -104,6 +104,7 @@ impl<E: EventType> Events<E> {
         most: usize,
         timeout: Duration,
     ) -> Result<usize> {
+        // A read of 0 events only waits, and so needs no turn.
         if self.queue.feeds_callbacks.load(Ordering::Relaxed) && most > 0 {
             self.queue.home.check()?;
             if !timeout.is_zero() {
@@ -202,6 +203,7 @@ impl<E: EventType> Events<E> {
             return false;
         }
         let inner = self.queue.inner.lock();
+        // This call also shows that the application is alive, so it responds to a probe.
         let has_events = !inner.is_empty();
         if inner.is_probed {
             self.queue.after_read(inner);

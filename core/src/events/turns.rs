@@ -168,6 +168,7 @@ impl Turns {
         for reader in &mut self.readers {
             let Some(taken) = &mut reader.taken else { continue };
             taken.is_overdue = now.saturating_duration_since(taken.at) >= MEMBER_PATIENCE;
+            // A paused callback is not using this time, and no callback waits for a late one.
             if taken.turn < latest_awaited && !taken.is_paused && !reader.is_late {
                 reader.delay += elapsed;
             }
@@ -218,9 +219,11 @@ impl Turns {
                 count => Next::Batch(count),
             };
         };
+        // Events that were put back have been delivered already, and come before all others.
         if !inner.returned.is_empty() {
             return Next::Batch(inner.returned.len());
         }
+        // The wait of a departure is limited, so that a slow `node` callback cannot hide a death.
         let awaits_changes =
             half == Half::Status && self.readers[own].waited_for_late < MEMBER_PATIENCE;
         let is_blocked = |turn, event: &Event| {
@@ -272,6 +275,8 @@ impl Turns {
         let member = member_of(&event).map(|node| Arc::clone(&node.name));
         inner.returned.push_back(event);
         drop(inner);
+        // A call that still handles an earlier event about this member may now apply an old state
+        // last. `finish` reports that.
         for other in &mut self.readers {
             if member.as_ref().is_some_and(|member| other.precedes(half, member, turn))
                 && let Some(taken) = &mut other.taken
@@ -352,6 +357,8 @@ impl Turns {
         let mut has_threads = false;
         for own in 0..self.readers.len() {
             let Some(before) = self.readers[own].wait else { continue };
+            // A lack of patience ends only a wait for a turn. A wait for members has its own limit,
+            // which `next_of` applies.
             if matches!(self.next_of(own), Next::Wait(wait) if wait == before)
                 && (before == Wait::Members || !self.is_out_of_patience(own))
             {

@@ -97,6 +97,7 @@ impl Lines {
     /// Announces that no more lines follow. The writer thread drops the logger after the last one.
     pub(super) fn end(self: &Arc<Self>) {
         let mut queue = self.queue.lock();
+        // Without a reader to wake or a logger to drop, no thread needs to start for this.
         if !std::mem::replace(&mut queue.has_ended, true) && (queue.is_pulled || queue.has_logger) {
             self.announce(&queue);
         }
@@ -139,6 +140,8 @@ impl Lines {
                     (queue, _) = self.arrived.wait_until(queue, Instant::now() + IDLE);
                 }
                 if queue.lines.is_empty() || queue.is_pulled {
+                    // After the last line, the logger is dropped, unless a reader has taken over
+                    // the log.
                     let is_over = queue.has_ended && !queue.is_pulled;
                     // Cleared under the queue's lock, so that the next line starts a new thread.
                     self.writer_runs.store(false, Ordering::Release);

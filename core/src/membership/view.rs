@@ -173,6 +173,7 @@ impl View {
     /// Returns the node at an address. Among several, it prefers healthy ones, then alive ones,
     /// then the most recently heard, then the newest generation.
     fn at(&self, address: SocketAddr) -> Option<&(Arc<Node>, Time)> {
+        // A node that was added but has not responded yet is not known to be at its address.
         let is_there = |node: &Node| {
             let own_address = node.ip.map(|ip| SocketAddr::new(ip, node.port));
             node.status != NodeStatus::Unknown && own_address == Some(address)

@@ -620,6 +620,8 @@ impl Drop for Membership {
             }
             self.shared.leaving.remove_group(self.id);
             let _ = self.shared.with_engine(|engine, now| {
+                // If the node stays in the group for its presence entries, the engine sends no last
+                // event, so the queue must be ended here.
                 if engine.release_group(now, self.id, self.is_collected.load(Ordering::Relaxed)) {
                     self.shared.inboxes.publish(self.id, GroupEvent::Closed { error: None });
                 }
@@ -690,6 +692,8 @@ fn queue_of(id: u64, shared: Weak<Handle>) -> Queue<GroupEvent> {
 impl Shared {
     /// Reports that the application has looked for events of a group, and has freed this much memory.
     pub(crate) fn note_read(&self, id: u64, cost: usize, is_end: bool) {
+        // The usual read takes the cheaper path. The last one can complete a leave, whose outputs
+        // only `feed` delivers.
         if !is_end {
             self.feed_frames(|path| path.note_read(id, cost));
             return;

@@ -16,8 +16,9 @@ const IDLE: Duration = Duration::from_secs(1);
 /// Replaces [`IDLE`] for a node that has had to reconnect within this time after its last request.
 const FREQUENT_IDLE: Duration = Duration::from_secs(15);
 
-/// Runs each request of the engine in a task of its own, and closes the store's connections while
-/// they are idle.
+/// Runs each request of the engine in a task of its own. Closes the store's connections when they
+/// have been idle for a while, unless a request is still in flight or the engine wants to keep
+/// them.
 pub(super) async fn run(shared: Arc<Shared>, store: Arc<dyn Store>) {
     shared.store.get_or_init(|| Arc::downgrade(&store));
     let mut is_first = true;
@@ -38,6 +39,8 @@ pub(super) async fn run(shared: Arc<Shared>, store: Arc<dyn Store>) {
                 let has_failed = response.failure().is_some();
                 let mut may_have_moved = false;
                 task_shared.feed(|engine, now| {
+                    // A waiting lock outlasts an outage, but fails if the server is up and does not
+                    // serve it. So the engine must know which of the two has happened.
                     if has_failed {
                         engine.set_store_up(now, store.is_up());
                     }
@@ -52,6 +55,7 @@ pub(super) async fn run(shared: Arc<Shared>, store: Arc<dyn Store>) {
                 let _ = store.maintain(request.timeout, has_failed, may_have_moved).await; // it logs its failures
                 drop(in_flight);
             });
+            // The first request after an idle period sets the next idle time.
             if let Some(closed_at) = closed_at.take() {
                 // All nodes poll a store that fails, and must not all stay connected.
                 let is_frequent = idle + closed_at.elapsed() < FREQUENT_IDLE

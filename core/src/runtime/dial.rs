@@ -162,6 +162,8 @@ impl Dialer {
         to: SocketAddr,
         request: &[u8],
     ) -> io::Result<Vec<u8>> {
+        // An unencrypted peer sends nothing before it has the request. An encrypted one responds to
+        // the handshake, so the request can wait until this exchange has its permit.
         let sealed = is_sealed(shared);
         // The first response of the peer: its greeting, or the beginning of its answer.
         let first_response = async {
@@ -212,6 +214,8 @@ impl Dialer {
                     timeout(ANSWER_TIME + round_trip * 2, channel.read(shared)).await
                 {
                     let answer = answer?;
+                    // Without a response, the peer has closed the connection, so it cannot be
+                    // reused.
                     if answer.is_some() {
                         self.idle.put(shared, to, channel);
                     }

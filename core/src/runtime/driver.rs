@@ -222,6 +222,7 @@ impl Driver {
             deadline
         };
         let deadline = engine_deadline.min(self.shared.next_check());
+        // The alarm is still set if the deadline has not changed.
         if deadline != self.alarm_time {
             self.alarm_time = deadline;
             let delay = deadline.since(self.shared.now());
@@ -277,6 +278,7 @@ impl Driver {
         self.send();
     }
 
+    /// Counts a datagram, and passes it to the engine unless it is too long.
     fn handle(&mut self, bytes: &[u8], from: SocketAddr) {
         self.count(bytes.len());
         if bytes.len() <= limits::DATAGRAM_BYTES {

@@ -49,6 +49,7 @@ impl Follower {
             return None;
         }
         let moved = self.first.and_then(|first| self.new_address(now, first, shared));
+        // Otherwise `new_address` has scheduled the next check.
         if self.first.is_none() {
             self.next_check = now + CHECK_INTERVAL;
         }
@@ -84,6 +85,8 @@ impl Follower {
             advertised: ip,
             first,
             is_held,
+            // A guessed address can be that of a VPN. It gives way to the route to the first
+            // members, even if they reach it.
             is_reached: members.is_reached && self.is_settled,
             knows_others: !others.is_empty(),
         };

@@ -90,6 +90,7 @@ fn widen_default_port(config: &Config, settings: &mut AllSettings) -> bool {
         || advertised.is_some_and(|(_, port)| port.is_some())
         || settings.is_lighthouse
         || !settings.lighthouses.is_empty();
+    // Several processes of one host then usually run with the same settings.
     let is_shared = config.is_for_workers() || settings.arbiter.is_some();
     let widens = !is_fixed && (settings.listen_ip.is_loopback() || is_shared);
     if widens {
@@ -179,6 +180,7 @@ fn warn_of_ignored_copy(config: &Config, settings: &AllSettings) {
         };
         // The TLS and Kubernetes clients read only the variables of the process.
         let can_apply = text.is_some() && (key.is_some() || name.starts_with("PG"));
+        // A difference that the node applies is not ignored, and needs no warning.
         if !is_relevant || (can_apply && environment.prefers_copy()) {
             continue;
         }

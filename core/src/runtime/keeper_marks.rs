@@ -41,6 +41,7 @@ const UNCHECKED: &str = "this node still looks for suspended processes";
 pub(super) fn start(shared: &Arc<Shared>) {
     let waits = {
         let settings = shared.settings.read();
+        // With `fallback`, listed voters decide nothing.
         if settings.arbiter.is_some() || (!settings.lighthouses.is_empty() && !settings.fallback) {
             return;
         }
@@ -72,6 +73,8 @@ async fn run(shared: Arc<Shared>, waits: bool) {
         // A node takes its marks only afterwards, so two newcomers cannot end each other's wait.
         await_keepers(&shared, waits).await;
         hold_marks(&shared).await;
+        // The node will look for keepers again when it has its name. Claims must not be decided
+        // before that check.
         if waits && shared.name_wait().is_some() {
             set_obstacle(&shared, Some(UNCHECKED));
         }

@@ -128,6 +128,7 @@ impl Multicast {
     /// Takes a port on loopback that has become free, or joins the group on new interfaces. Returns
     /// whether the node can now hear others that it may have missed.
     pub(super) fn follow_host(&self, advertised: IpAddr) -> bool {
+        // New interfaces do not concern a node that listens on loopback.
         self.take_local_port() || (!self.listen.is_loopback() && self.update(advertised))
     }
 
@@ -159,6 +160,8 @@ impl Multicast {
             return false;
         }
         let new = Memberships::new(self.group, found);
+        // A failed interface is logged only if none had failed before, or each retry would repeat
+        // the warning.
         match &new.refusal {
             Some((_, error, _)) if new.joined.is_empty() => self.warn_once(error),
             Some((ip, error, _)) if old.refusal.is_none() => {

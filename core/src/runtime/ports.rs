@@ -72,6 +72,7 @@ impl PortSearch {
         let ports = to_try(&self.ports, known, own, is_first_search);
         let found = self.search(host, &ports, attempt).await;
         match found {
+            // `to_try` omits the known port, so the search cannot have found its member.
             _ if known.is_some() => Finding::Member,
             // Other clusters on this host use the same range.
             Finding::Failed(Failure::Refused | Failure::Foreign) if is_own_host => Finding::Own,
@@ -164,6 +165,8 @@ fn to_try(
     own: Option<u16>,
     is_first_search: bool,
 ) -> Vec<u16> {
+    // The ports above `own` are searched only to find a first member. With a `known` one, this node
+    // has found the cluster, and only a lower port can be the one where all nodes meet.
     let ends_at_own = known.is_some() || !is_first_search;
     let is_end = |port: u16| Some(port) == known || ends_at_own && Some(port) == own;
     range.clone().take_while(|port| !is_end(*port)).filter(|port| Some(*port) != own).collect()
@@ -209,6 +212,7 @@ pub(super) async fn visit(shared: &Shared, address: SocketAddr) -> Finding {
         if engine.knows_at(address) {
             return Finding::Member;
         }
+        // The address has responded, but is neither a healthy member nor this node.
         if engine.name_at(address) != Some(shared.local_name()) {
             return Finding::Failed(Failure::Foreign);
         }

@@ -38,6 +38,8 @@ enum Finding {
 
 /// Starts the check if this node is the only voter of its election. Call this before any input.
 pub(crate) fn look_for_predecessor(shared: &Arc<Shared>) {
+    // Only the voters of this node's election count: those of its datacenter if each has a leader,
+    // and none with `fallback`.
     let (mut entries, listen, waits) = {
         let settings = shared.settings.read();
         let mut entries = settings.lighthouse_entries();
@@ -140,6 +142,7 @@ async fn inspect_entry(shared: &Shared, target: &Target, listen: SocketAddr) -> 
                 return Finding::Taken(format!("the process at {at} has the same name"));
             }
             None | Some(Failure::Refused) => {}
+            // A process accepts connections there. It can be a paused or busy predecessor.
             Some(failure @ (Failure::Unresponsive | Failure::Busy)) => {
                 return Finding::Taken(format!("{at} does not respond: {failure}"));
             }

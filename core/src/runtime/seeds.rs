@@ -117,6 +117,7 @@ async fn follow_seed(search: PortSearch, text: String, mut is_first: bool) {
     let mut log = SeedLog::new(&text, &seed, search.listen.ip());
     let (mut pause, mut attempt) = (FIRST_PAUSE, 0_usize);
     while !shared.waiters.leaves() {
+        // The first search waits for the first attempt, so that one happens in any case.
         if !is_first && !is_seed(shared, &text) {
             return shared.seeds.remove(&text);
         }
@@ -133,6 +134,8 @@ async fn follow_seed(search: PortSearch, text: String, mut is_first: bool) {
                     shared.seeds.note_answered(&text);
                     pause = LONGEST_PAUSE;
                 } else if shared.name_wait().is_none() {
+                    // A node that waits for its name adds no members, although the seeds respond,
+                    // so it does not blame them.
                     log.unanswered(&shared.seeds, &all);
                 }
             }
@@ -178,6 +181,7 @@ async fn contact(search: &PortSearch, seed: &str, addresses: Addresses, attempt:
     let finding_if_own = |at| is_own(shared, *listen, at).then_some(Finding::Own);
     let direct: Vec<_> =
         exact.iter().map(|at| SeedAddress { at: *at, finding: finding_if_own(*at) }).collect();
+    // A seed with further addresses still has to lead to a member there.
     let is_only_own = !direct.is_empty() && direct.iter().all(|address| address.finding.is_some());
     let searched = hosts.iter().map(|at| SeedAddress { at: *at, finding: Some(Finding::Pending) });
     shared.seeds.found(seed, direct.into_iter().chain(searched).collect(), unresolved);
@@ -267,6 +271,7 @@ impl SeedLog {
     /// Counts an attempt after which the seed is not a member yet, and warns once after several.
     /// The warning describes an earlier attempt, because the current one has only just begun.
     pub(super) fn unanswered(&mut self, seeds: &Seeds, addresses: &[SocketAddr]) {
+        // No retry can help here. One warning covers all such seeds, and replaces the usual one.
         if self.listen.is_loopback() && addresses.iter().all(is_elsewhere) {
             if !seeds.warned_of_loopback.swap(true, Ordering::Relaxed) {
                 logged!(Warn, "{}", loopback_hint(self.listen, &self.seed));

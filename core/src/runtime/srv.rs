@@ -190,6 +190,8 @@ fn records(id: u16, answer: &[u8]) -> Option<io::Result<Answer>> {
         Ok(_) | Err(_) => return None,
     };
     let is_truncated = packet.has_flags(PacketFlag::TRUNCATION);
+    // `NameError` means that the name does not exist, so the search continues with the next one. A
+    // truncated response is judged after the retry over TCP.
     if !is_truncated && !matches!(packet.rcode(), RCODE::NoError | RCODE::NameError) {
         return Some(Err(io::Error::other(format!("it answers {:?}", packet.rcode()))));
     }

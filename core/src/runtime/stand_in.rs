@@ -97,6 +97,8 @@ async fn keep<Node, Starting>(
         let running = shared.engine.lock().shares_voter_port(&name);
         is_shared = running.unwrap_or(is_shared);
         let is_vacant = || TcpListener::bind((listen_ip, voter.port())).is_ok();
+        // `running` is set while the voter is known to run. The port is tested last, because the
+        // test occupies it for a moment.
         if stand_in.is_some() || running.is_some() || !is_shared || !is_vacant() {
             continue;
         }

@@ -281,6 +281,8 @@ async fn accept_sealed(
         }
     };
     let request = first_of(request, admission).await;
+    // A connection with a preface has authenticated in its own handshake. `pairs` takes it over,
+    // unless it carries exchanges.
     if let Some(offer) = offer {
         let Some(slot) = acceptor.slots.take(from.ip()) else {
             shared.counters.streams_refused.one();

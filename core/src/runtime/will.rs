@@ -61,6 +61,7 @@ impl Link {
     /// Sends a frame. If the buffer is full, stores the frame for later, and makes the custodian
     /// drop its outdated note.
     fn write(&mut self, frame: Vec<u8>, children: Option<&Children>) -> io::Result<()> {
+        // The custodian needs the descriptor for the children only once, with the first will.
         match self.sender.send(&frame, children.filter(|_| !self.has_will)) {
             Ok(()) => (self.has_will, self.waiting) = (true, None),
             Err(error) if error.kind() == io::ErrorKind::WouldBlock => {

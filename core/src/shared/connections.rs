@@ -210,6 +210,8 @@ impl GroupConnections {
         let most = all.len().div_ceil(8);
         let unused: Vec<_> = {
             let engine = engine.lock();
+            // The engine does not report an open incoming connection as idle, so its silence
+            // decides.
             let is_unused = |(used, token, signals): &(Time, u64, Arc<Signals>)| {
                 engine.is_group_connection_idle(*token)
                     || signals.is_incoming && *used + QUIET < now

@@ -68,7 +68,8 @@ pub(crate) struct Candidate {
 }
 
 impl Candidate {
-    /// Returns whether this call gets the tenure that `holders` describes.
+    /// Returns whether this call gets the tenure that `holders` describes. Warns once for each
+    /// tenure if a job has a second call.
     fn admits(self, key: &HoldKey, holders: &mut Holders) -> bool {
         // A leader can have several functions, but a job is one piece of work.
         if *key == HoldKey::Lead {
@@ -177,6 +178,7 @@ impl Users {
             note_function(engine, now, key, NO_FUNCTION, FunctionEvent::Cleared);
         }
         for (term, holders) in &mut self.holders {
+            // If the tenure has ended meanwhile, there is nothing to give up.
             if let Some(offer) = holders.expire_offers(now)
                 && engine.hold_lease(now, key).is_some_and(|lease| lease.term == *term)
             {
@@ -294,6 +296,8 @@ impl HoldCalls {
             Time::NEVER => self.offer_expiries.remove(key),
             expiry => self.offer_expiries.insert(key.clone(), expiry),
         };
+        // A late result keeps the entry, because the reported failure must be cleared when the
+        // application responds again.
         if users.waiters.is_empty() && users.holders.is_empty() && users.late.is_none() {
             self.users.remove(key);
         }
@@ -334,6 +338,7 @@ impl HoldCalls {
     pub(super) fn needs_settling(&mut self, now: Time) -> bool {
         let expired = self.offer_expiries.iter().filter(|(_, expiry)| **expiry <= now);
         self.stale.extend(expired.map(|(key, _)| key.clone()));
+        // The caller of `resign` may have begun to block, which causes no event.
         if self.has_resignation() {
             self.mark_stale(&HoldKey::Lead);
         }
@@ -358,6 +363,8 @@ impl HoldCalls {
         let Some(holders) = self.holders(key, token) else { return WorkState::NotStarted };
         holders.note(sign);
         let work = holders.work(&[]);
+        // The engine regards the work as running already. It needs to learn only that the work has
+        // ended, or that it begins or ceases to block.
         if !work.is_running() || matches!(sign, Sign::Blocks(..)) {
             self.mark_stale(key);
         }
@@ -411,6 +418,7 @@ impl HoldCalls {
 
     /// Lets no further work begin, because the cluster closes.
     pub(super) fn retract_offers(&mut self) {
+        // An engine that has stopped already records nothing, and its reason stays.
         if self.closed.is_none() {
             (self.closed, self.is_kept) = (Some(Error::closed()), true);
         }

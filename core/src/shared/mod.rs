@@ -375,6 +375,8 @@ impl Shared {
         self.continue_leaving();
         self.check_holds();
         let has_arbiter = self.settings.read().arbiter.is_some();
+        // The explanation for a `ready` that has found too few members. A wait for the name takes
+        // precedence over the arbiter, and `explain_seeds` reports it.
         let seeds = || {
             if has_arbiter && self.name_wait().is_none() {
                 return "the arbiter lists no other member that responds, or has failed".to_owned();

@@ -117,6 +117,7 @@ impl Shared {
         }
         let mut change = engine.poll_change();
         let mut notice = engine.poll_notice();
+        // Most inputs change nothing, and must not lock the view against its readers.
         if change.is_none() && notice.is_none() {
             return output;
         }
@@ -261,6 +262,7 @@ impl Shared {
             self.calls.complete(ticket, reply);
         }
         output.holds.deliver();
+        // A send counts towards a burst even if it has caused no action.
         if output.has_sent || !output.group_actions.is_empty() {
             self.act_on_connections(output.group_actions, output.now);
         }

@@ -159,6 +159,7 @@ impl Seeds {
                 self.failures.lock().remove(&at);
                 return None;
             }
+            // An empty response means that the peer has closed the connection without a table.
             Ok(_) | Err(StreamFailure::Broken) => Failure::Foreign,
             Err(StreamFailure::Refused) => Failure::Refused,
             Err(StreamFailure::TimedOut) => connected.unwrap_or(Failure::Silent),
@@ -259,6 +260,7 @@ impl Seeds {
     /// members.
     fn finding(&self, address: &SeedAddress, members: &BTreeSet<SocketAddr>) -> Finding {
         match address.finding {
+            // This node can be among `members`, but must not count as a member that it has found.
             Some(Finding::Own) => Finding::Own,
             _ if members.contains(&address.at) => Finding::Member,
             Some(finding) => finding,
@@ -363,6 +365,7 @@ impl Seeds {
         });
         // A refusal comes last, because it is the other addresses that a node waits for.
         let failure = failures.min_by_key(|failure| (*failure == Failure::Refused, *failure));
+        // For the same reason, a refusal is not reported while another address is pending.
         let is_pending = findings.contains(&Finding::Pending);
         match failure.filter(|failure| !is_pending || *failure != Failure::Refused) {
             _ if findings.contains(&Finding::Member) => format!("seed {seed} is a member"),

@@ -399,6 +399,7 @@ impl Ready {
             parts.push(text.to_owned());
         }
         parts.extend(current.refusal.as_deref().map(str::to_owned));
+        // The seeds explain missing members of the cluster, but not those of a group.
         if current.members < min_members || settled && !current.is_settled {
             parts.push(seeds());
         } else if members < min_members {

@@ -308,6 +308,7 @@ fn multicast_interfaces(all: &[Local], listen: IpAddr) -> Vec<(u32, IpAddr)> {
     if !wide.is_empty() {
         return wide;
     }
+    // Link-local IPv6 addresses therefore count only if there is no other, and loopback comes last.
     let narrow = numbered(&|local| local.reach == Reach::LinkLocal);
     if narrow.is_empty() { numbered(&|local| local.reach == Reach::Loopback) } else { narrow }
 }

@@ -146,7 +146,9 @@ impl Shared {
             return Pending::ready(self.check_home());
         }
         let work = self.holds.lock().note(key, term, Sign::SteppedDown);
-        // If a function still runs, it may be the caller, which must not wait for itself.
+        // Only the release of the lead has a confirmation to wait for, and a closed cluster accepts
+        // no waiting call. If a function still runs, it may be the caller, which must not wait for
+        // itself.
         if work.is_running() || *key != HoldKey::Lead || self.check().is_err() {
             self.feed(|engine, now| engine.release_hold(now, key, term, None));
             return self.after_last_work(Ok(()), Pending::ready(Ok(())));

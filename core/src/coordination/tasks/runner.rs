@@ -143,6 +143,8 @@ impl Runner {
         was_running: bool,
     ) -> Pending<bool> {
         let shared = &self.0.cluster.shared;
+        // A run is recorded once, and only while the engine runs. The check also keeps a forked
+        // child away from the locks below.
         if was_running && shared.check_engine().is_ok() {
             let (policy, has_seen_stop) =
                 (shared.settings.read().policy(), self.0.stop_signal.lock().was_seen());
@@ -165,6 +167,7 @@ impl Runner {
         if let Err(forked) = shared.check_home() {
             return Pending::ready(Err(forked));
         }
+        // A shutdown tells the block to stop, but the node may have kept the lock until now.
         let was_held = self.status().is_some_and(|status| status.is_held()) || self.can_complete();
         let released = self.end(None);
         match &self.0.source {

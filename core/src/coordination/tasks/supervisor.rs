@@ -183,6 +183,8 @@ impl Supervisor {
         if error.code() == ErrorCode::Timeout {
             return Ok(()); // the application was too late for a tenure, and now responds again
         }
+        // A limit on waiting calls or jobs is reached. That can pass, so the loop pauses and
+        // retries.
         if error.code() == ErrorCode::Busy {
             logged!(Warn, "{} waits: {error}", self.title());
             self.state.lock().not_before = now + LONGEST_PAUSE / 10;
@@ -268,6 +270,8 @@ impl Supervisor {
         // After a lost tenure, the node competes again immediately.
         let pause = if has_failed || was_held { pause.min(LONGEST_PAUSE) } else { Duration::ZERO };
         state.not_before = now + pause;
+        // A cancelled function is no longer reported. A stall has been reported already, and an
+        // error after the loss of the tenure is no failure.
         let event = match failure {
             _ if state.is_cancelled => FunctionEvent::Cleared,
             _ if run.is_stalled || !was_held => FunctionEvent::Stopped,
@@ -335,6 +339,7 @@ impl Watch {
             }
         }
         supervisor.lose(term);
+        // With older defaults, the hold ends even if the function never returns.
         if supervisor.shared.settings.read().policy().keep_holds_for_work {
             self.watch_stop().await;
         }

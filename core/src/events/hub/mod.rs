@@ -151,6 +151,8 @@ impl Hub {
         let mut inner = queue.inner.lock();
         inner.kinds = change(inner.kinds);
         drop(inner);
+        // A prepared subscription gets these payloads when it opens, and a closed one must not take
+        // them from others.
         if queues.open.iter().any(|other| Arc::ptr_eq(other, queue)) {
             queues.hand_over(queue);
         }

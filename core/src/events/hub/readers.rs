@@ -88,6 +88,7 @@ impl Hub {
         let reported = missed - inner.missed;
         let takes_losses = inner.kinds.selects_lagged();
         drop(inner);
+        // This callback has not selected `lagged`, so the loss must reach the listeners that have.
         if reported > 0 && !takes_losses {
             let what = format!("{reported} events, because it was too slow or too late");
             self.log.mark(|| queues.pass_on_loss(reported, &what));

@@ -276,6 +276,8 @@ impl<E> Inner<E> {
     fn freed(&mut self) -> usize {
         let cost = self.cost();
         let freed = self.unreported.saturating_sub(cost);
+        // Each report takes the engine's lock, so small amounts add up first. An empty queue
+        // reports the rest, because no further read may follow.
         let is_worth_reporting = cost == 0 || freed >= limits::SUBSCRIPTION_BYTES / 4;
         // While the application leaves the group, the engine needs each read as a sign of progress.
         if !is_worth_reporting && self.closed.is_none() {
@@ -338,6 +340,7 @@ impl<E: EventType> Inner<E> {
         if self.ended {
             return Err(Error::closed());
         }
+        // A read of 0 events only waits. The scheduler would take it for the end of a batch.
         let most = match self.scheduler.clone() {
             Some(scheduler) if most > 0 => scheduler.next_batch(self, most),
             Some(_) | None => most,
@@ -570,6 +573,8 @@ impl<E: EventType> Queue<E> {
     fn drop_oldest_states(&self, inner: &mut Inner<E>) {
         while inner.states.len() >= inner.capacity.max(limits::STATES) {
             inner.states.pop_front();
+            // A group's queue cannot report this loss, because `GroupEvent` does not implement
+            // `lagged`.
             if self.on_read.is_none() {
                 inner.missed += 1;
                 self.lost.fetch_add(1, Ordering::Relaxed);

@@ -40,7 +40,8 @@ impl Channel {
         self.post(None, &self.format.encode(cache, key))
     }
 
-    /// Sends a message to one member, or to all receivers.
+    /// Sends a message to one member, or to all receivers. A message that does not fit is no error:
+    /// `retry` then makes the receivers clear their caches instead.
     fn post(&mut self, member: Option<&Arc<str>>, message: &[u8]) -> Result<()> {
         let members = member.map_or(self.receivers.as_slice(), std::slice::from_ref);
         if members.is_empty() {

@@ -120,10 +120,13 @@ impl Exchange {
         }
         for channel in std::iter::once(&mut self.common).chain(self.bridges.get_mut(cache)) {
             channel.send(cache, key)?;
+            // The task must schedule the retry.
             if channel.owes_clear {
                 self.wake.notify_one();
             }
         }
+        // During the search, the warning about unreached seeds would be premature: members that are
+        // found later get the history.
         match self.search {
             Some(_) => self.has_sent_during_search = true,
             None => self.cluster.shared.note_send(),
@@ -160,6 +163,8 @@ impl Exchange {
             self.cluster.shared.note_send();
         }
         self.channels().try_for_each(Channel::retry)?;
+        // A receipt covers only the known members, so none is requested before the search has
+        // ended.
         if self.search.is_none() {
             self.confirm();
         }

@@ -129,6 +129,8 @@ impl Cache {
 impl Drop for Invalidator {
     fn drop(&mut self) {
         self.cache.link.close();
+        // The application's function can drop this value on the reader's thread, which must not
+        // join itself.
         let Some(reader) = self.reader.take() else { return };
         if !self.home.is_here() {
             std::mem::forget(reader); // the thread exists only in the parent process

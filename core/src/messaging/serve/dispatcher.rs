@@ -48,6 +48,7 @@ struct State {
     is_checking: bool,
     /// Whether the loop over the events lets an event loop run between two handlers.
     is_yielding: bool,
+    /// Whether a `Timer` is running. All calls of `serve` for the group share one.
     has_timer: bool,
 }
 
@@ -77,6 +78,7 @@ impl Dispatcher<'_> {
         events.queue.inner.lock().scheduler = Some(Arc::clone(serving) as _);
         let had_timer = serving.update(|state| {
             state.overdue.push(Arc::clone(&overdue));
+            // Requests can be queued already, without having called `on_urgent`.
             (state.loops, state.is_checking) = (state.loops + 1, true);
             std::mem::replace(&mut state.has_timer, true)
         });
@@ -187,6 +189,7 @@ fn overdue_queue(shared: &Arc<Shared>, id: u64) -> Queue<GroupEvent> {
 }
 
 impl State {
+    /// Limits the remaining time of `serve`, if it is running. An earlier deadline stays.
     fn set_deadline(&mut self) {
         if !self.overdue.is_empty() {
             self.deadline.get_or_insert_with(|| Instant::now() + limits::GROUP_LEAVE);
@@ -244,6 +247,7 @@ impl Serving {
         {
             queue.push([request]);
         }
+        // `serve` is over when its last loop has ended and each request has its response.
         if state.loops == 0 && !state.schedule.has_requests() {
             state.close();
         }
@@ -290,12 +294,17 @@ struct Timer {
 }
 
 impl Timer {
+    /// Runs until all calls of `serve` are over, and ends them at the deadline. It polls only while
+    /// the handlers need checks, and otherwise sleeps until the alarms change. `_thread` keeps the
+    /// engine's thread running, even after the cluster has closed.
     async fn run(self, _thread: EngineThread) {
         loop {
             let Alarms { is_checking, deadline, is_over } = self.serving.update(|state| {
                 if state.deadline.is_some_and(|deadline| deadline <= Instant::now()) {
                     state.close();
                 }
+                // Cleared under the same lock as the decision to return, so that a concurrent
+                // `begin` either keeps this timer running or starts a new one.
                 state.has_timer = !state.overdue.is_empty();
                 state.for_timer()
             });
@@ -313,7 +322,8 @@ impl Timer {
         }
     }
 
-    /// Checks the progress of the handlers while a request or the last event waits behind them.
+    /// Checks the progress of the handlers while a request or the last event waits behind them. If
+    /// they are slow, the requests become overdue, and the last event is reported as read.
     fn check(&self) {
         let mut queue = self.queue.inner.lock();
         let is_stuck_at_end = self.serving.update(|state| {
@@ -329,6 +339,7 @@ impl Timer {
             if pace != Pace::Quick {
                 overdue.probe();
             }
+            // The checks end when all requests have overtaken. `on_urgent` resumes them.
             state.is_checking = pace != Pace::Overtaken || queue.has_requests();
             !state.is_checking && queue.is_closing()
         });

@@ -101,6 +101,8 @@ impl Schedule {
         }
         let most_by_size = BATCH_BYTES.saturating_mul(queue.len()) / queue.cost().max(1);
         let most = most.min(most_by_size.max(1));
+        // An inline handler would delay the other requests of its batch, which could no longer
+        // overtake it.
         let most_requests = if self.concurrency.is_inline { 1 } else { most };
         while !queue.is_empty() {
             let leading = queue.leading_requests().take(most_requests);
@@ -155,6 +157,8 @@ impl Schedule {
 
     /// Checks the progress of the handlers, and takes the requests that have waited too long out of the queue.
     pub(super) fn check(&mut self, queue: &mut Inner<GroupEvent>) -> Pace {
+        // Without a batch, the handlers are idle, so their lack of progress does not make them
+        // slow.
         if std::mem::take(&mut self.progress) > SLOW_EVENTS || self.batch.is_none() {
             self.slow_checks.clear();
             return Pace::Quick;

@@ -101,6 +101,7 @@ impl Server {
                 if let GroupEvent::Closed { error } = &*event {
                     return error.as_deref().cloned().map_or(Ok(()), Err);
                 }
+                // Requests run in tasks of their own, and their failures never end `serve`.
                 if !self.start_request(&event, requests)
                     && let Err(error) = self.handle(&event).await
                     && self.handlers.stop_on_error

@@ -34,6 +34,8 @@ pub(super) fn start(shared: &Arc<Shared>, state: Option<&Arc<StateDir>>) {
     if !shared.engine.lock().use_machine_lock() {
         return;
     }
+    // The lock does not reach replicas in other containers. An explicit `arbiter = none` confirms
+    // that there are none.
     if container::is_inside() && !shared.settings.read().is_given("arbiter") {
         shared.machine.may_miss_replicas.store(true, Ordering::Relaxed);
     }
@@ -104,11 +106,14 @@ fn share(shared: &Shared, sockets: &Sockets) -> io::Result<()> {
 /// Runs from the moment at which the node needs a slot until the cluster closes.
 async fn run(host: Host, mut sockets: Option<Sockets>) {
     let shared = &*host.shared;
+    // A node needs its slot only when the engine first asks for it, unless children must inherit
+    // the slot from the start.
     if !awaits_children(shared) {
         shared.machine.wake.notified().await;
     }
     let failures = LogLimiter::default();
     let warn = |error: &io::Error| {
+        // `WouldBlock` only asks for a retry, for example after a full batch of connections.
         if error.kind() != io::ErrorKind::WouldBlock && failures.passes().is_some() {
             let lock = Sockets::name_of(&shared.settings.read().cluster_name);
             let name = shared.local_name();

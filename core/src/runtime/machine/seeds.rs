@@ -30,6 +30,7 @@ impl Shared {
         if !self.engine.lock().has_machine_lock() {
             return;
         }
+        // A connection to the unspecified address stays on this machine.
         if addresses.iter().any(|at| !at.ip().is_unspecified() && is_elsewhere(at)) {
             self.feed(|engine, now| engine.rule_out_lock(now, seed));
             self.fail_candidates();

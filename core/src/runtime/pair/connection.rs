@@ -105,6 +105,7 @@ impl<'a> Connection<'a> {
         self.streams.end_all();
     }
 
+    /// Carries out a command from the mailbox. After an error, the caller closes the connection.
     pub(super) fn obey(&mut self, command: Command) -> io::Result<()> {
         match command {
             Command::Write(token) => self.streams.write(token),
@@ -142,10 +143,14 @@ impl<'a> Connection<'a> {
         }
         self.streams.deliver(context);
         let read = read?;
+        // The engine knows a stream, so the connection no longer counts against the slots for
+        // accepted connections.
         if !self.streams.is_empty() {
             (self.slot, self.empty) = (None, Duration::ZERO);
         }
         self.watch(context)?;
+        // With output left and a free socket, nothing would wake the task, so it must take another
+        // step by itself.
         let can_write = self.socket.poll_flush(context).is_ready() && self.streams.has_output();
         match (written, read) {
             (Poll::Ready(written), Poll::Ready(read)) => Poll::Ready(Ok(written + read)),
@@ -190,6 +195,8 @@ impl<'a> Connection<'a> {
         if length > 0 { Poll::Ready(Ok(length)) } else { Poll::Pending }
     }
 
+    /// Returns whether `tick` has anything to end or free. Otherwise the connection needs no
+    /// periodic wake-up.
     fn needs_timer(&self) -> bool {
         let streams = &self.streams;
         self.is_surplus || streams.is_empty() || streams.pool.is_some() || streams.has_deadlines()
@@ -210,6 +217,7 @@ impl<'a> Connection<'a> {
 
     /// Ends the streams whose time is up, and fails if the connection is dead or no longer needed.
     fn tick(&mut self) -> io::Result<()> {
+        // The pool is freed unless a busy connection has it, or takes it again.
         self.streams.pool = None;
         if self.streams.tick() {
             self.check_silence()?;
@@ -220,6 +228,8 @@ impl<'a> Connection<'a> {
         // A connection that has never had a stream waits longer, for its first one.
         let patience = if self.streams.route.is_some() { LINGER } else { limits::STREAM_TIME };
         let shared = self.streams.access.shared;
+        // While file descriptors are scarce, a connection closes even if it has streams, provided
+        // that they are idle.
         self.is_surplus = self.is_surplus && shared.groups.are_many();
         let is_unused = self.is_surplus
             && self.mailbox.used() + limits::GROUP_BRIEFLY_IDLE <= shared.now()

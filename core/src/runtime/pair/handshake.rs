@@ -178,6 +178,7 @@ impl Handshaker {
     ) -> io::Result<Opened> {
         let key = shared.engine.lock().ring().first().cloned();
         let id = key.as_ref().map(Key::id).unwrap_or_default();
+        // The name saves a TLS handshake, so it is of no use without keys.
         let is_named = may_be_declined && key.is_some();
         let magic = if is_named { NAMED_MAGIC } else { MAGIC };
         let mut preface =
@@ -226,6 +227,7 @@ impl Handshaker {
         may_be_declined: bool,
     ) -> io::Result<Opened> {
         let mut opened = self.secure(shared, stream, to, may_be_declined).await?;
+        // The chooser sends its hello later, and only on the connection that it uses.
         if self.is_chooser(peer) {
             return Ok(opened);
         }
@@ -260,6 +262,7 @@ impl Handshaker {
         let (name, rest) =
             rest.split_at_mut_checked(name_bytes).ok_or(io::ErrorKind::UnexpectedEof)?;
         let client = name.first_chunk().copied().map(u64::from_le_bytes);
+        // Both members have dialed, and this one chooses. It keeps its own connection.
         if client.is_some_and(|client| self.is_chooser(client) && has_dialed(client)) {
             let _ = stream.write_all(&DECLINED).await; // fails if the client has closed it already
             return Err(io::ErrorKind::ConnectionReset.into());
@@ -267,6 +270,8 @@ impl Handshaker {
         let tls = key.map(|key| Tls::server(self.credential(shared, key)?)).transpose()?;
         let mut opened = Opened::new(Socket::new(stream, from, tls, Vec::new()), rest)?;
         let hello = opened.read_hello().await?;
+        // A tunnel or an exchange is for any process at this address, and its reader expects no
+        // hello.
         if Purpose::of(hello).is_some() {
             opened.arrived.drain(..hello.encode().len());
             return Ok(Offer { opened, hello });
@@ -289,6 +294,7 @@ impl Handshaker {
         }
         let engine = shared.engine.lock();
         match u16::from_le_bytes([low, high]) {
+            // The key id 0 means that the peer does not encrypt.
             0 if engine.is_sealed() => Err(StreamError::BadVersion),
             0 => Ok(None),
             id => engine.ring().get(KeyId(id)).cloned().map(Some).ok_or(StreamError::WrongKey),

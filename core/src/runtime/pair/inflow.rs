@@ -154,6 +154,8 @@ impl<'a> Inflow<'a> {
     /// Appends bytes, which `rest` more will follow.
     pub(super) fn push(&mut self, bytes: &[u8], rest: usize, pool: &mut Option<Arc<Pool>>) {
         let needed = self.buffer.len() + bytes.len() + rest.min(POOLED_BYTES);
+        // A buffer of the pool is used only if the bytes fit into it and fill enough of it. The
+        // announced `rest` counts only up to a limit, so that memory grows with the received bytes.
         if needed > self.buffer.capacity() && (POOLED_BYTES..=BUFFER_BYTES).contains(&needed) {
             let pool = pool.get_or_insert_with(|| self.shared.groups.buffers.pool());
             self.move_to(pool.buffer());
@@ -184,6 +186,7 @@ impl<'a> Inflow<'a> {
             taken.shrink_to_fit(); // a queue counts only the bytes of its messages
             return taken.into();
         };
+        // A few bytes must not occupy a whole buffer of the pool while they are queued.
         if length < POOLED_BYTES {
             return self.buffer[..length].to_vec().into();
         }
@@ -207,6 +210,7 @@ impl<'a> Inflow<'a> {
         };
         // The connection is read even while this stream waits, so these bytes need a limit.
         let blocked = if progress.is_ready() { 0 } else { self.uncovered() };
+        // Only a stream that adds to the excess is closed.
         let has_grown = blocked > self.counted;
         if blocked != self.counted && self.count(blocked) > BLOCKED_BYTES && has_grown {
             // The sender retransmits these bytes on its next stream.
@@ -236,7 +240,8 @@ impl<'a> Inflow<'a> {
         }
     }
 
-    /// Returns the length of the incomplete frame as far as it is known, or `None` if a frame is held.
+    /// Passes all complete frames to the engine. Returns the length of the incomplete frame as far
+    /// as it is known, or `None` if a frame is held.
     fn deliver(
         &mut self,
         access: &Access<'_>,
@@ -251,6 +256,8 @@ impl<'a> Inflow<'a> {
                 }
             }
             access.feed(|engine, now| self.deliver_frames(engine, now))??;
+            // A held frame keeps its memory. But a request for more is not polled while the frame
+            // is held, and would block the messages that wait behind it.
             if self.frames.is_empty() || self.awaits_room() {
                 (self.room, self.covered) = (None, 0);
             }
@@ -259,6 +266,7 @@ impl<'a> Inflow<'a> {
     }
 
     /// Passes the messages at the front to the application, if the engine accepts them all together.
+    /// Returns whether it did.
     fn deliver_batch(&mut self, access: &Access<'_>, pool: Option<&Arc<Pool>>) -> io::Result<bool> {
         let front = self.bytes().get(..BUFFER_BYTES).unwrap_or(self.bytes());
         let Some(batch) = GroupRun::find(front) else { return Ok(false) };
@@ -333,6 +341,8 @@ impl<'a> Inflow<'a> {
     /// Fails if the rest of a frame does not arrive. A slow transfer must not look like a dead connection
     /// at either end, so the engine learns of its progress.
     pub(super) fn tick(&mut self, access: &Access<'_>) -> io::Result<()> {
+        // A stream that waits for the application or for memory grants no credit, so its silence is
+        // not the fault of the sender.
         if self.is_held {
             return Ok(());
         }

@@ -189,6 +189,7 @@ impl Pairs {
     /// Dials a peer. Only the first attempt can be declined, so that the dial succeeds even if the
     /// peer's own connection never arrives.
     async fn dial(&self, route: Route) -> Result<Opened, StreamFailure> {
+        // Only a chooser declines, and only revision 3 understands the preface for that.
         let mut may_be_declined =
             route.has_revision_3 && !self.handshaker.is_chooser(route.instance);
         loop {
@@ -222,6 +223,7 @@ impl Pairs {
         let opened =
             timeout(limits::STREAM_TIME, self.dialer.open_with(shared, to, handshake)).await;
         let opened = opened.unwrap_or(Err(StreamFailure::TimedOut));
+        // Only a failure after the connect hints at an overload. A dead member fails earlier.
         if opened.is_err() && is_connected.load(Ordering::Relaxed) {
             self.pacing.note_failure(peer, Instant::now());
         }
@@ -339,6 +341,7 @@ impl<'a> Task<'a> {
 
     /// Opens a stream on the connection, or queues it for a dial.
     fn open(&mut self, connect: Connect, route: Route) {
+        // A connection or a dial from before a change of either address may lead nowhere now.
         let has_moved = |before: Route| before.addresses != route.addresses;
         if self
             .connection
@@ -371,6 +374,7 @@ impl<'a> Task<'a> {
         if is_preferred {
             self.adopt(context, opened, Some(slot));
         } else if self.pairs.handshaker.is_chooser(hello.from) {
+            // Unlike a chooser, the peer waits for a hello before it uses its connection.
             let crossed = Hello { from: hello.to, to: hello.from, serial: Hello::CROSSED };
             let _ = opened.send_hello(context, crossed); // otherwise the peer retries
         }

@@ -91,6 +91,8 @@ impl<'a> Streams<'a> {
     /// Returns whether no stream waits for anything.
     pub(super) fn is_idle(&self) -> bool {
         let engine = self.access.shared.engine.lock();
+        // The engine does not report an open incoming stream as idle. For those, the caller relies
+        // on the time since the last use.
         let is_idle = |token: &u64| {
             engine.is_group_connection_idle(*token)
                 || engine.group_route(*token).is_some_and(|route| route.is_incoming)
@@ -132,6 +134,7 @@ impl<'a> Streams<'a> {
             self.mailbox.note_use(now);
             let (token, response) = engine.accept_group_connection(now, request)?;
             let route = self.register(engine, token);
+            // The request names another process than the peer of this connection.
             if route.is_none() {
                 engine.group_disconnected(now, token);
             }
@@ -170,6 +173,7 @@ impl<'a> Streams<'a> {
         }
     }
 
+    /// Resumes a stream whose frame was held, because the application has capacity again.
     pub(super) fn read(&mut self, token: u64) {
         if let Some(id) = self.ids.get(&token)
             && let Some(inflow) = self.inflows.get_mut(id)
@@ -254,6 +258,7 @@ impl<'a> Streams<'a> {
                     self.mux.grant(id);
                 }
                 Poll::Ready(Err(error)) => {
+                    // That error means that the engine has closed the stream, which is no failure.
                     if error.kind() != io::ErrorKind::ConnectionAborted {
                         self.access.shared.counters.streams_failed.one();
                     }
@@ -261,6 +266,8 @@ impl<'a> Streams<'a> {
                 }
                 Poll::Pending => {
                     self.mux.throttle(id);
+                    // A wait for memory needs another poll. A held frame becomes due again through
+                    // `read`.
                     return inflow.awaits_room();
                 }
             }

@@ -249,6 +249,7 @@ impl Tunnel<'_> {
                         stated.ok_or_else(|| violation("a tunnel must begin with an address"))?,
                     );
                 }
+                // An empty frame only acknowledges datagrams.
                 Some(_) if body.is_empty() => {}
                 Some(from) => {
                     self.owes_frame = true;
@@ -272,6 +273,7 @@ impl Tunnel<'_> {
     /// datagrams if nothing else was sent since.
     fn tick(&mut self, context: &mut Context<'_>) -> io::Result<()> {
         self.silent_ticks += 1;
+        // An accepted tunnel must also state its address soon.
         let is_waiting = self.awaits_frame || self.peer.is_none();
         let patience = if is_waiting { SILENT_TICKS } else { IDLE_TICKS };
         if self.silent_ticks >= patience {

@@ -152,6 +152,7 @@ impl Writer<'_> {
         {
             *outgoing = Outgoing::default(); // frees its buffers
             unused += limits::GROUP_BRIEFLY_IDLE;
+            // An idle connection closes early if file descriptors are scarce.
             let is_due = unused >= limits::GROUP_IDLE || self.connection.shared.groups.are_many();
             if is_due && self.is_idle()? {
                 return Err(ErrorKind::TimedOut.into());
@@ -208,6 +209,7 @@ impl<'a> Reader<'a> {
         let shared = self.connection.shared;
         let mut room = shared.groups.room.share();
         while self.incoming.bytes().len() < needed {
+            // The first MiB needs no share.
             if self.incoming.bytes().len() >= LARGE_BYTES {
                 let rest = (needed - self.incoming.bytes().len()).div_ceil(LARGE_BYTES);
                 let rest = u32::try_from(rest).unwrap_or(limits::GROUP_RECEIVING_MIB);

@@ -47,6 +47,8 @@ impl Shared {
 
     /// Closes the cluster at the application's request. The engine stays if it must keep a hold.
     pub(crate) fn close_for_application(&self) {
+        // With older defaults, the engine stays only if a binding has asked for that, and the
+        // request applies to one `close`.
         let may_stay = self.settings.read().policy().keep_holds_for_work
             || self.closing.keeps_blocking_work.swap(false, Ordering::AcqRel);
         if !may_stay {

@@ -90,12 +90,15 @@ impl Shared {
         // cluster.
         let has_joined =
             are_seeds_settled && has_others && (is_listing_clear || !evidence.is_empty());
+        // The node has joined, or it is the first member.
         if has_joined || (are_seeds_settled && is_listing_clear) {
             let was_in_doubt = state.is_in_doubt.swap(false, Ordering::AcqRel);
+            // With seeds, `set_unreached_seeds` has told the engine that the search is over.
             if was_in_doubt && evidence.is_empty() {
                 self.feed(EngineExt::end_arbiter_search);
             }
         }
+        // A message to a group without members is lost, even though the node has joined since.
         if has_joined && state.has_sent_alone.load(Ordering::Acquire) {
             self.warn_once(|| {
                 "it has joined only afterwards: wait until the group is ready".to_owned()
