@@ -165,6 +165,7 @@ impl Executor<'_> {
         if cost as u64 > self.options.max_bytes {
             return Some((None, CallOutcome::TooLarge));
         }
+        // A write that does not grow the map needs no capacity, even if the map is over its limit.
         while cost > replaced
             && self.total_cost() + (cost - replaced) as u64 > self.options.max_bytes
         {

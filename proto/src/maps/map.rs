@@ -205,6 +205,7 @@ impl OpenMap {
                 if is_request {
                     self.peers.send_status(io, from, &self.register.record, false);
                 }
+                // The primary drops reports until it has the same record, so the first one may need a retry.
                 if is_from_primary && !self.session.is_confirmed() {
                     self.session.probe_primary();
                 }
@@ -277,6 +278,7 @@ impl OpenMap {
             return;
         }
         let before = mem::replace(&mut self.register.record, record);
+        // Generation 0 means that this node knew no record, so it has nothing to discard.
         if self.register.record.generation != before.generation && before.generation != 0 {
             self.reset(
                 io,
@@ -516,6 +518,7 @@ impl OpenMap {
         let record = &self.register.record;
         let has_primary = io.now < self.session.silent_since + SILENCE
             && record.primary().is_some_and(|id| is_healthy(io.ctx, id));
+        // During an outage, calls fail before they are queued, but they still show that the map is needed.
         let needs_map = !is_idle
             || self.has_rejected_call
             || !self.ready_calls.is_empty()
@@ -524,6 +527,7 @@ impl OpenMap {
             // A failover is usually over by then, so it does not make all members connect to the store.
             self.succession.next_read = io.now + SILENCE;
         }
+        // A listed copy always continues: after a pause, only a read of the register can end its doubt.
         if !is_listed && (has_primary || !needs_map) {
             return None;
         }
@@ -532,6 +536,8 @@ impl OpenMap {
         if is_searching && io.now > self.worked_at + MEETING_TIME {
             self.succession.creates_from = io.now + MEETING_TIME;
         }
+        // The new primary must keep a copy. It must not replace a map that a process may have which this node
+        // has not found yet, or that a member can continue from the final log.
         let may_restart = self.can_be_listed()
             && !is_searching
             && !self.peers.include_successor(io, record.epoch);

@@ -220,6 +220,8 @@ impl Primary {
         let (mut fields, clock) = (Reader::new(calls), self.clock(io.now));
         while !fields.rest().is_empty() {
             let (head, operation) = (CallHead::decode(&mut fields)?, fields.prefixed()?);
+            // Each member has at most `CALLS` open calls. A call that is dropped here times out at its
+            // caller.
             if clock < head.deadline && self.queue.len() < CALLS * self.feeds.len() {
                 self.queue.push_back(QueuedCall { head, operation: operation.into() });
             }
@@ -251,14 +253,16 @@ impl Primary {
     /// Chooses the backups again, and checks whether all required members respond.
     fn review_backups(&mut self, io: &MapIo<'_>, register: &MapRegister, peers: &MapPeers) {
         let before = self.backups.wanted.clone();
-        // On one machine, a paused backup also blocks the register that would replace it. A server
-        // would rather lose its cache in a crash than wait for a suspended shell.
+        // On one machine, a paused backup also blocks the register that would replace it. A server would
+        // rather lose its cache in a crash than wait for a suspended shell. One that leaves would lose it for
+        // certain, and so takes any backup.
         let own = self.feeds.get(&io.ctx.short_id());
         let only_servers = self.is_on_one_machine
             && self.is_cache
             && !self.is_leaving
             && own.is_some_and(|feed| feed.report.is_server);
         self.backups.choose_among(io, &self.feeds, peers, only_servers);
+        // A new round makes the new backups acknowledge, without waiting for the next heartbeat.
         self.round += u64::from(self.backups.wanted != before);
         self.has_all_backups = self
             .feeds
@@ -291,7 +295,9 @@ impl Primary {
             .is_some_and(|since| io.now >= since + REGISTER_PATIENCE.min(self.options.lease / 4));
         let mut feeds = mem::take(&mut self.feeds);
         for (&id, feed) in feeds.iter_mut() {
-            // `ready` returns in a wanted backup only once it is listed, so that it can take over.
+            // `ready` returns in a wanted backup only once it is listed, so that it can take over. That call
+            // also makes a member lasting, which can make it wanted, so the primary must have learned of that
+            // first.
             let is_placed = feed.has_copy()
                 && feed.report.is_lasting
                 && (register.record.lists(id) || !self.backups.includes(id));
@@ -333,6 +339,8 @@ impl Primary {
         if version > replica.committed() {
             replica.commit_up_to(version);
             self.uncommitted.on_commit(version);
+            // Other members learn of the commit with the next flush. This node's own session shares the
+            // replica.
             if self.feeds.len() > 1 {
                 self.flush_at.get_or_insert(now + FLUSH_DELAY);
             }
@@ -449,6 +457,7 @@ impl Primary {
     /// Returns whether a member that stays has a copy, or may be about to load one.
     pub(super) fn expects_successor(&self, io: &MapIo<'_>, peers: &MapPeers) -> bool {
         let has_session = |id| self.feeds.get(&id).is_some_and(Feed::has_session);
+        // Early in an epoch, a member may not have begun its session, which shows whether it wants a copy.
         self.feeds.keys().any(|id| self.may_keep_copy(io, *id))
             || (io.now < self.since + PATIENCE
                 && peers.peer_ids().any(|id| may_run(io, id) && !has_session(id)))

@@ -184,6 +184,7 @@ impl Session {
     /// ended.
     fn on_response(&mut self, io: &mut MapIo<'_>, number: u64, outcome: CallOutcome) {
         if self.is_loading() && self.calls.awaits_copy(number) {
+            // Calls that have timed out are dropped, so that the list stays bounded during a long snapshot.
             self.postponed.retain(|earlier| self.calls.awaits_copy(*earlier));
             self.postponed.push(number);
         } else {
@@ -191,6 +192,8 @@ impl Session {
         }
     }
 
+    /// Reads and applies one item. An item that does not fit the state of the session counts as malformed. So
+    /// does a change beyond the limit on uncommitted bytes, which bounds the memory of the log.
     fn apply_item(
         &mut self,
         io: &mut MapIo<'_>,

@@ -106,6 +106,8 @@ impl MapSuccession {
     ) -> Option<MapIntent> {
         self.probe_copies(io, record);
         let is_released = record.serial != 0 && record.copies.is_empty();
+        // A released record states that no copy is left, so no report of a member is needed. Without any
+        // record, the node also waits until it has had time to meet the other processes of its machine.
         let may_decide = (is_released || self.has_heard_peers(io))
             && (record.serial != 0 || io.has_come(self.creates_from));
         if !may_decide {
@@ -159,6 +161,7 @@ impl MapSuccession {
 
     /// Connects to the silent copies on this node's IP address, once for each read.
     fn probe_copies(&mut self, io: &mut MapIo<'_>, record: &MapRecord) {
+        // A refusal from another address may come from a firewall, and so proves no exit.
         let ip = ListedCopy::local(io.ctx).address.ip();
         for copy in &record.copies {
             let is_local =

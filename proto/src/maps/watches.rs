@@ -220,6 +220,7 @@ impl Watches {
             watch.read_log(replica, &mut work);
             watch.read_existing_entries(replica);
             if !watch.batch.events.is_empty() {
+                // Copying the events counts towards the step too, at 64 bytes for one examined change.
                 work += watch.batch.bytes / 64;
                 io.complete_call(ticket, Ok(MapReply::Changes(watch.take_changes(clock))));
                 completed.push(ticket);

@@ -146,6 +146,7 @@ impl Campaign {
     /// Schedules the next round for this node's turn, if it may campaign.
     pub(super) fn reschedule(&mut self, io: &mut ElectionIo<'_>) {
         let at = io.campaign_time(io.now);
+        // A node that gives its lease back keeps the later turn from `give_back`, so that others come first.
         if io.may_lead()
             && !self.leadership.is_leading()
             && !self.leadership.transfer.is_releasing()
@@ -215,6 +216,7 @@ impl Campaign {
             // While another node leads, only the first candidates check whether the lease is free.
             self.next_round = io.campaign_time(io.now + io.voters.timing.lease);
         } else if !pre_voted && self.leadership.transfer.is_releasing() {
+            // This node is still giving its last lease back, and must not compete with its successor.
             self.next_round = io.now + RESEND;
         } else {
             self.begin_round(io, !pre_voted);

@@ -146,6 +146,8 @@ fn blocks(ctx: &Context, peers: &Peers, other: &PeerList, decision: Decision) ->
         let generation = member.identity.generation;
         match peers.get(ctx, id).and_then(|peer| peer.published.as_ref()) {
             _ if id == SELF => ListInUse::Own { generation },
+            // A voter that has not sent its list may use the other one. A member that is no voter by its own
+            // record votes with neither.
             None if member.is_lighthouse => ListInUse::Unknown,
             Some(peer)
                 if is_comparable(&peer.list) && decision.voters(&peer.list) == own_voters =>
@@ -192,6 +194,7 @@ fn find_conflict(ctx: &Context, peers: &Peers) -> Option<Conflict> {
 /// Returns why claims wait for the list of a voter that is not in this node's. Of two disjoint majorities,
 /// at least one has a voter that the other list lacks.
 fn find_unknown_list(ctx: &Context, peers: &Peers) -> Option<Arc<str>> {
+    // Version 0.1.0 never sends its list, so claims wait only while a response can be expected.
     let is_due = |peer: &ListSource| peer.published.is_none() && peer.is_awaited();
     let mut outsiders =
         ctx.members.healthy_others().filter(|(_, member)| peers.is_outsider(member));

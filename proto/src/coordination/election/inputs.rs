@@ -171,6 +171,7 @@ impl Participant {
         let mut successor = None;
         if let Some(node) = node {
             successor = self.campaign.leadership.successor(io.ctx, node)?;
+            // The name is that of this node, which leads already.
             if successor.is_none() {
                 report_resigned(io.ctx, ticket, true);
                 return Ok(());

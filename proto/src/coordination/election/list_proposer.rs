@@ -47,6 +47,7 @@ impl ListView<'_> {
             Some(published) if published.list.version != self.voters.version => true,
             // One with a wrong list never copies them, and must not prevent its own removal.
             Some(published) => published.list.is_same(&self.peers.own) && !published.has_claims,
+            // Version 0.1.0 never reports, and must not prevent changes for ever.
             None => peer.is_none_or(ListSource::is_awaited),
         }
     }
@@ -133,6 +134,7 @@ impl ListProposer {
         // A voter that is being removed need not confirm the present list. If it is lost, the other lost
         // voters need not either: otherwise two lost voters would each prevent the removal of the other.
         let lost = voters.lost(ctx);
+        // A removed voter that is healthy and has confirmed the list is not excused from copying the claims.
         let is_confirmed = removed & (self.answered | self.voting) != 0;
         let excused = if removed & lost != 0 {
             lost
@@ -171,6 +173,7 @@ impl ListProposer {
         let lost = voters.lost(ctx);
         let copied = ((self.answered | self.voting) & !copying).count_ones() as usize;
         let awaited = copying & !lost & !excused;
+        // However many voters are lost or excused, a majority must have the claims.
         if awaited != 0 || copied < voters.quorum() {
             let names = voters.names_of(copying);
             return Err(busy(format!("these lighthouses have not copied the claims yet: {names}")));

@@ -139,6 +139,9 @@ impl ListStore {
         ListProposal { ballot, term, list }: ListProposal<'_>,
     ) {
         let record = voter.acceptor.live_record(io.now);
+        // Only the leader of the live record may propose. An earlier leader could otherwise get a list
+        // accepted after a later one has asked for the accepted lists, and two lists could follow the present
+        // one.
         let is_leader =
             record.is_some_and(|record| record.ballot.owner == ballot.owner && record.term == term);
         // A voter without a disk would forget the list, and could then accept a second one.

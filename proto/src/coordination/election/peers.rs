@@ -295,7 +295,9 @@ impl Peers {
             || ctx.members.healthy_others().any(|(_, member)| self.is_outsider(member));
         let watches = leads || self.is_watched || ctx.settings.admin_address.is_some();
         let passes_lead = leads && !ctx.me().candidacy.seeks;
-        // Other nodes ask nobody, so a voter does not get a request from every member.
+        // The voters are asked by a node that votes, reports their states, has seen a sign of another list,
+        // or must learn which of them share their ports. Other nodes ask nobody, so a voter does not get a
+        // request from every member.
         if votes || watches || is_mixed || self.shares_port {
             for (id, member) in ctx.members.healthy_others() {
                 if self.is_voter(member) || (passes_lead && member.candidacy.seeks) {
@@ -311,6 +313,8 @@ impl Peers {
                 let is_unready = watches && !published.state.can_vote();
                 // A member does not report that it has adopted the list, and a response can arrive late.
                 let may_be_outdated = published.list.configuration != self.own.configuration;
+                // A voter is polled until it can vote, for the report, and while its state can begin or end a
+                // conflict.
                 let is_unsettled_voter =
                     member.is_lighthouse && (is_unready || self.own.may_conflict(&published.list));
                 let is_successor = passes_lead && member.candidacy.seeks;

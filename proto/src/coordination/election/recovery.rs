@@ -90,6 +90,7 @@ impl TermRecovery {
     /// Returns the state that this voter publishes meanwhile.
     pub(super) const fn state(&self) -> VoteState {
         match self.own {
+            // A voter that still knows its own term has lost nothing, however long the others take.
             None if self.query > QUERIES_UNTIL_LOST => VoteState::LostTerm,
             _ if self.list_changed => VoteState::AdoptingList,
             _ => VoteState::Silent,

@@ -197,6 +197,7 @@ impl Voter {
         let silence = Timing::of(lease).silence;
         self.longer_silence = self.longer_silence.max(silence);
         self.expect_permits(seen + silence + hold_of(silence));
+        // Nothing changes if the voter is silent for that long anyway, or if that time was over at `seen`.
         if started + silence > self.acceptor.silent_until().max(seen) {
             self.acceptor.extend_silence(started + silence);
             ctx.warn(format!(
@@ -228,6 +229,7 @@ impl Voter {
         // An idle process must not look like a paused one.
         let check = self.last_active + self.timing.lease / 4;
         let query = self.recovery.as_ref().map_or(Time::NEVER, TermRecovery::next);
+        // A recovery sends no query during the silence.
         check.min(query.max(self.acceptor.silent_until())).max(now)
     }
 
@@ -298,6 +300,8 @@ impl Voter {
         let place = self.index;
         if let Some(vote) = self.acceptor.on_prepare(io.now, prepare, Flaws::default()) {
             let may_become_leader = !prepare.pre_vote && !is_leader;
+            // This is the head start of `HEAD_START_DIVISOR`. A live record keeps other candidates out by
+            // itself, and a candidate that it rejects must not lock the leader out.
             if may_become_leader && record.is_none() {
                 let until = io.now + self.timing.lease / HEAD_START_DIVISOR;
                 self.reserved = Some(Reservation { short_id, until });
@@ -424,6 +428,7 @@ impl Voter {
         let Some(cleared) = self.acceptor.on_release(io.now, ballot, Flaws::default()) else {
             return;
         };
+        // A retransmitted or outdated release clears nothing, and must not renew the reservation.
         if cleared && successor != 0 {
             self.reserved = Some(Reservation { short_id: successor, until: io.now + RESERVATION });
         }

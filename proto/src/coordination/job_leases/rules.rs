@@ -49,7 +49,8 @@ impl JobRecord {
         }
         // A delayed request must not restore the version that was released.
         let is_free = self.holder.is_none() && self.version != version;
-        // Terms must rise, so an earlier nomination cannot begin after a later one may have.
+        // Terms must rise, so an earlier nomination cannot begin after a later one may have. A lease that has
+        // begun is exempt: its holder keeps the job even if this voter has granted a later nomination.
         let is_overtaken = intent == Intent::Begin && version < self.highest;
         let is_renewal = is_own && version >= self.version;
         if !(is_free || is_renewal) || is_overtaken {
@@ -159,6 +160,8 @@ impl Lessee {
             return;
         }
         let until = self.grants.raise(voters, index, sent + self.length);
+        // A majority has granted the lease beyond now. Its end replaces that of the nomination, and then only
+        // rises.
         if now < until {
             self.until = until.max(self.held_until());
             self.has_begun = true;

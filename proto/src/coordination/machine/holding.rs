@@ -180,6 +180,8 @@ impl MachineLock {
             since: now,
             slots: slots.iter().map(|slot| (*slot, None)).collect(),
             assigns: false,
+            // A lead that was transferred here on purpose does not move straight on to a node that waits for
+            // it.
             keeps_until: if was_named { now + TRANSFER_PAUSE } else { now },
         });
         // A deputy may have replaced this node while it was taking the lock.
@@ -234,12 +236,15 @@ impl MachineLock {
         self.resignation.on_leader(ctx, ctx.short_id());
     }
 
-    /// Returns the time until which the work of the last leader may go on, or `None` if it has ended.
+    /// Returns the time until which the work of the last leader may go on. If it has ended, records that the
+    /// wait is over and returns `None`.
     fn awaits_predecessor(&mut self, now: Time) -> Option<Time> {
         let holding = self.holding.as_ref()?;
         match self.lingering.lead(now) {
+            // The silent holder still has the lock, and can resume at any time.
             _ if holding.is_deputy => Some(Time::NEVER),
             (SuccessorWait::Lease, until) => Some(until),
+            // Children inherit the slot but do not respond there, so they may run while any slot is silent.
             (SuccessorWait::Children, until) if !holding.is_complete() => Some(until),
             (SuccessorWait::Children | SuccessorWait::Nothing, _) => {
                 self.lingering.end_wait();
@@ -289,11 +294,15 @@ impl MachineLock {
             }
             Phase::Storing { term, deadline } => match &mut self.disk {
                 Some(disk) if !disk.has(term) && now < deadline => return deadline,
+                // The write has not succeeded within a lease. Other nodes get the lock, and this one does not
+                // compete again until a write succeeds.
                 Some(disk) if !disk.has(term) => {
                     disk.is_failing = true;
                     self.release(ctx, 0, None);
                 }
                 Some(_) | None => {
+                    // The term is published even while the last leader's work may run. Only the lead waits
+                    // for that.
                     (holding.phase, holding.leads) =
                         (Phase::Publishing { term }, awaited.is_none());
                 }

@@ -72,6 +72,7 @@ impl Lingering {
             (self.term, self.lead) = (status.term, Some((wait, until)));
             self.workers.clear();
         }
+        // One entry beyond the limit is enough for `note_worker` to add `UNKNOWN`.
         for short_id in status.without_will.iter().take(MAX_LISTED + 1) {
             self.note_worker(*short_id, Some(end + hold_of(status.lease())));
         }

@@ -46,6 +46,8 @@ impl Waiting {
     pub(super) fn on_taken(&mut self, now: Time, by: String) {
         (self.free_since, self.taken_by) = (None, Some(by));
         (self.heard_at, self.shares_with_old_node) = (now, false);
+        // A holder names its successor before it releases the lock, so a recent nomination stays. After
+        // `HOLD_BACK`, the other nodes no longer leave the lock to this one.
         self.named_at.take_if(|at| now.since(*at) > HOLD_BACK);
     }
 

@@ -147,6 +147,7 @@ impl Quorum {
         // At rest the ticks are rarer, and an interval must not get longer by that.
         let is_last_tick = next_tick > probe_interval(&ctx.settings)
             && now + next_tick > self.interval_start + interval;
+        // A changed interval begins immediately, with a beacon that can announce it.
         if self.ticks_left > 0 && interval == self.interval && !is_last_tick {
             return None;
         }

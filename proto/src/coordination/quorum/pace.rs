@@ -102,6 +102,7 @@ impl Quorum {
         to: SocketAddr,
         packet: &mut PacketWriter<'_>,
     ) {
+        // No lighthouse is faster than the shortest interval.
         if beacon_interval(&ctx.settings) == MIN_INTERVAL {
             return;
         }

@@ -136,6 +136,8 @@ impl OwnWill {
     pub(crate) fn on_closed(&mut self, ctx: &mut Context, now: Time) {
         let Link::Open { custodian: (_, instance), .. } = self.link else { return };
         (self.link, self.searched) = (Link::Missing, None);
+        // If the list is full, an immediate search could choose the same instance again and again. The next
+        // regular check searches instead.
         if self.refused.len() < limits::WITNESSES_TRIED {
             self.refused.push(instance);
             ctx.timers.arm(now, CoordinationTimer::Will);

@@ -515,6 +515,8 @@ impl Assigner {
     /// Returns the workers whose next request would change their keys. A worker is returned at most once
     /// between two of its requests.
     pub fn wake(&mut self, now: Time) -> Vec<u32> {
+        // No key moves during the wait for a predecessor's permits. The first call after it checks all
+        // workers.
         if self.waits_until(now).is_some() {
             self.has_changed = true;
             return Vec::new();
@@ -557,11 +559,13 @@ impl Assigner {
         self.workers.values_mut().for_each(|record| record.wanted = KeySet::default());
         for slot in 0..self.count {
             let best = self.best(slot, |offer| !offer.declined.has_slot(slot));
+            // A slot that all workers decline still gets one of them.
             let best = best.or_else(|| self.best(slot, |_| true));
             if let Some(record) = best.and_then(|id| self.workers.get_mut(&id)) {
                 record.wanted.set_slot(slot, true);
             }
         }
+        // A single key moves as an exception to its slot, so both workers must accept exceptions.
         let declined = self.workers().filter(|(_, record)| record.offer.takes_exceptions);
         let declined = declined.flat_map(|(id, record)| {
             let hashes = record.offer.declined.exceptions().iter();

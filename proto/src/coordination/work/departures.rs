@@ -120,6 +120,8 @@ impl EndedWork {
         answer: &Assignment,
     ) {
         self.all.retain_mut(|departure| {
+            // A permit that is left to expire with unstopped work ignores responses. They would schedule
+            // further requests, and each of those keeps its keys from other workers for longer.
             let is_asking = departure.permit.worker.has_stopped() || departure.is_stopping(now);
             if *departure.name != *name || !is_asking {
                 return true;
@@ -140,6 +142,7 @@ impl EndedWork {
         for departure in &mut self.all {
             if departure.permit.worker.stopped(id) {
                 departure.permit.hurry(ctx, now);
+                // A leave has waited for this work. Its keys can move now, so it also waits for the leader.
                 if departure.stop_deadline.is_some() {
                     departure.awaited = now + CONFIRMATION_TIMEOUT;
                 }

@@ -120,6 +120,7 @@ impl Exclusive {
     /// Gives the keys back if the application has missed the deadline for stopping.
     pub(super) fn check_stop_deadline(&mut self, ctx: &mut Context, now: Time, group: &str) {
         if self.is_stopping() && self.stop_deadline.is_some_and(|deadline| deadline <= now) {
+            // `check_application` has already warned of an application that hangs.
             if self.hangs_since.is_none() {
                 warn_of_late_work(ctx, group);
             }
@@ -194,7 +195,8 @@ impl Exclusive {
         }
     }
 
-    /// Decides whether the application hangs. Returns whether that has changed.
+    /// Decides whether the application hangs. Returns whether that has changed. If it still hangs after its
+    /// time to stop, its keys count as stopped, so that other workers can get them.
     pub(super) fn check_application(&mut self, ctx: &mut Context, now: Time, group: &str) -> bool {
         let timeout = ctx.work_timeout();
         let Some(since) = self.hangs_since else {
@@ -207,6 +209,7 @@ impl Exclusive {
             self.hangs_since = Some(now);
             return true;
         };
+        // The last permit may be from a leader with another lease. The longer of the two times applies.
         let own_stop_time = PermitTimes::of(ctx, self.permit.has_arbiter).stop_time();
         let stop_time = self.permit.grace().max(own_stop_time);
         if self.watchdog.is_satisfied() {

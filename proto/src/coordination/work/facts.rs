@@ -97,6 +97,7 @@ impl Work {
             let is_candidate = |record: &Record| {
                 record.offer.weight > 0 && silence(now, assigner, record).is_none()
             };
+            // A job also lists its waiting candidates, because a survey learns only from this whom to ask.
             let records = records.filter(|record| {
                 !record.held.is_empty() || (job.is_some() && is_candidate(record))
             });
@@ -185,6 +186,7 @@ impl GroupKeys {
                 (key, grant.map(|grant| held(now, token_of(grant.version), grant.since)))
             })
         });
+        // The keys must be those of `lists`, which prefers exclusive work.
         let shared = self.sharing.iter().filter(|_| self.exclusive.is_none());
         let shared = shared.flat_map(|sharing| sharing.keys());
         let keys = exclusive
@@ -227,6 +229,7 @@ fn has_too_many_lists(ctx: &Context, group: &str) -> bool {
 /// Returns the time since the last request of a worker, if it has missed one.
 fn silence(now: Time, assigner: &Assigner, record: &Record) -> Option<Duration> {
     let silence = assigner.tenure().hold.saturating_sub(record.until.since(now));
+    // A worker asks eight times per permit, so this is the time of two requests.
     (silence > assigner.tenure().permit / 4).then_some(silence)
 }
 

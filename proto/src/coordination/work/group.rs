@@ -38,6 +38,8 @@ impl GroupKeys {
 
     /// Returns what other members must know about this node's work.
     pub(crate) fn role(&self) -> Role {
+        // An exclusive worker that takes no keys publishes no list, or others would decline keys in its
+        // favour.
         let is_idle = |work: &Exclusive| !work.is_ready() || self.failures.is_paused();
         let lists = self.lists().filter(|_| !self.exclusive.as_ref().is_some_and(is_idle));
         let weight = self.own_weight();

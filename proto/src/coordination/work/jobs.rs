@@ -87,6 +87,8 @@ impl Job {
     /// Ends the permit, and the tenure unless the lock suffices.
     fn end_permit(&mut self, ctx: &mut Context, out: &mut WorkOutputs, now: Time) {
         let is_locked = now < self.lock.until().min(self.cleared_until);
+        // With an arbiter, a tenure can continue under its lock alone. A candidate there keeps its request
+        // for the lock, which `end_tenure` would withdraw.
         if !self.permit.has_arbiter || (self.tenure.is_some() && !is_locked) {
             return self.end_tenure(ctx, out, now);
         }
@@ -95,6 +97,8 @@ impl Job {
         if had_key {
             self.permit.hurry(ctx, now);
         }
+        // The job is reported as stopping, and so kept from other nodes, only while a lost tenure's work may
+        // run.
         if self.stopping.is_none() {
             self.permit.worker.stopped_all();
         }
@@ -189,6 +193,8 @@ impl Job {
         if !self.permit.worker.accepts(now, answer) {
             return;
         }
+        // Whether an earlier response has nominated this node: for a lease under this version, or for the
+        // lock.
         let is_nominated = self.lease.is_some_and(|lease| lease.version() == answer.version)
             || (self.needs_lock && self.has_key());
         self.permit.on_answer(ctx, now, answer, 0);
@@ -204,11 +210,13 @@ impl Job {
         } else if !self.has_key() {
             self.end_permit(ctx, out, now);
         } else if !response.needs_lease {
+            // The permit counts by itself, so neither a lease nor a lock is needed any more.
             self.unleased_until = self.permit.worker.until();
             self.release_lease(ctx, now);
         } else if self.needs_lock {
             ctx.timers.arm(now, CoordinationTimer::JobLeases);
         } else if !is_nominated {
+            // A new nomination. A repeated one keeps its lease and the grants that it has collected.
             let length = working_part_of(ctx.lease());
             self.lease = Some(Lessee::new(answer.version, answer.sent, length));
             ctx.timers.arm(now, CoordinationTimer::JobLeases);
@@ -272,6 +280,8 @@ impl Job {
         let Some(held) = self.lock.held.filter(|held| held.since <= view.as_of) else { return };
         let token = match view.tokens {
             TokenSource::Lock(terms) => terms.token(held.token),
+            // The record has no terms for locks, so the permit supplies the token. That of an earlier leader
+            // does not count, because its token is below those of the present one.
             TokenSource::Permit(term) => Some(token_of(self.permit.worker.version()))
                 .filter(|token| self.has_key() && token / TOKENS_PER_TERM >= term),
             TokenSource::None => None,

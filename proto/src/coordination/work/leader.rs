@@ -202,6 +202,7 @@ impl Leader {
         }
         // The last note may lack this worker, if its permit had expired.
         self.revise(now, name);
+        // A late request of a process that has exited would block the keys that `on_ended` has freed.
         let is_noted = !ctx.exited.contains(&id)
             && self
                 .table(now, name)
@@ -229,6 +230,7 @@ impl Leader {
 
     /// Warns that a worker gets no jobs because it lacks the setting `job_leases`.
     fn warn_of_unleased(&mut self, ctx: &mut Context, now: Time, worker: &str) {
+        // With locks in the store, that setting is not the cause, and the advice would be wrong.
         if !self.requires_locks && self.warnings.take(now) {
             ctx.warn(format!(
                 "{worker} gets no jobs, because job_leases is true at the leader and not there: give all \

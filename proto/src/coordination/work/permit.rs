@@ -81,6 +81,7 @@ impl PermitRenewal {
         mut offer: Offer,
     ) -> Option<Ask> {
         // A response sets the timer again, so this is the time after which the request counts as lost.
+        // Without a leader, nothing is sent that could be lost.
         let tries = if term.is_some() { TRIES } else { 1 };
         let mut interval = self.length / RENEWALS / tries;
         if let Some((_, resend)) = self.urgent.as_mut().filter(|_| term.is_some()) {
@@ -94,6 +95,7 @@ impl PermitRenewal {
         if !offer.takes_exceptions {
             offer.declined = offer.declined.rounded_down();
         }
+        // The leader ignores a request whose time is not later than that of the last one.
         term.filter(|_| now > self.worker.asked()).map(|term| self.worker.ask(now, term, offer))
     }
 

@@ -277,6 +277,7 @@ impl GroupKeys {
             members.iter().any(|member| member.id == id && member.has_newer_frames);
         let is_new = before.weight == 0;
         sharing.has_predecessors |= is_new && after.works() && !sharing.has_begun;
+        // The keys of a member that has stopped sharing have no worker, so they move immediately.
         let delay = if after.weight == 0 {
             Duration::ZERO
         } else if is_new && after.works() && !publishes_start {

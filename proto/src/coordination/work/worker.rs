@@ -67,6 +67,8 @@ impl GroupKeys {
             return Err(shares_otherwise(&self.name));
         }
         let (keys, is_first) = (checked_keys(keys)?, self.exclusive.is_none());
+        // An empty list has nothing to end before the first keys. A node that leaves must not take keys
+        // again.
         if (keys.is_empty() && is_first) || self.is_leaving {
             return Ok(Vec::new());
         }
@@ -120,6 +122,7 @@ impl GroupKeys {
         self.expire(ctx, now);
         self.check_application(ctx, out, now);
         let work = self.exclusive.as_mut()?;
+        // The application has ended its work and stopped it. A departure sends the remaining requests.
         if work.weight == 0 && work.permit.worker.has_stopped() {
             self.give_back(ctx, now, departures);
             return None;

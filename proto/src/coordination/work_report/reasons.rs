@@ -82,6 +82,8 @@ impl<'a> GroupFacts<'a> {
         }
         let ready =
             || self.members_with(hash).filter(|(_, share)| share.state == WorkerState::Ready);
+        // An exclusive worker could take the key, so the cause is that the leader has not given it to that
+        // worker.
         if ready().any(|(_, share)| share.is_exclusive) {
             let reason = unassigned(self.leader).or_else(|| self.mixed.clone());
             return reason.or_else(|| self.misplaced(hash, slot)).unwrap_or_else(moving);

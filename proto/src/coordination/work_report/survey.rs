@@ -60,6 +60,8 @@ impl Survey {
     ) -> Self {
         let is_wanted = |group: &str| query.name.as_deref().is_none_or(|name| name == group);
         let (mut waiting, mut others) = (VecDeque::new(), PagedSet::new());
+        // Roles do not show who wants a job. The leader names those members, so it is asked first. Without a
+        // leader, all members are asked.
         for SurveyedMember { name, roles } in &peers {
             if leader.as_ref() == Some(name) {
                 waiting.push_front((Arc::clone(name), Arc::default()));
@@ -143,6 +145,8 @@ impl Survey {
     ) -> Result<(), DecodeError> {
         let Some(member) = self.asked.remove(&token) else { return Ok(()) };
         let taken = payload.map(|payload| self.add_response(&member, payload));
+        // Only the first round counts silent members. A missing response of the second one costs only the
+        // names of keys.
         if self.selection.is_none() {
             if taken != Some(Ok(())) {
                 self.tally.add_silence(Arc::clone(&member));

@@ -94,6 +94,7 @@ impl IdleWatch {
             }
         }
         self.idle_periods.retain(|_, period| period.since.is_some() || now < period.next_survey);
+        // A failover takes longer with a longer lease. The two times are equal for the default lease.
         let idle_time = MIN_IDLE_TIME.max(ctx.lease() * 10 / 3);
         let mut names = Vec::new();
         for (WorkSubject::Group(name) | WorkSubject::Job(name), period) in

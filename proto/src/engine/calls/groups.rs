@@ -303,6 +303,8 @@ impl Engine {
             self.publish_groups(now);
             return true;
         }
+        // `read_to_end` affects only a group that is being left. The first call is for a leave that had begun
+        // before, and the second for the one that begins here.
         self.with_group(now, GroupId(group), Group::read_to_end);
         self.leave_group(now, group);
         self.with_group(now, GroupId(group), Group::read_to_end);

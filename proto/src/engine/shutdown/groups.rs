@@ -60,6 +60,8 @@ impl Engine {
             if is_done || phase == Phase::GivingUp {
                 self.leave_group_now(now, group);
             } else if !self.coordination.work.is_stopping(group) {
+                // The work has stopped, so its keys can move while the group still delivers its last
+                // messages.
                 self.coordination.work.give_back(&mut self.membership.ctx, now, group);
             }
         }

@@ -64,6 +64,7 @@ impl Engine {
         if self.shutdown.phase != Phase::StoppingWork {
             return;
         }
+        // This only asks whether `StoppingWork` is over. `leave_within` then finds out what else is pending.
         let pending = Pending { stopping_work: !has_stopped, draining: true, ..Pending::default() };
         if self.shutdown.phase.step(pending, TimeLeft::Enough) != Phase::StoppingWork {
             self.leave_within(now, self.shutdown.timeout);
@@ -104,7 +105,8 @@ impl Engine {
             if is_first { Deadlines::within(timeout) } else { Deadlines::default() };
         self.shutdown.phase = Phase::Draining;
         self.shutdown.deadlines.restart(now);
-        // Work that still runs keeps its jobs: giving them back would start them elsewhere.
+        // Work that still runs keeps its jobs: giving them back would start them elsewhere. A second call
+        // gives them back regardless, because it ends all waiting.
         if is_first && self.coordination.holds.has_overdue_work() {
             self.with_tasks(now, Tasks::interrupt);
         } else {
@@ -160,9 +162,11 @@ impl Engine {
         true
     }
 
-    /// Returns what is pending in the application's work. A layer counts as pending until it has been advanced.
+    /// Returns what is pending in the application's work. A layer counts as pending until it has been
+    /// advanced. While kept work runs, this also postpones the deadline for recording its end.
     fn pending_work(&mut self, now: Time) -> Pending {
         let (coordination, deadlines) = (&self.coordination, &mut self.shutdown.deadlines);
+        // After a second call of `leave`, there is no budget, and the node does not wait for running work.
         let is_patient = deadlines.budget.is_some();
         let kept_work = is_patient && coordination.holds.has_overdue_work();
         if kept_work {
@@ -206,6 +210,7 @@ impl Engine {
     /// Leaves the groups, and gives back permits and runs. Returns whether any of that is incomplete.
     fn drain(&mut self, now: Time, phase: Phase, keeps_work: bool) -> bool {
         let awaits_groups = self.advance_leaving_groups(now, phase);
+        // Before the timeout runs, the later steps must not begin. After it, nothing is awaited any more.
         if !phase.is_winding_up() {
             return phase == Phase::StoppingKeys;
         }
@@ -242,6 +247,7 @@ impl Engine {
     /// jobs immediately, although their work runs until the process has exited.
     fn must_stop_silently(&self) -> bool {
         let ctx = &self.membership.ctx;
+        // Runs and locks do not count, because they stay held after the announcement until their leases end.
         ctx.policy.keep_holds_for_work
             && self.shutdown.phase.has_deadline()
             && self.coordination.holds.kept(ctx).any(|key| !matches!(key, HoldKey::Run(_)))
@@ -280,6 +286,8 @@ impl Engine {
 
     /// Gives up what is still pending, and tells the members.
     fn announce_leave(&mut self, now: Time) {
+        // A leave that has already given up on messages waits less for the acknowledgements of its
+        // announcement.
         let mut is_late = self.shutdown.undelivered.is_some();
         let ctx = &mut self.membership.ctx;
         for (kind, counts) in self.messaging.end_delivery(ctx, now) {

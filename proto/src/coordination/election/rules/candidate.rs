@@ -204,6 +204,7 @@ impl Candidate {
         let Some(bit) = self.bit(index) else { return Next::Wait };
         let Some(round) = self.round.as_mut() else { return Next::Wait };
         let is_for_round = round.ballot == promise.ballot && round.pre_vote == promise.pre_vote;
+        // Once a term is proposed, a further promise could only lead to a second term under the same ballot.
         if !is_for_round || round.proposed.is_some() || now >= round.deadline {
             return Next::Wait;
         }
@@ -291,6 +292,7 @@ impl Candidate {
         let Some(term) = round.proposed.filter(|_| round.ballot == accepted.ballot) else {
             return Next::Wait;
         };
+        // The lease of this round would end at the deadline, so a later grant is worth nothing.
         if now >= round.deadline {
             return Next::Wait;
         }

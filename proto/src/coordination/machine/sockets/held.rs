@@ -97,6 +97,7 @@ impl<S> HeldNames<S> {
                 self.locks.insert(*key, lock);
                 self.must_search = true;
             }
+            // This name only permits a deputy with the same lease, so the holder can do without it.
             let lease = || host.mark(&place.names.lease(*key, place.lease_millis));
             if !self.leases.contains_key(key)
                 && let Some(marker) = unless_taken(lease())?
@@ -213,7 +214,8 @@ impl<S> HeldNames<S> {
     pub(super) fn write<H: LockHost<Socket = S>>(&mut self, host: &H, status: &[u8]) -> bool {
         let mut is_complete = true;
         for link in self.slots.values_mut() {
-            // A write to a new connection fails only if the node has closed it.
+            // A write to a new connection fails only if the node has closed it, so a retry would not help. An
+            // older connection may only have a full buffer, and its node must still get the status.
             let is_new = link.as_ref().is_some_and(LockLink::is_new);
             let has_failed = link.as_mut().is_some_and(|link| !link.write(host, status));
             if has_failed {

@@ -251,7 +251,8 @@ impl<S> LockSockets<S> {
         let standing = match self.find_old_node(host, among.as_deref()) {
             Err(_) => HolderStanding::Lost("it cannot search for nodes of version 0.1.0"),
             Ok(None) => HolderStanding::Sure,
-            // A node that is starting or exiting looks like an old one for a moment.
+            // A node that is starting or exiting looks like an old one for a moment. After a new connection
+            // to this node's slot there is no time to wait, because an old node may be about to lead.
             Ok(Some(since)) if !visits.has_new_link && host.now() < since + OLD_NODE_GRACE => {
                 HolderStanding::Unsure
             }
@@ -363,6 +364,7 @@ impl<S> LockSockets<S> {
         let (wall_millis, slots) = (host.wall_millis(), held.slots());
         if held.is_deputy() {
             inputs.push(Input::Deputized { wall_millis, slots });
+            // Only holders and deputies connect to a slot. After an error, such a connection may be waiting.
             let has_rival = visits.has_new_link || visits.outcome.is_err();
             inputs.extend(has_rival.then_some(Input::Displaced("another node has taken over")));
         } else {

@@ -104,6 +104,7 @@ impl Names {
         {
             return Ok(known);
         }
+        // A search stops at the first old node. If that one has gone, any slot may still have another.
         let is_searched =
             |slot: &u16| known.is_some() || among.is_none_or(|slots| slots.contains(slot));
         for slot in (0..limits::MACHINE_SLOTS).filter(is_searched) {

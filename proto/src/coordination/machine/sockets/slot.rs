@@ -107,7 +107,8 @@ impl<S> Slot<S> {
             let is_open =
                 link.read(host, |status| inputs.push(MachineInput::Holder(status).into()));
             let is_latest = links.peek().is_none();
-            // Another user may replay an old status, or run a version that writes none.
+            // Another user may replay an old status, or run a version that writes none. An open connection
+            // that is not the latest one is dropped here, although its holder may write more.
             if link.is_sealed() || (is_open && !is_latest) {
                 inputs.push(MachineInput::Missed.into());
             }

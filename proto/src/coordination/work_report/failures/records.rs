@@ -125,6 +125,9 @@ impl FailureRecords {
             HoldKey::Run(_) => return, // a task has a record of its own
         };
         self.remove_expired(now);
+        // A recovery takes twice as long as the error or the missed progress did, within its limits. A
+        // function that fails slowly would otherwise count as recovered before each failure, and these would
+        // never add up.
         let (kind, text, recovery) = match event {
             FunctionEvent::Waits => return self.enter(now, &key, Phase::Waiting { since: now }),
             FunctionEvent::Started => return self.enter(now, &key, Phase::Running { since: now }),

@@ -101,6 +101,7 @@ impl FailureReport {
             failures
                 .compact_sort_by_key(|(_, failure)| (!failure.is_blocked, failure.since_millis));
             let holder = holders.get(&job);
+            // A holder that has not described its failures may be failing at this very function.
             let successor = holder.filter(|holder| {
                 !unanswered.contains(holder) && failures.iter().all(|(member, _)| member != *holder)
             });
@@ -138,8 +139,11 @@ fn severity(failures: &[(Arc<str>, Failure)], has_moved: bool) -> Severity {
     let any = |has: fn(&Failure) -> bool| failures.iter().any(|(_, failure)| has(failure));
     let (count, hangs) = (total(failures), any(|failure| failure.is_blocked));
     // If the work has just failed in several members, the next one proves nothing until its run has lasted.
+    // One member can have several entries, so the entries are of several members only if two neighbours
+    // differ in their member.
     let fails_in_turn =
         any(|failure| failure.is_recent) && failures.windows(2).any(|pair| pair[0].0 != pair[1].0);
+    // A member that hangs cannot retry, so one such failure stops the work unless another run has it.
     let is_abandoned = hangs && !has_moved && !any(|failure| failure.is_running);
     if is_abandoned || (count >= KEEPS_FAILING && (fails_in_turn || !has_moved)) {
         Severity::Problem
@@ -147,6 +151,8 @@ fn severity(failures: &[(Arc<str>, Failure)], has_moved: bool) -> Severity {
         || count > 1
         || any(|failure| failure.kind == FailureKind::Stalled && failure.is_recent)
     {
+        // Unlike a single error, a single stall has already lasted a whole timeout. So it remains a warning
+        // after the function has returned, for as long as a recovery takes.
         Severity::Warning
     } else {
         Severity::Harmless
