@@ -137,6 +137,7 @@ impl LeaderAnnouncements {
         has_lease: bool,
     ) -> Option<(MemberId, LeaderAnnouncement)> {
         let (announcement, received) = self.latest?;
+        // The short id 0 announces that nobody leads.
         if announcement.leader == 0 || now.since(received) > self.lifetime() {
             return None;
         }
@@ -202,7 +203,8 @@ impl LeaderAnnouncements {
     }
 
     /// Adds the latest announcement to a packet, if it has transmits left or is so old that this node
-    /// must have missed a later one.
+    /// must have missed a later one. With `always`, it adds any announcement of a leader that has
+    /// not expired.
     pub(crate) fn write(&mut self, now: Time, always: bool, packet: &mut PacketWriter<'_>) {
         let Some((announcement, received)) = self.latest else { return };
         let age = now.since(received);

@@ -19,6 +19,7 @@ pub(crate) const LINGER: Duration = Duration::from_secs(5);
 pub struct Register {
     promised: Ballot,
     accepted: Ballot,
+    /// Whether the value was copied from another keeper, and not accepted from its proposer.
     is_copy: bool,
     value: Arc<[u8]>,
     held_until: Time,
@@ -65,7 +66,9 @@ impl Register {
     pub fn accept(&mut self, now: Time, ballot: Ballot, content: &Content) -> bool {
         if ballot < self.promised {
             self.shorten(now, ballot, content);
-            return ballot == self.accepted && !self.is_copy; // a retransmission
+            // An accept promises the next ballot, so its retransmission arrives here and must
+            // succeed again. A copy does not count as accepted: see `merge`.
+            return ballot == self.accepted && !self.is_copy;
         }
         // The accept also promises the proposer's next ballot, which saves its next prepare.
         self.promised = ballot.next();

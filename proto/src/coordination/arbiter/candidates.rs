@@ -59,6 +59,8 @@ pub(crate) struct StoreCandidates<'a> {
 }
 
 impl<'a> StoreCandidates<'a> {
+    /// Returns the eligible members that can take the record. A process whose will has arrived has
+    /// exited, even if it is still ALIVE, and a foreign leader uses another store.
     pub(super) fn iter(self) -> impl Iterator<Item = (MemberId, &'a Member)> {
         self.ctx.members.iter().filter(move |(_, member)| {
             member.status == Status::Alive

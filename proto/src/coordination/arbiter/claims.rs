@@ -311,6 +311,7 @@ impl StoreClaims {
         else {
             return;
         };
+        // The budget counts as the cause only if nothing else keeps the call from the store.
         let delay = call.delay.filter(|_| obstacle.is_none() && self.lane.failure().is_none());
         let why = match (obstacle, self.lane.explain(), call.rival) {
             (Some(obstacle), ..) => obstacle.to_owned(),
@@ -384,6 +385,8 @@ impl StoreClaims {
         if !self.lane.is_idle() {
             return Time::NEVER;
         }
+        // Only calls depend on `may_decide` and on the budget for reads. Settlements and lookups
+        // decide no new claim.
         let for_calls = if may_decide { self.budget.next_read() } else { Time::NEVER };
         // Turns are ordered by their due time, and then by how long they have waited.
         let turn = |(index, queue): (&u8, &ClaimQueue)| {
@@ -483,7 +486,8 @@ impl StoreClaims {
         self.send_writes(ctx, now);
     }
 
-    /// Returns whether a response shows that a record has moved to rows, or back.
+    /// Records in `moved` which records a response shows to have moved to rows, or back. Returns
+    /// whether there are any.
     fn note_moves(&mut self, operations: &[QueueOperation], parts: &[StoreResponse]) -> bool {
         let mut has_moved = false;
         for (operation, part) in operations.iter().zip(parts) {
@@ -552,6 +556,8 @@ impl StoreClaims {
         }
     }
 
+    /// Postpones the next read of a queue. If the store has failed, its lookups fail, because they
+    /// have no deadline of their own.
     fn back_off(&mut self, ctx: &mut Context, now: Time, index: u8) {
         let Some(queue) = self.queues.get_mut(&index) else { return };
         if let Some(failure) = self.lane.explain() {
@@ -600,6 +606,8 @@ impl StoreClaims {
         // A probe writes anyway, because only a write can show that writes work again.
         if draft.bucket.rows == found && !must_fence && now < self.lane.probe_at() {
             if let Some(queue) = self.queues.get_mut(&index) {
+                // No row had to change, and no earlier write can follow, so the settlements are
+                // complete.
                 queue.settlements.clear();
             }
             return self.back_off(ctx, now, index);
@@ -638,6 +646,8 @@ impl StoreClaims {
                 // The rival can still fail and remove its row.
                 Some(Some(rival)) if rival != *caller => {
                     call.delay = None;
+                    // Without peers, each other node seems to be missing, so the row must also be
+                    // old.
                     let may_settle = self.policy.lacks_peers
                         && row.is_some_and(|row| call.age_of(row, time.earliest) < SETTLEMENT_TIME);
                     (is_abandoned(ctx, now, call, rival) && !may_settle).then_some(Ok(false))
@@ -691,6 +701,7 @@ impl StoreClaims {
 }
 
 /// Returns whether the unconfirmed row of `rival` counts as a win, because nobody will remove it.
+/// Also records in `call` since when the node of that rival has been missing.
 fn is_abandoned(ctx: &Context, now: Time, call: &mut StoreClaimCall, rival: u64) -> bool {
     let member = ctx.members.with_short_id(rival as u32);
     let earlier = call.rival.filter(|(earlier, _)| *earlier == rival);

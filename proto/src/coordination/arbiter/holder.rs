@@ -255,6 +255,8 @@ impl Arbiter {
             || self.job_view.is_outdated();
         // The holder writes five times per lease, and also as soon as a write advances its stage.
         let renewal = self.holder.written.filter(|_| !is_urgent).map_or(now, |at| {
+            // A time before the last write has had its write. It would make each renewal due
+            // immediately.
             let advance = Some(self.contender.advances_at()).filter(|advance| *advance > at);
             (at + self.timing.lease / 5).min(advance.unwrap_or(Time::NEVER))
         });
@@ -287,6 +289,8 @@ impl Arbiter {
 
     /// Returns the fields of the next write on which the lead does not depend, and the handover note.
     fn details(&self, ctx: &Context, now: Time, local: ArbiterConditions) -> LeaderRecord {
+        // New nodes join through these addresses. A node without peers, or one that leaves, is of
+        // no use for that.
         let own = ctx.members.get(SELF).filter(|_| !self.policy.lacks_peers && !local.is_leaving);
         let others = ctx.members.healthy_others().map(|(_, member)| member);
         let addresses: Vec<SocketAddr> =

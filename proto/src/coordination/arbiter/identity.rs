@@ -106,7 +106,7 @@ impl StoreIdentity {
     }
 
     /// Returns whether a node that is not a member may become one. `has_asked` says whether this node has
-    /// begun the exchange.
+    /// begun the exchange. A rejected node is remembered as an outsider.
     pub(crate) fn admits(
         &mut self,
         now: Time,
@@ -116,6 +116,7 @@ impl StoreIdentity {
         has_asked: bool,
     ) -> bool {
         let earlier = self.outsiders.remove(&short_id).filter(|earlier| earlier.id == stamp.id);
+        // A node that has never reached its store has no id to compare.
         if self.id().is_none_or(|own| own == stamp.id) {
             return true;
         }
@@ -220,6 +221,7 @@ impl StoreIdentity {
     /// Returns the short id of a member that keeps renewing a lease which this node's store does not have.
     pub(super) fn foreign_leader(&self) -> Option<u32> {
         let known = self.unconfirmed.as_ref()?;
+        // No read is planned for a tenure that is older than the one which this node follows.
         let was_checked = known.read_at == Time::NEVER || self.confirmed_at() > known.first_seen;
         let is_lasting = known.last_renewed > known.first_seen + self.lease * 2;
         (was_checked && is_lasting).then_some(known.announcement.leader)

@@ -69,6 +69,7 @@ impl JobView {
     pub(super) fn demands_locks(&self, ctx: &Context, record: &LeaderRecord) -> bool {
         // A partition that heals must not leave the load of locks to a cluster that has not chosen it.
         let is_lasting = ctx.members.by_short_id(record.short_id).is_none();
+        // A holder without peers lists no addresses, and prefers locks anyway.
         let holder_has_peers = !record.addresses.is_empty();
         self.interest != Interest::None
             && holder_has_peers
@@ -119,6 +120,8 @@ impl JobPolicy {
 
     pub(super) fn note_terms(&mut self, entry: Entry, terms: Option<JobTerms>) {
         self.offset = self.offset.max(terms.map_or(0, |terms| terms.offset));
+        // After the loss of the record, a holder omits the terms until it leads. Such a record does
+        // not show that they have ended.
         self.had_terms = terms.is_some() || (self.had_terms && !entry.leads);
     }
 
@@ -141,6 +144,7 @@ impl JobPolicy {
     /// Handles a request of a worker that takes no locks. Returns whether it needs a new tenure.
     pub(crate) fn on_legacy_worker(&mut self, short_id: u32, wants_job: bool) -> bool {
         self.legacy_worker = Some(short_id);
+        // Such a worker needs a plain permit for a job, and a tenure with terms gives none.
         let needs_tenure = wants_job && self.mode.terms().is_some();
         if needs_tenure {
             self.mode.end();
@@ -148,7 +152,8 @@ impl JobPolicy {
         needs_tenure
     }
 
-    /// Returns whether the permits that this node gives now are plain.
+    /// Returns whether the permits that this node gives now are plain. If so, it records that they
+    /// can be valid for a lease, in which no terms may be introduced.
     pub(crate) fn gives_plain_permits(&mut self, ctx: &Context, now: Time) -> bool {
         let has_legacy_worker = self.legacy_worker.is_some_and(|id| ctx.is_healthy(id));
         (has_legacy_worker || !self.wants_locks(now))
@@ -164,6 +169,7 @@ impl JobPolicy {
     ) -> Option<JobTerms> {
         if !self.wants_locks(write.sent) {
             // Inherited terms stay until the release, because the tokens of permits need a new term.
+            // Recording a plain permit keeps this write from introducing terms.
             self.mode.allow_plain_permit(write.sent + ctx.lease());
             if contender.is_releasing() {
                 self.mode.end();
@@ -180,7 +186,8 @@ impl JobPolicy {
         let terms = self.mode.complete(contender, write, own);
         self.note_terms(write.entry, terms);
         if terms.is_none() && self.mode.terms().is_some() && write.entry.owner.is_none() {
-            // The tokens of the successor's permits follow from this term.
+            // This release ends the terms. The tokens of the successor's permits follow from its
+            // term, and must exceed those that locks have given.
             let token = clock_micros + CLOCK_ERROR.as_micros() as u64 + self.offset;
             write.entry.term = write.entry.term.max(token / TOKENS_PER_TERM);
             contender.note_term(write.entry.term);

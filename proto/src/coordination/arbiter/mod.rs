@@ -228,6 +228,8 @@ impl Arbiter {
 
     /// Returns until when this side of a partition counts as the one with the leader.
     pub(crate) fn valid_until(&self) -> Time {
+        // The last announcement normally bridges a takeover. A node that knows no holder, and whose
+        // own requests fail, expects none.
         let is_hopeless = self.assigner.is_none() && self.lane.failure().is_some();
         let heard_at = self.heard_at.filter(|_| !is_hopeless);
         heard_at.map_or(Time::ZERO, |at| at + self.announcements.lifetime())
@@ -255,6 +257,7 @@ impl Arbiter {
     }
 
     /// Returns whether a node that leaves has yet to release the record, or to settle its claims.
+    /// Writes whose lane has failed do not count, or an outage would delay the exit.
     pub(crate) fn has_unfinished_writes(&self) -> bool {
         let holds = self.contender.is_holding() && self.lane.failure().is_none();
         holds || (!self.claims.is_idle() && self.claims.lane.failure().is_none())
@@ -361,7 +364,8 @@ impl Arbiter {
             let is_alone =
                 !self.contender.is_holding() && ctx.members.healthy_others().next().is_none();
             // The record lists members. Contacting them joins a new node, and reunites a divided
-            // cluster.
+            // cluster. A released record has no holder to find, so only a node without members uses
+            // it.
             if !self.policy.lacks_peers && !is_known && (is_held || is_alone) {
                 // A stale record may be a copy, with the addresses of another cluster.
                 let addresses = if may_be_stale { &mut self.queries } else { &mut self.contacts };
@@ -413,6 +417,7 @@ impl Arbiter {
         if !self.rivals.shares_key(&record.keys) {
             // The holder belongs to a cluster with other keys.
             let mark = self.rivals.new_mark(now, lease, record, ctx.name());
+            // A mark asks for the record, so only a node that may lead adds one.
             marked.rival = mark.filter(|_| ctx.settings.leader_eligible).or(marked.rival);
         } else if ctx.is_healthy(record.short_id) {
             let Some(mark) = &record.visitor else { return };
@@ -421,6 +426,7 @@ impl Arbiter {
                 self.job_policy.on_demand(ctx, now);
             }
         } else if self.policy.lacks_peers || self.watch.has_lasting_stranger(lease) {
+            // With peers, the holder has had time to become a member. Without them, it never will.
             let demands_locks = self.job_view.demands_locks(ctx, record);
             let own = (label_of(ctx.name(), self.host.as_deref()), !self.policy.lacks_peers);
             let mark =
@@ -447,10 +453,13 @@ impl Arbiter {
         announcement: LeaderAnnouncement,
         store_id: Option<u64>,
     ) -> bool {
+        // Lower scopes are the numbers of datacenters, whose leaders no arbiter decides.
         if announcement.scope < SUCCEEDS {
             return false;
         }
         let is_new = self.announcements.accepts(ctx, now, announcement);
+        // A release names the successor, so it can name this node although another one has written
+        // it.
         let is_own = announcement.scope != SUCCEEDS && announcement.leader == ctx.short_id();
         if is_new && !is_own {
             self.contender.note_term(announcement.term);
@@ -517,6 +526,8 @@ impl Arbiter {
         let is_named =
             self.announcements.latest().is_some_and(|(latest, _)| latest.leader == member.short_id);
         let is_wanted = member.candidacy.seeks && self.contender.is_holding();
+        // The health of the announced member determines the leader, the holder may yield to a
+        // member that waits for the lead, and a voter keeps the arbiter from deciding.
         if is_named || is_wanted || member.is_lighthouse {
             ctx.timers.arm(now, CoordinationTimer::Arbiter);
         }
@@ -550,6 +561,7 @@ impl Arbiter {
     }
 
     /// Tells the application who leads. Returns whether that or the assigner has changed.
+    /// Also updates `heard_at`, and ends the wait of a resignation once a leader is known.
     fn report_leader(&mut self, ctx: &mut Context, now: Time) -> bool {
         let has_tenure = self.contender.tenure(&self.timing).is_some();
         let holder = self.announcements.announced(ctx, now, has_tenure);
@@ -559,11 +571,14 @@ impl Arbiter {
         let assigner = holder.map(|(_, latest)| (latest.leader, latest.term));
         let leader = holder
             .filter(|(id, latest)| latest.scope == LEADS && (*id != SELF || self.holder.leads()));
+        // Validity begins with the first leader. A holder that does not lead yet only continues it,
+        // so that a takeover causes no gap.
         if leader.is_some() || (holder.is_some() && self.heard_at.is_some()) {
             self.heard_at = self.announcements.latest().map(|(_, at)| at);
         }
         if self.policy.lacks_peers && self.rivals.incumbent().is_none() {
-            // Only the record shows another leader.
+            // Only the record shows another leader, because it is never a member. The leader of an
+            // earlier cluster with other keys does not count.
             let led = self
                 .announcements
                 .latest()

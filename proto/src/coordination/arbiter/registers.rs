@@ -145,6 +145,7 @@ impl StoreRegisters {
             return self.rows.submit(now, key, request);
         }
         let queue = self.queues.get_or_default(index_of(key));
+        // The pause is for the requests that have failed. An urgent one cannot afford to share it.
         if queue.requests.is_empty() || request.operation.is_urgent() {
             (queue.not_before, queue.pause) = (now, Duration::ZERO);
         }
@@ -170,6 +171,7 @@ impl StoreRegisters {
         if self.rows.cancel(key, caller) {
             return true;
         }
+        // The result of the write in flight must not complete the next request of this caller.
         if let Some(RecordInFlight::Write(writes)) = &mut self.in_flight {
             for write in writes {
                 write.results.remove(&caller);
@@ -275,6 +277,8 @@ impl StoreRegisters {
         turns.compact_sort();
         let due = turns.first().map_or(Time::NEVER, |(due, ..)| ready_at.max(*due));
         if now < due {
+            // While this node may not decide, the requests have no turn, so it checks again after a
+            // pause.
             let is_barred = !self.store.may_decide && !self.queues.is_empty();
             return if is_barred { due.min(now + LONGEST_PAUSE) } else { due };
         }
@@ -364,6 +368,8 @@ impl StoreRegisters {
         }
     }
 
+    /// Postpones the next read of a record after a conflict or a failure. A failure also ends the
+    /// listing, which has no deadline of its own.
     fn back_off(&mut self, ctx: &mut Context, now: Time, index: u8) {
         self.last_index = index;
         if let Some(failure) = self.lane.explain() {
@@ -456,6 +462,7 @@ impl StoreRegisters {
     fn on_marker(&mut self, now: Time, index: u8, clock: Duration) {
         self.moved.insert(index);
         self.contention.remove(&index);
+        // This record gets no further write that could clear the failure.
         self.lane.clear_write_failure();
         self.rows.on_marker(now, clock);
         for pending in self.queues.remove(&index).unwrap_or_default().requests {
@@ -500,7 +507,8 @@ impl StoreRegisters {
         for Pending { key, request, delay } in
             queue.into_iter().flat_map(|queue| &mut queue.requests)
         {
-            // New calls leave the record to another node's overdue renewal.
+            // New calls leave the record to another node's overdue renewal. A call that has written
+            // continues, because it may have a hold already.
             if now < yields_until && request.operation.is_seeking() && !request.has_written {
                 continue;
             }

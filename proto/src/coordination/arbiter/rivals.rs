@@ -70,6 +70,7 @@ impl Rivals {
         match record {
             Some(record) if self.shares_key(&record.keys) => {
                 self.on_own_record(now, record);
+                // A mark in a stale record does not show that its node still waits.
                 let mark = record.rival.clone().filter(|_| !may_be_stale);
                 // The holder's own repetition of a mark must not renew it.
                 if let Some(mark) = mark.filter(|mark| self.repeated_mark(now, lease) != Some(mark))

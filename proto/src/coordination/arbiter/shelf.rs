@@ -179,6 +179,7 @@ impl Shelf {
             _ if span == before => (time.earliest + span).as_millis() as u64,
             _ => time.end_millis(span),
         };
+        // A grant or renewal always starts a new span, even if its length equals what remains.
         let held_until = until(new.held, if is_holder { Duration::ZERO } else { content.held });
         let kept_until = until(new.kept, content.kept).max(held_until);
         self.token = self.token.max(token_of(&new.value).unwrap_or(0));

@@ -97,7 +97,8 @@ impl Arbiter {
             Some(_) | None => Time::NEVER,
         };
         let poll = poll.min(self.job_view.next_read(lease));
-        // Each read postpones the takeover.
+        // A takeover counts its pause from the last read, so polls stop shortly before it.
+        // Otherwise they could postpone it forever.
         let next_read =
             if poll < next_take - self.timing.step() * 2 { next_read.min(poll) } else { next_read };
         let longest = if self.is_standby || self.job_view.interest >= Interest::Locking {
@@ -137,6 +138,7 @@ impl Arbiter {
             }
             // The successor learns of the release only by its next read.
             _ if latest.scope == SUCCEEDS && awaits_visitor => (at + lease / 2, None),
+            // The release names no successor to wait for. Only its writer lets the others go first.
             _ if latest.scope == SUCCEEDS && latest.leader == 0 && !is_own_release => (at, None),
             Some(will) => (at.max(will.arrived), None),
             // The release, or the first write of the successor, is on its way.
@@ -164,6 +166,7 @@ impl Arbiter {
             None => Some(&record.note),
             Some(owner) => {
                 let will = &self.wills.get(record.short_id)?.will;
+                // The note of another term does not list the permits of this one.
                 let is_of_tenure = term_of_note(&will.note) == Some(record.entry.term);
                 (will.owner.instance == owner && is_of_tenure).then_some(&will.note)
             }

@@ -177,6 +177,7 @@ impl Arbiter {
         if self.watch.barrier.is_some() || !self.policy.respects_incumbent {
             return self.watch.barrier.clone();
         }
+        // Before its first read, this node cannot rule out that an earlier cluster runs.
         self.why_unread().or_else(|| {
             let name = self.rivals.incumbent()?;
             Some(format!(
@@ -289,6 +290,7 @@ impl Arbiter {
             format!("{name} holds the record of the arbiter, but is not a member here"),
             if has_other_family { OTHER_FAMILY_FIX } else { UNREACHABLE_FIX },
         )
+        // A node without peers is not meant to reach the leader.
         .filter(|_| !self.policy.lacks_peers)
     }
 }

@@ -46,6 +46,7 @@ pub(super) struct Visitors {
 impl Visitors {
     /// Handles the mark in a record whose holder is this node or a member.
     pub(super) fn on_mark(&mut self, now: Time, lease: Duration, mark: &Visitor) {
+        // The holder's own repetition of a mark must not renew it.
         if self.repeated(now, lease) != Some(mark) {
             self.mark = Some((mark.clone(), now));
         }
@@ -89,6 +90,8 @@ impl Visitors {
         let needs_keys = shares_keys && does_more_work(ctx, record);
         let seeks = (is_awaited || needs_keys) && ctx.settings.leader_eligible;
         // Each mark costs the holder a conflict, so it replaces another one only to ask for more.
+        // A request for the lead counts as more than one for locks. A visitor with peers also marks
+        // a record without asking for anything, so that the holder reports it.
         let is_news = match &record.visitor {
             Some(mark) => {
                 (seeks && !mark.seeks) || (demands_locks && !mark.demands_locks && !mark.seeks)

@@ -217,7 +217,9 @@ impl ClaimCalls {
         self.finish(io, caller, &call, Err(error), Duration::ZERO);
     }
 
-    /// Asks the keepers whose votes are missing, or yields to another caller.
+    /// Asks the keepers whose votes are missing, or yields to another caller. The call loses if
+    /// this node has recorded the name as taken, and only waits while it is unknown which members
+    /// decide.
     fn advance(
         &mut self,
         io: &mut ClaimIo<'_>,
@@ -270,6 +272,7 @@ impl ClaimCalls {
             return self.lose(io, bid.caller, &call, remaining);
         }
         // The votes of earlier attempts were returned, and another caller may have them now.
+        // A request time in the future would keep the vote valid for too long.
         if bid.attempt == call.attempt && sent <= io.now && call.is_open(io) {
             let last = call.answers.get_mut(&short_id);
             // Responses can arrive out of order, so only that to the latest request counts.
@@ -398,7 +401,7 @@ impl ClaimCall {
         }
     }
 
-    /// Returns the result of a call if the responses determine it.
+    /// Returns the result of a call if the responses determine it. Also updates `orphans`.
     fn decide(&mut self, io: &ClaimIo<'_>) -> Option<Result<bool>> {
         if io.obstacle().is_some() {
             return None;

@@ -147,6 +147,8 @@ impl CatchUp {
         copy.began >= last_start + VOTE_VALID && io.now.since(copy.asked) < ABANDON
     }
 
+    /// Counts a complete copy, whose rows are stored already, if this voter still needs copies and
+    /// the source is in its list.
     pub(super) fn on_copied(
         &mut self,
         io: &mut ClaimIo<'_>,
@@ -191,6 +193,8 @@ impl CatchUp {
             if kept.table.memory() == Memory::New && !coverage.has_all_claims() {
                 io.ctx.warn(INCOMPLETE_COPY);
             }
+            // The other voters of a blank majority may not have counted this one yet, and it is no
+            // longer blank. Its pages therefore mark them as founders, which lets them vote too.
             let founds = kept.is_blank() && coverage.is_blank_majority();
             self.founders = if founds { blank } else { Vec::new() };
             kept.table.set_memory(Memory::Complete(io.voters.digest));

@@ -78,7 +78,8 @@ impl Pulls {
         self.0.iter().find(|(_, pull)| pull.stream == Some(token)).map(|(source, _)| *source)
     }
 
-    /// Returns whether the next page of a source has been overdue for this time.
+    /// Returns whether the next page of a source has been overdue for this time. A request over a
+    /// stream does not count, because it has its own timeout.
     pub(super) fn is_stalled(&self, now: Time, source: u32, time: Duration) -> bool {
         self.0
             .get(&source)

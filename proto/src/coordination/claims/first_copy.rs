@@ -37,6 +37,8 @@ impl FirstCopy {
         self.advance(io, pulls)
     }
 
+    /// Begins the first copy anew. A node that has just started also includes the members that it
+    /// finds during its search.
     fn restart(&mut self, io: &ClaimIo<'_>, pulls: &mut Pulls) {
         let interval = from_millis(io.ctx.settings.heartbeat_millis);
         let cutoff = io.now.max(io.voters.started + interval * SEARCH_INTERVALS);

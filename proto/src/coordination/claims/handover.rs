@@ -89,6 +89,7 @@ impl ClaimHandover {
         } else if table.has_disk() {
             return; // a voter's rows outlast it on its disk
         } else {
+            // Only a sole voter has successors. The rows of any other voter are not pushed.
             let successors = io.voters.successors(io.ctx).into_iter();
             successors.filter(|voter| !self.excluded.contains(voter)).collect()
         };
@@ -123,6 +124,8 @@ impl ClaimHandover {
         if result.is_some() {
             self.progress = now;
         }
+        // The next `push_rows` ranks the members without this one, and sends its rows to those that
+        // take its place.
         if result != Some(true) {
             self.excluded.push(to);
         } else if push.keys.is_empty() {

@@ -114,13 +114,16 @@ impl Keeper {
         })
     }
 
-    /// Returns whether this node has copied what it needs to vote. Otherwise it starts the copies.
+    /// Returns whether this node may vote now. If it lacks copies for that, it starts them.
     fn is_ready(&mut self, io: &mut ClaimIo<'_>, sender: MemberId, key: &ClaimKey) -> bool {
         if !io.voters.exist() {
             return self.may_vote_as_member(io, sender, key);
         }
+        // A sole voter without a disk hands its rows to the new voters, and they would lack a later
+        // vote. Other voters hand nothing over, so they keep voting while they leave: members may
+        // still need them to record the end of their work.
         if self.kept.is_leaving && self.kept.relies_on_successors(io) {
-            return false; // the handover would lack this vote
+            return false;
         }
         self.catch_up.require(io, &mut self.kept, &mut self.pulls);
         !self.kept.must_copy(io.voters)
@@ -149,6 +152,7 @@ impl Keeper {
     /// Returns false if this node is a voter that lacks claims, or has not stored them yet.
     pub(super) fn has_copied(&self, voters: &Voters) -> bool {
         if self.kept.must_copy(voters) {
+            // A voter starts to copy only at a sign of claims. Until then, it counts as complete.
             !self.catch_up.is_needed()
         } else {
             self.kept.table.is_memory_written()
@@ -172,6 +176,7 @@ impl Keeper {
                 return; // the table is full: the vote must stay until the claim is recorded as taken
             }
         }
+        // The name stays free, so a delayed request or a copy could otherwise restore this vote.
         if taken.is_zero() {
             self.kept.returned.insert(key, bid);
         }
@@ -208,6 +213,7 @@ impl Keeper {
         }
     }
 
+    /// Handles the offer of another keeper to copy its rows. `voters` is the digest of its list.
     pub(super) fn on_offer(
         &mut self,
         io: &mut ClaimIo<'_>,
@@ -216,15 +222,18 @@ impl Keeper {
         round: u32,
     ) {
         let Some(source) = io.ctx.members.short_id_of(sender) else { return };
+        // A node needs no rows if it is not a keeper, or will not stay one.
         if (io.voters.exist() && !io.voters.includes_self) || self.kept.is_leaving {
             return;
         }
         self.catch_up.note_voters(source, voters);
         let is_outdated = self.pulls.cancel_outdated(source, voters);
-        // Round 0 only corrects the voters of a request.
+        // Round 0 only corrects the voters of a request, so it restarts a cancelled copy but begins
+        // no other. A blank voter that has just started may not copy yet.
         if (round > 0 || is_outdated) && io.now >= self.kept.may_copy_at(io.voters) {
             self.pulls.start_pull(io, source, voters, round, false);
         }
+        // Any later round shows that claims may exist, so a voter also copies from the others.
         if round > 0 {
             self.catch_up.require(io, &mut self.kept, &mut self.pulls);
         }

@@ -40,6 +40,9 @@ pub(super) struct Offers {
 impl Offers {
     /// Offers the rows to keepers that are new, and retries earlier offers.
     pub(super) fn send_offers(&mut self, io: &mut ClaimIo<'_>, kept: &KeptRows) {
+        // With nothing to offer, `known` is cleared, so that all keepers count as new later. A
+        // voter that is not blank offers even an empty table, which makes a restarted voter begin
+        // its copies.
         if kept.table.is_empty() && kept.is_blank() {
             self.known.clear();
             return;

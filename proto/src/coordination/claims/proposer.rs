@@ -191,6 +191,7 @@ impl Proposer {
             return false;
         }
         let Some(key) = self.waiting.pop_front() else { return false };
+        // An urgent request may have begun its turn without waiting.
         if self.queues.get(&key).is_some_and(|queue| !queue.is_active) {
             self.begin_turn(io, key);
         }
@@ -304,6 +305,8 @@ impl Proposer {
 
     /// Sends the request of a round to the keepers whose votes are missing or about to expire.
     fn transmit(&mut self, io: &mut ClaimIo<'_>, key: ClaimKey) {
+        // While it is unknown which members decide, nothing is sent, and the timer checks again
+        // soon.
         let is_blocked = io.obstacle().is_some();
         let keepers =
             if is_blocked { Vec::new() } else { io.voters.register_keepers(io.ctx, &key).keepers };
@@ -365,6 +368,8 @@ impl Proposer {
         }
     }
 
+    /// Counts a vote for its round, and for a release, whose round may have ended with a majority.
+    /// Once all voters have the release, the remembered write gets its shorter time too.
     pub(super) fn on_vote(
         &mut self,
         io: &mut ClaimIo<'_>,
@@ -396,7 +401,9 @@ impl Proposer {
             round.filter(|round| round.number == number && round.voters == io.voters.digest);
         let (Some(round), Some(member)) = (round, io.ctx.members.get(sender)) else { return };
         let is_newer = round.votes.get(&member.short_id).is_none_or(|last| last.sent <= sent);
-        // Responses can arrive out of order, so only that to the latest request counts.
+        // Responses can arrive out of order, so only that to the latest request counts. A request
+        // time in the future would keep the vote valid for too long. The limit bounds the map,
+        // because keepers can change during a round.
         if !is_newer || sent > io.now || round.votes.len() >= 2 * limits::LIGHTHOUSES {
             return;
         }
@@ -442,6 +449,8 @@ impl Proposer {
             self.complete(io.ctx, key, io.now, Err(Error::not_valid(text)));
         } else if round.verdict.is_some() {
             let rejections = count(|vote| matches!(vote, Vote::Rejected(_)));
+            // With fewer than `veto` rejections, the remaining keepers can still form a quorum. The
+            // round waits for them only until they are late.
             let has_failed = rejections >= veto || (rejections > 0 && is_late);
             if has_failed {
                 self.retry_later(io, key, true);
@@ -472,6 +481,7 @@ impl Proposer {
         let request = queue.and_then(|queue| queue.requests.front());
         let Some(request) = request.invariant("a round has a request") else { return false };
         let found = Found::new(&reading.latest, io.now, ballot.counter);
+        // The waiter of a lock learns the holder, whose node it can ask to enter it into the queue.
         if queue.is_some_and(|queue| queue.conflicts > 0) {
             self.responses.extend(request.conflict_notice(io.now, &reading.latest.value));
         }
@@ -573,6 +583,7 @@ impl Proposer {
         queue.round = None;
         let was_active = std::mem::take(&mut queue.is_active);
         self.active -= usize::from(was_active);
+        // A cancelled request may still have been waiting for its turn.
         if !was_active {
             self.waiting.retain(|waiting| *waiting != key);
         }

@@ -54,6 +54,8 @@ impl RegisterTable {
     /// Returns whether there is capacity for a proposal. A prepare does not show whether it is for
     /// a task, so only a forced one may use the capacity that is reserved for tasks.
     pub(super) fn admits(&self, key: ClaimKey, proposal: &Proposal) -> bool {
+        // Only a value that begins to use a register counts against `REGISTERS`, so that limit
+        // rejects no renewal or release.
         let is_new = || self.registers.get(&key).is_none_or(|(old, _)| is_vacant(old.value()));
         let value_fits = match proposal {
             Proposal::Accept(content) if !is_vacant(&content.value) && is_new() => {

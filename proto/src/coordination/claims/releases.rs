@@ -55,6 +55,8 @@ impl Releases {
     ) {
         let Proposal::Accept(content) = proposal else { return };
         let kept = content.held + LINGER;
+        // The record of a task must be kept for its whole time, unless it was removed. A release
+        // that is not watched only keeps its register for longer.
         if content.kept > kept + io.ctx.lease()
             && (LockEntry::is_kind_of(&content.value) || is_vacant(&content.value))
             && io.voters.exist()

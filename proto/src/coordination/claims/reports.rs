@@ -122,6 +122,8 @@ impl Reports {
         }
     }
 
+    /// Notes that a keeper has a report, and ends the report if it is complete. Acknowledgements of
+    /// removed members are dropped, which bounds their list.
     pub(super) fn on_acknowledged(&mut self, io: &mut ClaimIo<'_>, short_id: u32, bid: Bid) {
         let report = self.0.get_mut(&bid.caller);
         let Some(report) = report.filter(|report| report.attempt == bid.attempt) else { return };
@@ -153,6 +155,8 @@ impl OutcomeReport {
         all.extend(
             asked.filter(|id| io.ctx.members.get(*id).is_some_and(|keeper| !keeper.has_exited())),
         );
+        // The vote of a failed call would take the name, so it must also be removed where it was
+        // copied.
         if self.outcome == AttemptEnd::Failed {
             let heirs = self.heirs(io).into_iter();
             all.extend(heirs.filter_map(|short_id| io.ctx.members.by_short_id(short_id)));

@@ -71,6 +71,7 @@ impl Patience {
         let is_unlimited = match work {
             WorkState::NotStarted => false,
             WorkState::Blocking => true,
+            // Applications with earlier defaults rely on the time limit.
             WorkState::Running => policy.keep_holds_for_work,
             // The application ends a run or lock with a call. Until then, the driver has only inferred this state from
             // a thread, which can continue after its `leave`, or can have passed the lock to another one.
@@ -148,12 +149,13 @@ impl LocalHold {
 
     /// Returns whether work is running for which the node keeps the hold without a time limit.
     pub(super) fn has_kept_work(&self, policy: Policy, key: &HoldKey) -> bool {
+        // The work of a lost lead is not awaited, because there is no hold left to keep.
         let stopping = self.stopping.as_ref().filter(|stopping| stopping.is_awaited);
         let mut all = stopping.map(|stopping| stopping.work).into_iter().chain([self.work]);
         all.any(|work| Patience::of(policy, key, work) == Patience::Unlimited)
     }
 
-    /// Ends the time that the work has to stop.
+    /// Ends the time that the work has to stop. Overdue work is past that time, and keeps its hold.
     pub(super) fn end_wait(&mut self, now: Time) {
         if let Some(stopping) = self.stopping.as_mut().filter(|stopping| !stopping.is_overdue) {
             stopping.latest = stopping.latest.min(now);
@@ -255,7 +257,9 @@ impl LocalHold {
         let Some(stopping) = self.stopping_under(token) else { return };
         stopping.earliest = now;
         if *key != HoldKey::Lead {
-            // Unless the application waits again, the job must not return to this node.
+            // Unless the application waits again, the job must not return to this node. The lead
+            // stays requested for `LEAD_WANTED_FOR`, because an application may resign after each
+            // piece of work.
             self.unused_until = Some(now);
         }
     }
@@ -280,6 +284,8 @@ impl LocalHold {
             self.unused_until = None;
             return false;
         }
+        // The request also outlasts a short gap between two waits of the application. A node that
+        // leaves starts no further work, so it withdraws immediately.
         let wanted_for = if *key == HoldKey::Lead { LEAD_WANTED_FOR } else { JOB_WANTED_FOR };
         if !is_leaving && now < *self.unused_until.get_or_insert(now + wanted_for) {
             return false;

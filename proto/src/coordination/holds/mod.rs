@@ -103,7 +103,9 @@ impl Holds {
         self.holds.get(&HoldKey::Lead)?.is_working().then_some(self.lead?.until)
     }
 
-    /// Returns whether a shutdown has no work left to wait for.
+    /// Returns whether a shutdown has no work left to wait for. A hold that is due may have yet to
+    /// begin stopping. Overdue work does not count: `leave` returns, and the node stays for that
+    /// work.
     pub(crate) fn has_stopped(&self) -> bool {
         self.shutdown_deadline.is_some()
             && self.due.is_empty()

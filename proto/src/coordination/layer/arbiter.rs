@@ -32,6 +32,7 @@ impl Coordination {
             self.work.jobs.update_locks(&mut self.tasks, io, &mut self.work.outputs, &view);
         self.tasks.take_responses(io);
         let before = std::mem::replace(&mut arbiter.job_view.interest, interest);
+        // The jobs may now need the record `leader` sooner than the arbiter has planned to read it.
         if interest > before {
             ctx.timers.arm(now, CoordinationTimer::Arbiter);
         }

@@ -109,6 +109,8 @@ impl Coordination {
             return;
         };
         if let Some(sender) = sender {
+            // The two messages about the queue of a lock have the form of votes, so that older
+            // versions ignore them. Their field `sent` has the waiter.
             if message == RegisterMessage::turn(message.key, message.sent) {
                 return self.with_tasks(ctx, now, |tasks, io| {
                     tasks.on_turn(io, message.key, message.sent);
@@ -126,6 +128,8 @@ impl Coordination {
     }
 
     /// Returns whether this node may delay its exit for the runs and locks of other members.
+    /// It does so only with the defaults under which a shutdown waits until the end of work is
+    /// recorded, and within the same time limit.
     pub(crate) fn may_stay_for_holders(&self, now: Time) -> bool {
         self.tasks.awaits_releases()
             && self.holds.has_shutdown_time(now)
@@ -135,10 +139,16 @@ impl Coordination {
     /// Returns whether a node that has left must not exit yet: it still writes to the store, or is a voter while the
     /// whole cluster shuts down. Such a voter still votes on registers, so that the other members can record the end
     /// of their work.
+    ///
+    /// While the voter stays, this sets `stays_for_holders` and arms the timer that asks again.
+    /// Before it returns false, it sends the open reports of claims a last time.
     pub(crate) fn delays_exit(&mut self, ctx: &mut Context, now: Time) -> bool {
         if self.arbiter.as_ref().is_some_and(|arbiter| arbiter.has_unfinished_writes()) {
             return true;
         }
+        // A holder is no longer active once its end is in the table, but the response still waits
+        // for the disk. A voter that has stayed for that holder must send it first. Pending votes
+        // alone begin no stay, because they can be for any claim or register.
         let owes_votes = self.stays_for_holders && self.claims.pending_votes() > 0;
         let stays = self.may_stay_for_holders(now)
             && self.claims.have_voters_left(ctx)

@@ -77,6 +77,7 @@ impl Coordination {
         }
         self.hub.failures = if is_old { self.hub.failures.saturating_add(1) } else { 0 };
         let hub = self.find_hub(membership);
+        // A member pings its hub only while it rests. Otherwise gossip brings it the beacons.
         let sources = if self.has_hub(membership) {
             if is_old && is_calm && self.allows_rest(membership) { vec![hub] } else { Vec::new() }
         } else if self.quorum.is_lighthouse() {
@@ -139,6 +140,7 @@ impl Coordination {
         let Some(member) = outgoing.member else {
             return;
         };
+        // With hubs, members ping to get the announcement, so each response must carry it.
         let always = is_at_rest || outgoing.is_response && self.uses_hubs(membership);
         if let Some(election) = &self.election
             && !outgoing.is_response

@@ -11,7 +11,7 @@ use crate::time::Time;
 
 impl Coordination {
     /// Lets a lock of the kernel decide who leads, if only processes of this machine can reach this node and it has
-    /// no lighthouses.
+    /// no lighthouses. Returns whether the lock is used.
     pub(crate) fn use_machine_lock(&mut self, ctx: &mut Context) -> bool {
         let settings = &ctx.settings;
         let is_local = settings.listen_ip.is_loopback() && ctx.me().address.ip().is_loopback();

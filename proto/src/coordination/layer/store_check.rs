@@ -49,6 +49,7 @@ impl Admission for Coordination {
         let is_member = ctx.members.by_short_id(sender).is_some();
         let is_admitted =
             is_member || arbiter.identity.admits(now, sender, address, stamp, has_asked);
+        // The arbiter asks its store again, because its own id may be the outdated one.
         if !is_admitted {
             ctx.timers.arm(now, CoordinationTimer::Arbiter);
         }

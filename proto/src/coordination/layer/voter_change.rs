@@ -148,6 +148,8 @@ impl Coordination {
         }
         let entries: Vec<_> = wanted.iter().map(LighthouseEntry::render).collect();
         let names = names(&wanted);
+        // The first request only proposes the list. A retry finds it in force, and completes once
+        // the voters have the claims.
         let is_in_force = wanted == present;
         let mut outcome = self.change_lighthouses(membership, now, &entries);
         if outcome.is_ok() && is_in_force {

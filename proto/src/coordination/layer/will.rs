@@ -114,6 +114,7 @@ impl Coordination {
         // Short ids can collide, and permits name their holder by the short id alone.
         let member = membership.ctx.members.with_short_id(will.short_id);
         let is_other = member.is_some_and(|member| member.identity.instance != will.owner.instance);
+        // A will of this process is rejected too, because the process is still running.
         if is_other || will.owner == own_owner(&membership.ctx) {
             membership.ctx.stats.wills_refused += 1;
             return;

@@ -100,6 +100,7 @@ impl Coordination {
         if is_elected || self.has_machine_lock() || self.arbiter.is_some() {
             return Ok(());
         }
+        // If there is a kernel lock here, a seed on another machine has ruled it out.
         let code = if self.machine.is_some() { ErrorCode::NotValid } else { code };
         let settings = &ctx.settings;
         let why = if settings.lighthouses.is_empty() && !settings.fallback {

@@ -231,6 +231,7 @@ impl Coordination {
                     let orphans = self.work_reports.orphans.facts(now);
                     facts.extend(orphans.filter(|(job, _)| is_wanted(job)));
                     facts.extend(self.work.leader_facts(now, &is_wanted));
+                    // This fact has no subject, so it belongs on the first page.
                     facts.extend(after.is_empty().then(|| (Arc::default(), Fact::Leads)));
                 }
                 facts.compact_sort_by(|one, other| one.0.cmp(&other.0));

@@ -195,7 +195,8 @@ impl RunCall {
     }
 
     /// Returns whether a shutdown waits for its work. Applications leave a lock from `try_lock` to expire at its
-    /// maximum hold time, so holding it is no sign of work.
+    /// maximum hold time, so holding it is no sign of work. Such a lock from a waiting call guards
+    /// a block of work, so it counts until the application drops it.
     pub(super) const fn delays_shutdown(&self) -> bool {
         self.is_working() && (self.has_lease() || (self.is_waiting_lock() && !self.is_dropped))
     }
@@ -204,7 +205,10 @@ impl RunCall {
     pub(super) fn has_open_release(&self) -> bool {
         let is_long = !self.has_lease() || self.lease > BRIEF_LEASE;
         match self.request {
+            // Even with a brief lease, the unrecorded end of a run would count as a crash.
             Some((Step::End(..), _)) => is_long || self.is_task(),
+            // There is a hold to free only if an acquisition may have succeeded, or if the offered
+            // hold had not expired.
             Some((Step::Withdraw { .. }, since)) => {
                 is_long && (self.has_written || since < self.expires_at)
             }
@@ -219,6 +223,7 @@ impl RunCall {
         match self.status {
             RunStatus::Offered | RunStatus::Running | RunStatus::Extending => true,
             RunStatus::Waiting => polls,
+            // A lost run can still renew its lease while its work stops.
             RunStatus::Lost => self.due != Time::NEVER,
             RunStatus::Ending | RunStatus::Over(_) => false,
         }
@@ -280,6 +285,7 @@ impl RunCall {
         }
         self.search.discount_outage(io.registers.up_since().unwrap_or(io.now));
         self.check_times(io);
+        // The lock is kept for this call, which need not wait for its next poll.
         if self.has_turn && self.status == RunStatus::Waiting && !is_behind {
             self.due = io.now;
         }
@@ -287,6 +293,8 @@ impl RunCall {
             self.send_next(io, is_behind && self.search.goal == SearchGoal::First);
         }
         let since = self.request.as_ref().map(|(_, since)| *since);
+        // No further request is due before the response. But during an extension, `self.due` is the
+        // deadline of that response.
         let due = if since.is_some() { Time::NEVER } else { self.due };
         let after = |time| since.map_or(Time::NEVER, |since| since + time);
         match self.status {
@@ -301,6 +309,7 @@ impl RunCall {
 
     fn send_next(&mut self, io: &mut TaskIo<'_>, is_behind: bool) {
         match (&self.status, self.start.clone()) {
+            // Only the first waiting call of this node reads the register.
             (RunStatus::Waiting, _) if is_behind => self.due = io.now + LONGEST_POLL,
             (RunStatus::Waiting, _) if self.search.goal == SearchGoal::Miss => {
                 // A late withdrawal records the miss, unless the occurrence has started elsewhere.
@@ -315,6 +324,8 @@ impl RunCall {
                 self.search.stalled_since.get_or_insert(io.now);
                 self.send(io, Step::Acquire, false);
             }
+            // There is no lease to renew, but an operator may have revoked the lock, or the store
+            // may have lost it.
             (RunStatus::Running, Some(start)) if !self.has_lease() => {
                 self.send(io, Step::Verify(start, self.expires_at), false);
             }
@@ -440,7 +451,8 @@ impl RunCall {
                     self.search.wait_in_queue(io.ctx, io.now, &holder, token, ahead, polls_slowly);
             }
             Verdict::Recovering(left) => self.due = self.search.wait_for_recovery(io.now, left),
-            // The other call runs the occurrence, or records it as missed.
+            // The other call runs the occurrence, or records it as missed. A call with retries
+            // keeps waiting, because it may have to retry that run.
             Verdict::Reserved if self.search.goal == SearchGoal::Miss && self.retries() == 0 => {
                 self.status = RunStatus::Over(Ok(None));
             }
@@ -475,6 +487,8 @@ impl RunCall {
         }
     }
 
+    /// Handles a failed acquisition or withdrawal. If the registers are full, a call that may wait
+    /// tries again. Any other error ends the search.
     fn on_rejection(&mut self, io: &mut TaskIo<'_>, error: Error) {
         let may_wait =
             self.is_waiting_lock() || (self.is_task() && self.search.goal != SearchGoal::Miss);
@@ -533,12 +547,14 @@ impl RunCall {
             return;
         }
         self.status = RunStatus::Over(result);
+        // Any other open request is a withdrawal or the end of a run, and must still take effect.
         if matches!(self.request, None | Some((Step::Acquire, _))) {
             let is_queued = match &self.subject {
                 CallTarget::Lock(lock) => lock.rank.is_some(),
                 CallTarget::Task(task) => task.demands_turn,
             };
             let has_written = self.cancel(io);
+            // A hold or a turn that is left in the register would block others until it expires.
             if has_written || is_offered || is_queued {
                 self.send(io, Step::Withdraw { is_late: false }, has_written);
             }
@@ -579,6 +595,7 @@ impl RunCall {
             self.is_heir = true;
         }
         let wall_millis = io.ctx.wall_millis(io.now);
+        // An occurrence must not start before its scheduled time.
         if self.task().is_none_or(|task| task.first.scheduled <= wall_millis) {
             self.due = io.now;
         }
@@ -637,6 +654,7 @@ impl RunCall {
             None if self.status == RunStatus::Extending => {
                 self.lose(io, "its extension was rejected");
             }
+            // The hold counts until `valid_until`, so a later attempt can still succeed.
             None => self.due = io.now + LONGEST_POLL,
         }
     }
@@ -669,6 +687,7 @@ impl RunCall {
     /// Tells the work of a task or lock to stop, and continues to renew its lease. The lease becomes as short as in
     /// [`yield_hold`](Self::yield_hold), because a server can end the process as soon as `leave` returns.
     pub(super) fn interrupt(&mut self, io: &mut TaskIo<'_>) {
+        // A lock without a lease has nothing to renew, and the shutdown releases jobs separately.
         let is_renewed = self.status.is_held() && self.has_lease() && !self.is_job();
         let Some(start) = self.start.clone().filter(|_| is_renewed) else { return };
         io.ctx.warn(format!("{} must stop, because this node leaves", self.title()));
@@ -713,6 +732,7 @@ impl RunCall {
         };
         let options = LockOptions { at_least, at_most: Some(at_most), ..lock.options };
         check_lock(&lock.name, &options)?;
+        // A lock that is no longer held is not extended. The caller learns that from the status.
         let Some(start) = self.start.take_if(|_| self.status.is_held()) else { return Ok(()) };
         let start = Start { at: io.now, ..start };
         (lock.options, self.start) = (options, Some(start.clone()));

@@ -110,6 +110,7 @@ impl LockEntry {
         };
         let member = take_text(&mut fields, MEMBER_BYTES)?;
         let mut entry = Self { holder, token, member, ..Self::default() };
+        // The value of version 0.2.0 ends here.
         let Ok(number) = fields.u8() else { return Ok(entry) };
         let state = LockState::ALL.into_iter().find(|state| *state as u8 == number);
         entry.state = state.ok_or(DecodeError::BadField("state"))?;
@@ -190,6 +191,7 @@ impl TaskEntry {
             missed: fields.varint_u32()?,
         };
         let undecided = Undecided { latest: fields.varint()?, gaps: take_gaps(&mut fields)? };
+        // The remaining fields are optional, so the end of the value is no error.
         let (is_overdue, unconfirmed) = (fields.u8() == Ok(1), fields.u64().ok());
         let times = std::iter::from_fn(|| unconfirmed.and_then(|_| fields.varint().ok()));
         let waiting = times.take(WAITING_OCCURRENCES).collect();

@@ -146,6 +146,7 @@ impl TaskEntry {
             (Ok(_), true) | (Err(_), false) => return false,
         }
         self.waiting.truncate(WAITING_OCCURRENCES);
+        // The occurrence may not have fitted into the list, or into the encoded value.
         self.encode() != before
     }
 
@@ -183,6 +184,7 @@ impl TaskEntry {
     /// been called.
     pub(crate) fn expire(&mut self, ctx: &Context) {
         if let Some(attempt) = self.reserved {
+            // If the function was not called, its caller may still start the first attempt.
             self.unconfirmed = (attempt.number == 1).then_some(self.holder);
             self.confirm(
                 attempt.scheduled,

@@ -31,6 +31,8 @@ const ERRAND_TIME: Duration = Duration::from_secs(2);
 pub(super) struct Errands(PagedMap<RunId, (ClaimKey, QueueChange)>);
 
 impl Errands {
+    /// Submits a change of the queue, unless too many errands are open, or the same one is: waiters
+    /// repeat their requests.
     pub(super) fn begin(
         &mut self,
         io: &mut TaskIo<'_>,

@@ -84,9 +84,12 @@ impl Draft {
         }
     }
 
-    /// Passes the lock on, and returns the verdict that makes this node notify the next waiter.
+    /// Passes the lock on. Returns `PassedTo` if this node must notify the next waiter, and `Over`
+    /// if there is none, or if it must find its turn by polling.
     fn hand_over(&mut self, ctx: &Context, found: Found<'_>) -> Verdict {
-        // On Kubernetes, waiters poll too slowly to enter between quick turns.
+        // Notified waiters pass the lock on so quickly that they would keep overtaking those that
+        // are not listed yet, and can only poll. Such waiters may exist if the entry is crowded,
+        // and on Kubernetes, where they poll too slowly to enter between quick turns.
         let polls = self.is_crowded() || found.policy().is_kubernetes;
         self.pass_on(ctx);
         if self.entry.state == LockState::Promised && !polls {
@@ -106,6 +109,8 @@ impl Draft {
     /// Returns whether a node that waits for a job can ignore the hold time.
     fn is_open_to_job(&self, ctx: &Context) -> bool {
         let LockEntry { holder, state, .. } = self.entry;
+        // Jobs have no turns, so a promise excludes nobody. After `offer_to_waiters`, the hold time
+        // applies only to the node that has released the job.
         let is_offered = state == LockState::Promised
             || (state == LockState::Released && holder as u32 != ctx.short_id());
         // Other locks, and tasks, wait for their lease even after a proved exit: a child process can still do their work.
@@ -215,14 +220,17 @@ impl LockRequest {
                 lock.review_holder(ctx, found);
             }
         } else if !found.recovery.is_zero() && lock.entry.state != LockState::Promised {
-            lock.pass_on(ctx); // the caller has missed this grant, and would never release it
+            // The caller has missed this grant, and would never release it. A promised turn is no
+            // grant, and stays.
+            lock.pass_on(ctx);
         }
         let is_own = lock.is_held_by(self.caller);
         // A lock that seems free may have a holder whose grant the store has lost.
         if !found.recovery.is_zero() && (is_own || lock.held.is_zero()) {
             return Verdict::Recovering(found.recovery);
         }
-        // Nothing shows that this holder runs. If it does not, a caller that gave up now would skip its work for nothing.
+        // Without peers, nothing shows that the holder of a reprieve is running. If it is not, a
+        // `try_lock` that gave up now would skip its work for nothing, so it waits for the end.
         if found.policy().lacks_peers
             && !self.waits
             && lock.entry.state == LockState::Overdue
@@ -235,7 +243,8 @@ impl LockRequest {
             lock.entry.enqueue(Waiter { caller: self.caller, rank: self.rank.unwrap_or(token) });
         }
         if lock.held.is_zero() && !is_own && !self.is_job {
-            // The hold has expired. Earlier waiters go before this caller.
+            // The hold has expired. Earlier waiters go before this caller, except for a job, which
+            // has no turns.
             lock.pass_on(ctx);
         }
         if lock.held.is_zero() || lock.is_held_by(self.caller) {
@@ -249,6 +258,8 @@ impl LockRequest {
         }
         let ahead = lock.entry.waiters.iter().take_while(|waiter| waiter.caller != self.caller);
         let ahead = ahead.count();
+        // Only a living holder announces the next turn, and not for a job or a crowded lock. Other
+        // waiters must poll often, unless that would burden the API server of Kubernetes.
         let is_told = !self.is_job && !lock.is_crowded() && is_living(ctx, lock.entry.holder);
         let polls_slowly = is_told || found.policy().is_kubernetes;
         Verdict::Queued { holder, token, ahead: ahead as u32, polls_slowly }
@@ -259,6 +270,8 @@ impl LockRequest {
         // Without an outage, such an expiry counts as a crash: a job must move before a crash is
         // detected, and a node without peers detects none.
         let assumes_crash = self.is_job || found.policy().lacks_peers;
+        // In any other state than `Leased`, no first reprieve is at stake, and the review only
+        // corrects the hold time.
         !assumes_crash || state != LockState::Leased || found.follows_outage(ctx)
     }
 

@@ -344,6 +344,7 @@ impl Tasks {
             call.stop_seeking(io, Ok(None));
             call.is_dropped = true;
         });
+        // Dropping a lock can end the wait of a shutdown without changing its status.
         if was_working {
             self.changed.insert(id);
         }
@@ -400,6 +401,8 @@ impl Tasks {
                     && let Some(key) = key.or(self.calls.get(&id).map(|call| call.key))
                 {
                     send_to_caller(io.ctx, waiter, &RegisterMessage::turn(key, waiter));
+                    // A waiter of this node gets no message, so its turn is declined here if it has
+                    // ended.
                     self.decline_unwanted_turn(io, key, waiter);
                 }
                 self.update(io, id, |call, io| call.on_response(io, response));
@@ -454,6 +457,8 @@ impl Tasks {
         self.awaits_response(io.now)
     }
 
+    /// Returns whether a request has been open for less than `PATIENCE`, and is still worth waiting
+    /// for.
     pub(crate) fn awaits_response(&self, now: Time) -> bool {
         let mut requests = self.calls.values().filter_map(|call| call.request.as_ref());
         requests.any(|(_, since)| now.since(*since) < PATIENCE)

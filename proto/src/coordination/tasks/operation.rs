@@ -261,7 +261,8 @@ impl<'a> Found<'a> {
     /// A lease also expires during an outage, or when the store's clock jumps, while its work continues or has
     /// succeeded. The first rival therefore gives a living holder a *reprieve*, and marks the lease as overdue.
     /// The holder may be unable to reach the register for good, so it gets another one only if a further outage
-    /// has interrupted the first.
+    /// has interrupted the first. `is_overdue` is the mark in the entry, which this function sets
+    /// when it gives a reprieve.
     pub(super) fn lease_left(self, ctx: &Context, holder: u64, is_overdue: &mut bool) -> Duration {
         let lease = ctx.lease();
         // The first reprieve follows the expiry. A further one needs a further outage.
@@ -297,6 +298,7 @@ impl Operation {
 
     /// Returns whether a delay could end the caller's lease, or keep others waiting.
     pub(crate) fn is_urgent(&self) -> bool {
+        // A member that knows no record of the map has no lease on it yet.
         let changes_map =
             |request: &MapRequest| request.intent != MapIntent::Read && request.known.serial != 0;
         matches!(&self.action, Action::Map(request, _) if changes_map(request))

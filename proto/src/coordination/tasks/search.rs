@@ -164,6 +164,8 @@ impl Search {
         self.on_response(now);
     }
 
+    /// Notes that a verdict has arrived. The goals `Miss` and `Retry` limit only the time without
+    /// one, so their deadline moves.
     pub(super) fn on_response(&mut self, now: Time) {
         self.obstacle = None;
         self.stalled_since = None;

@@ -74,6 +74,8 @@ impl TaskRequest {
                 let turn = if entry.waiting.is_empty() { Duration::ZERO } else { TURN };
                 (Some(delay.unwrap_or(turn)), Verdict::Over(None))
             }
+            // Another call has taken the register since, so its hold and its run must stay as they
+            // are.
             Step::End(.., outcome) => {
                 note_earlier_end(&mut entry.record, self.first.scheduled, *outcome);
                 (Some(found.content.held), Verdict::Over(None))
@@ -92,6 +94,8 @@ impl TaskRequest {
         step: &Step,
         entry: &mut TaskEntry,
     ) -> (Option<Duration>, Verdict) {
+        // A healthy holder may still be logging in to the store to record its success. An early
+        // retry would repeat that run.
         if self.options.retries > 0 && found.store.is_some() && is_living(ctx, entry.holder) {
             found.holder_delay = found.holder_delay.max(RETRY_REPRIEVE);
         }
@@ -99,8 +103,10 @@ impl TaskRequest {
         let was_reserved = entry.holder == self.caller && entry.reserved.take().is_some();
         let had_lease = entry.has_lease();
         let mut held = if was_reserved { Duration::ZERO } else { review_holder(ctx, found, entry) };
+        // The end of a run begins the turn of the first waiter. A lost run has written no end, so a
+        // later occurrence that finds it begins that turn instead of starting.
         if had_lease && held.is_zero() && self.is_undecided(entry) && self.is_behind(entry) {
-            held = TURN; // a lost run has not begun the waiter's turn
+            held = TURN;
         }
         let decision = if let Step::Withdraw { is_late } = step {
             Err(if *is_late { self.decide_late(entry, held) } else { Verdict::Over(None) })
@@ -135,6 +141,8 @@ impl TaskRequest {
                     }
                     _ => false,
                 };
+                // Without a grant, the call writes only what others must see: the end of its
+                // reservation, a reprieve or turn that it has begun, or a new order.
                 let is_prolonged = held > found.content.held;
                 ((was_reserved || is_prolonged || changes_order).then_some(held), verdict)
             }
@@ -152,6 +160,7 @@ impl TaskRequest {
     /// Returns whether the first attempt of this occurrence can still start.
     fn is_undecided(&self, entry: &TaskEntry) -> bool {
         // Only the caller of an expired reservation knows that it has not called the function.
+        // An extra run is not among the undecided times, so its caller alone knows that too.
         let is_own = self.first.is_extra || entry.unconfirmed == Some(self.caller);
         (is_own && self.last_attempt == 0)
             || (!self.first.is_extra && entry.undecided.contains(self.first.scheduled))

@@ -82,6 +82,8 @@ impl Excerpt {
         }
         let access = |key: ClaimKey| {
             let mut row = new_row(self.claims.get(&key).copied().unwrap_or(REMOVED), self.clock);
+            // Only a new claim gets the texts. An existing one may be another node's, and keeps its
+            // own.
             if let Some(name) = names.get(&key).filter(|_| !before.contains_key(&key)) {
                 (row.name, row.holder) = (Arc::clone(name), Arc::clone(holder));
             }

@@ -228,6 +228,7 @@ impl RowRegisters {
         }
     }
 
+    /// Removes the request of a caller. Returns whether one of its writes may still take effect.
     pub(crate) fn cancel(&mut self, key: ClaimKey, caller: u64) -> bool {
         let Some(name) = self.names.get_mut(&key) else { return false };
         let place = name.requests.iter().position(|request| request.operation.caller == caller);
@@ -451,6 +452,7 @@ impl RowRegisters {
                     self.sample.apply(ctx, store, now, Some(known), requests, name.is_unsettled);
                 if draft.write.is_some() {
                     name.is_overtaken = is_free && !name.is_unsettled;
+                    // A wrong guess of a vacant row is no lost conflict, so it causes no notice.
                     let has_lost = tried.is_some_and(|tried| !tried.is_guess);
                     if let Some(row) = known.row.as_ref().filter(|_| has_lost) {
                         let notice =
