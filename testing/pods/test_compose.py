@@ -17,6 +17,8 @@ VARIABLES = (f"SEAFOAM_KEYS={secrets.token_hex(32)}", "POSTGRES_PASSWORD=secret"
 MEMBERS = (
     "import urllib.request as u; print(u.urlopen('http://127.0.0.1:8000/members').read().decode())"
 )
+# The node tells the work to stop only if the database's rejection has not ended it already.
+LOSS_OF_THE_JOB = r'must stop|the lease of the lock "job:billing" has expired'
 FILES = sorted(file.name for file in TOP.glob("examples/deploy/compose*.yaml"))
 
 
@@ -90,7 +92,8 @@ def test_the_tutorial_issues_each_invoice_once(host) -> None:
         host.run("docker", "kill", "--signal=STOP", frozen)
         next_worker(other_than=frozen)
         host.run("docker", "kill", "--signal=CONT", frozen)
-        poll("it has noticed", lambda: "must stop" in host.shell(f"docker logs {frozen} 2>&1"))
+        logs = f"docker logs {frozen} 2>&1"
+        poll("it has noticed", lambda: re.search(LOSS_OF_THE_JOB, host.shell(logs)))
         next_worker()
     numbers = [number for number, _ in issued]
     assert len(numbers) == len(set(numbers))
