@@ -166,8 +166,8 @@ def test_an_outage_of_the_api_server(site, shops) -> None:
     in_each(shops, Shop.await_rollout)
 
 
-@pytest.mark.long
-def test_the_loss_of_a_machine(site, shops) -> None:
+def lose_a_machine(cluster, shops, targets) -> list[Shop]:
+    """Restart the machine with the most jobs of `targets`. Return those whose job was on it."""
     placed = {
         shop.recipe: {pod["metadata"]["name"]: pod["spec"]["nodeName"] for pod in shop.pods()}
         for shop in shops
@@ -179,9 +179,9 @@ def test_the_loss_of_a_machine(site, shops) -> None:
     def is_survivable(node: str) -> bool:
         return all(len(survivors(it, node)) >= (2 if it.recipe == VOTERS else 1) for it in shops)
 
-    holders = [placed[shop.recipe][shop.job_holder()] for shop in shops]
-    nodes = [node for node in site.cluster.nodes if is_survivable(node.name)]
-    lost = max(nodes, key=lambda node: holders.count(node.name))
+    holders = {shop.recipe: placed[shop.recipe][shop.job_holder()] for shop in targets}
+    nodes = [node for node in cluster.nodes if is_survivable(node.name)]
+    lost = max(nodes, key=lambda node: list(holders.values()).count(node.name))
     lost.lose_power()
 
     def endure(shop: Shop) -> None:
@@ -190,8 +190,17 @@ def test_the_loss_of_a_machine(site, shops) -> None:
 
     in_each(shops, endure)
     lost.boot()
-    site.cluster.await_nodes()
+    cluster.await_nodes()
     in_each(shops, Shop.await_rollout)
+    return [shop for shop in targets if holders[shop.recipe] == lost.name]
+
+
+@pytest.mark.long
+def test_the_loss_of_each_machine_that_has_a_job(site, shops) -> None:
+    targets = shops
+    # A job is spared only if its machine has all replicas of a recipe, or two voters.
+    while targets and (hit := lose_a_machine(site.cluster, shops, targets)):
+        targets = [shop for shop in targets if shop not in hit]
 
 
 @pytest.mark.long
