@@ -32,6 +32,9 @@ openssl req -x509 $key -subj /CN=kubernetes -keyout api.key -out api.crt -CA ca.
     -addext basicConstraints=CA:FALSE -addext subjectAltName=IP:{CONTROL_IP}
 openssl genrsa -out accounts.key 2048
 """
+# Linux can divide the processors equally among sessions, and each container has one. In the session
+# of the kubelets and the check, the store of the leases would starve whenever many pods stop.
+OWN_SESSION = "setsid"
 API_SERVER = (
     "kube-apiserver",
     "--etcd-servers=http://127.0.0.1:2379",
@@ -184,7 +187,7 @@ class Cluster:
         """)
         control.write("tokens.csv", f"{self._token},admin,admin,system:masters\n")
         self.write_kubeconfig("kubeconfig", "default")
-        control.start("etcd", "etcd", "--data-dir=etcd", "--unsafe-no-fsync")
+        control.start("etcd", OWN_SESSION, "etcd", "--data-dir=etcd", "--unsafe-no-fsync")
         self.start_api_server()
         self._start_controllers()
 
@@ -219,7 +222,7 @@ class Cluster:
 
     def start_api_server(self) -> None:
         """Start the API server, and wait until it is ready."""
-        self.api_server = self.control.start("kube-apiserver", *API_SERVER)
+        self.api_server = self.control.start("kube-apiserver", OWN_SESSION, *API_SERVER)
         poll("the API server is ready", lambda: self.kubectl("get", "--raw=/readyz"))
 
     def _start_controllers(self) -> None:
