@@ -1,7 +1,6 @@
 # Replicas that can have a leader and jobs, beside three agents that vote:
 #   SEAFOAM_KEYS=$(openssl rand -base64 32) docker compose -f examples/deploy/compose-voters.yaml up
 
-# snippet
 x-cluster: &cluster
   SEAFOAM_DEFAULTS: "0.6"
   SEAFOAM_LISTEN_IP: 0.0.0.0
@@ -30,4 +29,3 @@ services:
   c: { <<: *voter, environment: { <<: *cluster, SEAFOAM_NAME: c }, volumes: ["state-c:/var/lib/seafoam"] }
 
 volumes: { state-a: {}, state-b: {}, state-c: {} } # Compose would read a single letter as a drive of Windows
-# end

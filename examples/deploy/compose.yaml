@@ -1,7 +1,6 @@
 # Three members on one machine:
 #   SEAFOAM_KEYS=$(openssl rand -base64 32) docker compose -f examples/deploy/compose.yaml up
 
-# snippet
 services:
   shop:
     image: shop
@@ -13,4 +12,3 @@ services:
       SEAFOAM_INITIAL_HOSTS: shop # the addresses of all three
       SEAFOAM_KEYS: ${SEAFOAM_KEYS:?is missing, see docs/reference/deployment.md}
     stop_grace_period: 30s
-# end

@@ -1,7 +1,6 @@
 # The rights of deployment.yaml and job.yaml. They have a file of their own because they must outlive the pods:
 # a pod that has lost them cannot release its jobs, locks and maps when it stops.
 
-# snippet
 apiVersion: v1
 kind: ServiceAccount
 metadata: { name: shop }
@@ -17,4 +16,3 @@ kind: RoleBinding
 metadata: { name: shop-leases }
 roleRef: { apiGroup: rbac.authorization.k8s.io, kind: Role, name: shop-leases }
 subjects: [{ kind: ServiceAccount, name: shop }]
-# end
