@@ -75,7 +75,7 @@ impl Slots {
     }
 
     /// Takes a slot. If only `share` file descriptors are available, the limit per address shrinks
-    /// in proportion, except for loopback.
+    /// in proportion, except for loopback, which many nodes of this machine can share.
     fn take_within(self: &Arc<Self>, ip: IpAddr, share: usize) -> Option<Slot> {
         let usable = if ip.is_loopback() { self.most } else { self.most.min(share) };
         let max_per_address = (self.max_per_address * usable).div_ceil(self.most);

@@ -2,7 +2,7 @@
 //! Version 0.2.0 knows only plain permits. These are pure state machines, which the model checker explores.
 //!
 //! The record `leader` states [`JobTerms`] while no plain permit can be valid. Such a record makes a successor
-//! that does not know them wait. `docs/internals/arbiter.md` explains why that is safe.
+//! that does not know them wait. `docs/internals/compatibility.md` explains why that is safe.
 
 use std::time::Duration;
 
@@ -131,7 +131,8 @@ impl Clearance {
         self.until
     }
 
-    /// Handles a read that was sent at `sent`. `terms` is `None` unless the record is reliable.
+    /// Handles a read that was sent at `sent`, and extends the clearance if the record states terms.
+    /// The clearance ends before a plain permit can appear. `terms` is `None` unless the record is reliable.
     pub fn on_read(
         &mut self,
         lease: Duration,

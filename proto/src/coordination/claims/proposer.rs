@@ -322,8 +322,8 @@ impl Proposer {
             }
             Some(_) | None => true,
         };
-        // A keeper without registers ignores their messages. If one stays silent through several
-        // retransmissions, a pull shows its version.
+        // A keeper of a version without registers ignores their messages. If one stays silent
+        // through several retransmissions, its response to a pull shows its version.
         let may_be_outdated = |keeper: &Member| {
             round.resend.interval() > 2 * VOTE_RESEND.interval()
                 && !round.votes.contains_key(&keeper.short_id)

@@ -203,7 +203,8 @@ impl Job {
         for id in response.exited.iter() {
             ctx.note_exit(*id);
         }
-        // A leader without job leases takes a nomination for a tenure, although another node may hold the job.
+        // A leader without job leases mistakes this node's nomination for a tenure, and sends a plain
+        // permit. Another node may hold the lease or the lock, so that permit must not count.
         let is_mistaken = is_nominated && self.tenure.is_none() && !response.needs_lease;
         if is_mistaken {
             self.end_tenure(ctx, out, now);

@@ -203,7 +203,8 @@ impl Group {
         !awaits_ends
     }
 
-    /// Returns whether the application is still handling events, or members lack its responses.
+    /// Returns whether replies are still due or unsent. With `is_urgent`, which means that the node
+    /// leaves the cluster, an application that is still handling events counts too.
     fn is_busy(&self, io: &GroupIo<'_>, is_urgent: bool) -> bool {
         let Some(leaving) = &self.leaving else { return true };
         let is_reading = self.inbox.reads > 0 && io.now < leaving.progress_at + READ_PATIENCE;
