@@ -304,7 +304,7 @@ async def test_a_second_cancellation_interrupts_the_cleanup_but_still_waits_for_
                 await asyncio.Event().wait()
             seen.append(run.held())
 
-    async with joined(1, **LONG_LEASE) as (cluster,):
+    async with joined(1, defaults="0.6", **LONG_LEASE) as (cluster,):
         task = asyncio.create_task(cluster.run_task("report", None, work))
         for event in began, cleans:
             await event.wait()
