@@ -68,6 +68,8 @@ pub struct Policy {
     pub hear_members_first: bool,
     /// A node decides no claims while only suspended processes of its machine store them.
     pub await_suspended_keepers: bool,
+    /// A voter whose exit ends the majority waits until the maps are released, as it does for locks.
+    pub stay_for_maps: bool,
     /// The leader of a datacenter needs only a majority of that datacenter's voters, not the cluster's quorum.
     pub elect_within_datacenter: bool,
 }
@@ -125,6 +127,7 @@ impl Policy {
             fail_sends_without_name: since_0_6,
             hear_members_first: since_0_6,
             await_suspended_keepers: since_0_6,
+            stay_for_maps: since_0_6,
             elect_within_datacenter: since_0_6,
         }
     }
@@ -286,6 +289,7 @@ const CHANGES_OF_0_6: &[&str] = &[
     "`seafoam once` starts a member if no node responds at SEAFOAM_ADMIN_ADDRESS",
     "broadcasts and messages to groups fail with `conflict` while the node waits for its name",
     "new processes with `wait_for_name` look for running members for up to 1 s before they meet each other",
+    "a voter whose exit ends the majority waits until the maps are released",
     "without an arbiter or voters, claims, tasks and locks wait for suspended processes of this machine",
 ];
 

@@ -25,7 +25,12 @@ pub struct Shared {
 impl Shared {
     /// Node 0 is the primary.
     pub fn new(config: Config, count: usize, options: MapOptions) -> Self {
-        let world = running(config, count);
+        Self::in_world(running(config, count), options)
+    }
+
+    /// Opens a map in each node of a running cluster.
+    pub fn in_world(world: World, options: MapOptions) -> Self {
+        let count = world.nodes();
         let mut map = Self { world, options, id: None, last_ticket: 0, results: BTreeMap::new() };
         for node in 0..count {
             map.open(node, options).unwrap();

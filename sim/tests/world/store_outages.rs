@@ -2,12 +2,14 @@
 
 use std::time::Duration;
 
+use seafoam_proto::api::map::MapOptions;
 use seafoam_proto::api::task::TaskOptions;
 use seafoam_proto::unstable::{EngineExt, HoldKey, RunStatus, WorkState};
 use seafoam_proto::{Config, Result};
 use seafoam_sim::World;
 
 use crate::arbiter::{JOB, LEASE, has_worker, start, term_of_job, time_until, worker};
+use crate::map_calls::Shared;
 use crate::steps::Steps;
 use crate::support::{listing, millis, seconds};
 use crate::task_calls::{self, Call, leased, running, timed, voters};
@@ -299,6 +301,29 @@ fn voters_that_stop_with_the_whole_cluster_record_the_end_of_its_work() {
         world.run(seconds(5));
         assert_eq!(Call::report(world, 3, scheduled, retried).run(world), Ok(None));
         Call::lock(world, 3, "timed", timed()).held(world);
+    }
+}
+
+#[test]
+fn voters_that_stop_before_the_primary_of_a_map_let_it_release_the_map() {
+    for (members, gap) in [(3, millis(0)), (3, millis(500)), (4, millis(500))] {
+        let mut world = World::new(1, voters().defaults("0.6"));
+        world.uses_holds = true;
+        world.give_disks();
+        world.start_many(members);
+        world.run(seconds(20));
+        let map = &mut Shared::in_world(world, MapOptions::default());
+        assert_eq!(map.count(0), Ok(1));
+        for node in [1, 2, 0, 3].into_iter().filter(|node| *node < members) {
+            map.world.shut_down(node);
+            run_with_exits(&mut map.world, gap);
+        }
+        run_with_exits(&mut map.world, seconds(3));
+        assert!((0..3).all(|voter| map.world.engine(voter).is_none()), "{members}, {gap:?}");
+        // Voter 2 stays down, because new processes at all addresses would prove the exit of the copies.
+        (0..2).for_each(|voter| map.world.restart(voter, &[0, 1, 2]));
+        map.open(0, map.options).unwrap();
+        assert!(map.ready(0).unwrap() < seconds(15), "{members} members, {gap:?}");
     }
 }
 

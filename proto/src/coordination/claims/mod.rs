@@ -33,7 +33,7 @@ use std::time::Duration;
 
 use crate::api::error::Result;
 use crate::context::Context;
-use crate::coordination::tasks::encoding::active_holder_of;
+use crate::coordination::tasks::encoding::{active_holder_of, primary_of};
 use crate::coordination::tasks::registers::{
     Finding, Inspection, Inventory, Registers, Request, Response,
 };
@@ -407,11 +407,16 @@ impl Claims {
         voters.includes_self && voters.names.len() > voters.majority() && self.table().has_disk()
     }
 
-    /// Returns whether a healthy member has a run or lock whose end this keeper has not stored.
+    /// Returns whether a healthy member has a run, a lock or a map whose end this keeper has not stored.
     pub(crate) fn has_active_holder(&self, ctx: &Context, now: Time) -> bool {
+        // A map that its primary cannot release stays unavailable for its lease after a restart.
+        let holder = |value: &[u8]| {
+            active_holder_of(value)
+                .or_else(|| primary_of(value).filter(|_| ctx.policy.stay_for_maps))
+        };
         let rows = self.table().registers.rows_from(now, ClaimKey::default());
         rows.filter(|row| !row.state.content.held.is_zero())
-            .filter_map(|row| active_holder_of(&row.state.content.value))
+            .filter_map(|row| holder(&row.state.content.value))
             .any(|caller| ctx.is_healthy(caller as u32))
     }
 

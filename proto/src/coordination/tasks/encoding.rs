@@ -47,6 +47,11 @@ pub(crate) fn active_holder_of(value: &[u8]) -> Option<u64> {
     TaskEntry::decode(value).ok().filter(TaskEntry::has_lease).map(|task| task.holder)
 }
 
+/// Returns the short id of a map's primary, or 0 if it has released the map.
+pub(crate) fn primary_of(value: &[u8]) -> Option<u64> {
+    holder_of(value).filter(|_| value.first() == Some(&MAP))
+}
+
 /// Returns the last token of a task or lock.
 pub(crate) fn token_of(value: &[u8]) -> Option<u64> {
     take_head(*value.first()?, value).ok()?.map(|(_, token, _)| token)
