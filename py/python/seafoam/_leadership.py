@@ -11,13 +11,13 @@ from seafoam._errors import LeadershipLost, SeafoamTimeoutError
 from seafoam._forked import left_to_parent
 from seafoam._loop import result
 from seafoam._loss_watch import LossWatch
-from seafoam._tenure import BaseTenure, role_of
+from seafoam._tenure import Standing, role_of
 
 if TYPE_CHECKING:
     from seafoam._native import ClusterBase, Pending
 
 
-class Tenure(BaseTenure):
+class Tenure(Standing):
     """A tenure: one period of leadership of this node, with one term. For asyncio."""
 
     async def wait_lost(self) -> None:

@@ -30,7 +30,7 @@ def wait_for_lease(role: ClusterBase | NativeJob, timeout: float | None) -> Leas
             remaining = max(0.0, timeout - (time.monotonic() - began))
 
 
-class BaseTenure:
+class Standing:
     """A tenure: one period of leadership of this node, with one term."""
 
     def __init__(self, role: ClusterBase | NativeJob, lease: Lease, job: str | None = None) -> None:

@@ -42,7 +42,7 @@ from seafoam._native import (
 from seafoam._options import LiveSetters
 from seafoam._runs import Overlap, timestamp
 from seafoam._runs_blocking import Run, Worker
-from seafoam._tenure import BaseTenure, role_of, wait_for_lease
+from seafoam._tenure import Standing, role_of, wait_for_lease
 from seafoam._words import NodeStatus
 
 if TYPE_CHECKING:
@@ -775,7 +775,7 @@ class Cluster(OwnLogger, LiveSetters):
     # End of methods as for asyncio.
 
 
-class Tenure(BaseTenure):
+class Tenure(Standing):
     """A tenure: one period of leadership of this node, with one term. For threads."""
 
     def wait_lost(self, timeout: Duration | None = None) -> bool:
