@@ -150,6 +150,19 @@ def test_a_rollout_continues_while_too_few_voters_run_for_a_quorum(voters: Voter
     assert voters.get("b", "/readyz?voting=true")[0] == 503
 
 
+def test_a_rollout_continues_past_members_whose_list_does_not_name_them(voters: Voters) -> None:
+    seeds = {"initial_hosts": [voters.entry("c").partition("=")[2]]}
+    for name in "ab":
+        voters.start(name, "de", **seeds)
+    voters.start("c", "abc")
+    until(
+        "c sees the other list",
+        lambda: "seafoam_voter_list_differs{" in voters.get("c", "/metrics")[1],
+    )
+    until("c is ready", lambda: rollout_status(voters, "c") == 200)
+    assert voters.get("c", "/readyz?voting=true")[0] == 503
+
+
 # Safety test: never retried.
 def test_a_rollout_waits_for_a_voter_that_misses_the_quorum(voters: Voters) -> None:
     def key_file(name: str) -> str:

@@ -159,7 +159,16 @@ fn may_have_quorum(cluster: &Cluster, report: &VoterReport, own: &VoterStatus) -
         }
         // A voter with another list or other settings may be voting with those that share them.
         let differs = matches!(voter.state, VoteState::OtherList | VoteState::OtherSettings);
-        differs || voter.state.can_vote() || voter.state.is_temporary()
+        if differs {
+            return !is_missing_from_own_list(report, voter);
+        }
+        voter.state.can_vote() || voter.state.is_temporary()
     };
     Ok(report.voters.iter().filter(may_vote).count() >= report.needed)
+}
+
+/// Returns whether a member has a voter list that does not name it, so that it does not vote.
+fn is_missing_from_own_list(report: &VoterReport, voter: &VoterStatus) -> bool {
+    let mut lists = report.other_lists.iter();
+    lists.any(|list| list.members.contains(&voter.name) && !list.names.contains(&voter.name))
 }
