@@ -10,4 +10,5 @@ COPY examples/python/fastapi_app.py .
 RUN install -d -o 65534 /var/lib/seafoam
 USER 65534
 # An empty host means all addresses, IPv4 and IPv6.
-CMD ["uvicorn", "fastapi_app:app", "--host", "", "--port", "8000"]
+CMD ["uvicorn", "fastapi_app:app", "--host", "", "--port", "8000", \
+    "--timeout-graceful-shutdown", "5"]

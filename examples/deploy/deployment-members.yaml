@@ -23,6 +23,7 @@ spec:
     spec:
       automountServiceAccountToken: false
       terminationGracePeriodSeconds: 30 # up to 20 s for the work to stop, and 5 s to leave
+      shareProcessNamespace: true # as process 1, Python would ignore a SIGTERM during its start
       securityContext:
         runAsNonRoot: true
         runAsUser: 65534

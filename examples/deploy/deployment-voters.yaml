@@ -13,6 +13,7 @@ spec:
     spec:
       automountServiceAccountToken: false
       terminationGracePeriodSeconds: 30 # up to 20 s for the work to stop, and 5 s to leave
+      shareProcessNamespace: true # as process 1, Python would ignore a SIGTERM during its start
       securityContext:
         runAsNonRoot: true
         runAsUser: 65534
@@ -46,7 +47,7 @@ apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata: { name: shop }
 spec:
-  maxUnavailable: 1 # draining a machine leaves a replica that has the maps
+  maxUnavailable: 1 # with two or more replicas, draining a machine keeps the maps
   unhealthyPodEvictionPolicy: AlwaysAllow
   selector:
     matchLabels: { app: shop }

@@ -34,6 +34,7 @@ spec:
         app: shop
     spec:
       terminationGracePeriodSeconds: 30 # up to 20 s for the work to stop, and 5 s to leave
+      shareProcessNamespace: true # as process 1, Python would ignore a SIGTERM during its start
       enableServiceLinks: false # no SEAFOAM_... variables for a service that has this name
       automountServiceAccountToken: false
       securityContext:

@@ -278,9 +278,11 @@ class Cluster:
         """Run kubectl as the administrator."""
         return self.control.run("kubectl", *words, stdin=stdin, within_s=PATIENCE_S)
 
-    def send_signal(self, namespace: str, target: str, name: str) -> None:
-        """Send a signal to process 1 of a pod."""
-        send = f"kubectl --namespace={namespace} exec {target} -- sh -c 'kill -{name} 1'"
+    def send_signal(self, namespace: str, target: str, name: str, process: int = 1) -> None:
+        """Send a signal to a process of a pod, by its id in that pod."""
+        send = (
+            f"kubectl --namespace={namespace} exec {target} -- sh -c 'kill -s {name} -- {process}'"
+        )
         # The exit of the container can kill the shell.
         self.control.shell(f"{send} || test $? = 137")
 

@@ -107,7 +107,8 @@ class Shop:
 
     def crash(self, pod: str) -> None:
         """Make the process of a pod exit without leaving."""
-        self.cluster.send_signal(self.recipe.name, pod, "USR1")
+        # All processes of the pod but the first, which the application must not be.
+        self.cluster.send_signal(self.recipe.name, pod, "USR1", process=-1)
 
     def crash_and_await_restart(self, pod: str) -> None:
         """Crash the process of a pod, and wait until the next one has started."""

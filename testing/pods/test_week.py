@@ -33,8 +33,10 @@ def test_the_commands_of_the_manual_start_a_cluster(shops) -> None:
 
 def test_a_rollout(shops) -> None:
     def step(shop: Shop) -> None:
+        began = time.time()
         shop.kubectl("rollout", "restart", shop.recipe.workload)
         shop.await_rollout()
+        until("all have left", lambda: len(shop.history.since(began, "left")) == REPLICAS, 30)
 
     in_each(shops, step)
 
@@ -201,6 +203,8 @@ def test_the_loss_of_each_machine_that_has_a_job(site, shops) -> None:
     # A job is spared only if its machine has all replicas of a recipe, or two voters.
     while targets and (hit := lose_a_machine(site.cluster, shops, targets)):
         targets = [shop for shop in targets if shop not in hit]
+    if len(targets) == len(shops):
+        pytest.skip("each job runs on a machine whose loss a recipe cannot survive")
 
 
 @pytest.mark.long
