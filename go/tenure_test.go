@@ -13,12 +13,12 @@ import (
 	"seafoam.internal/seafoam"
 )
 
-// voters starts so many lighthouses, which all stand, with leases of a second.
+// voters starts count voters, which are all candidates, with the default lease of 3 s.
 func voters(t *testing.T, count int) []*seafoam.Cluster {
 	t.Helper()
 	list := []string{"a=127.0.0.1:1", "b=127.0.0.1:2", "c=127.0.0.1:3"}[:count]
 	names := []string{"a", "b", "c"}[:count]
-	return startEach(t, names, seafoam.WithLighthouses(list...), seafoam.WithLeaderLeaseMillis(1000))
+	return startEach(t, names, seafoam.WithLighthouses(list...), seafoam.WithLeaderLeaseMillis(3000))
 }
 
 // ended waits for the end of a tenure's context, and checks its cause.
@@ -119,7 +119,7 @@ func TestATenureEndsWithItsLeaseIfNoLighthouseAnswers(t *testing.T) {
 			}
 		}
 		// Every successful renewal began before now, so no lease outlasts this sleep.
-		time.Sleep(time.Second)
+		time.Sleep(3 * time.Second)
 		if tenure.IsHeld() {
 			t.Error("the tenure has outlasted its lease")
 		}

@@ -23,7 +23,7 @@ from harness import Process, is_running, until
 from rig.relay import IP, Relay
 
 HOSTS = ("a", "b", "c")
-LEASE_MILLIS = 1500
+LEASE_MILLIS = 3000  # the default
 SECOND = 1_000_000_000
 WORKER = Path(__file__).with_name("worker.py")
 
@@ -46,6 +46,7 @@ class Hosts:
     relay: Relay
     options: tuple[str, ...]
     job: str | None = None
+    lease_millis: int = LEASE_MILLIS
     processes: dict[str, Process] = field(default_factory=dict)
     _open: contextlib.ExitStack = field(default_factory=contextlib.ExitStack)
 
@@ -73,7 +74,7 @@ class Hosts:
             f"--listen-port={self.relay.listening[host][1]}",
             f"--advertise-address={advertised[host]}",
             f"--lighthouses={voters}",
-            f"--leader-lease-millis={LEASE_MILLIS}",
+            f"--leader-lease-millis={self.lease_millis}",
             f"--state-dir={self.folder / host}",
             f"--admin-address={self.endpoint(host)}",
             *([f"--job={self.job}"] if self.job else []),
@@ -199,10 +200,12 @@ def repair(hosts: Hosts, leader: str) -> None:
 
 
 @contextlib.contextmanager
-def hosts(folder: Path, *options: str, job: str | None = None) -> Iterator[Hosts]:
+def hosts(
+    folder: Path, *options: str, job: str | None = None, lease_millis: int = LEASE_MILLIS
+) -> Iterator[Hosts]:
     """Run three hosts, and check at the end that no two commands ran at once."""
     with relay(HOSTS) as network:
-        made = Hosts(folder, network, options, job)
+        made = Hosts(folder, network, options, job, lease_millis)
         try:
             for host in HOSTS:
                 made.start(host)

@@ -170,7 +170,6 @@ def replicas(
         "SEAFOAM_CLUSTER_NAME": f"replicas-{uuid.uuid4()}",
         "SEAFOAM_LISTEN_IP": "127.0.0.1",
         "SEAFOAM_LISTEN_PORT": "0",
-        "SEAFOAM_LEADER_LEASE_MILLIS": "1500",
     }
     return _running(Machine(directory, {**own, **variables}))
 

@@ -49,7 +49,7 @@ def _soak(folder: Path, minutes: float, chance: random.Random, job: str | None) 
     harms = [harm for harm in HARMS if not job or harm is not resigned]
     waits, gaps = defaultdict[str, list[float]](list), defaultdict[str, list[float]](list)
     deadline = time.monotonic() + minutes * 60
-    with hosts(folder, "--stubborn", "--scatter", job=job) as made:
+    with hosts(folder, "--stubborn", "--scatter", job=job, lease_millis=1500) as made:
         span = made.after(0)
         while time.monotonic() < deadline:
             harm, harmed, at = chance.choice(harms), span, time.monotonic_ns()

@@ -23,7 +23,7 @@ ADMIN = f"unix:/tmp/seafoam-cli-{os.getpid()}"
 CONFIG = f"""
 listen_port = {PORT}
 lighthouses = ["a=127.0.0.1:{PORT}"]
-leader_lease_millis = 500
+leader_lease_millis = 6000
 leader_priority = 1
 max_broadcast_bytes = 300
 name = "other"
@@ -65,7 +65,7 @@ def agents(folder: Path) -> Iterator[dict[str, Process]]:
         )
         second = running(
             *("agent", "--name=b", "--listen-port=0", f"--lighthouses=a=127.0.0.1:{PORT}"),
-            *(f"--admin-address={ADMIN}-b", "--leader-lease-millis=500"),
+            *(f"--admin-address={ADMIN}-b", "--leader-lease-millis=6000"),
             log=folder / "b.log",
         )
         with first as a, second as b:
@@ -196,7 +196,7 @@ def test_reload_and_programs_on_events(agents: dict[str, Process], folder: Path)
     log = folder / "a.log"
     file = folder / "a.toml"
     answer("tags", "drain=true")
-    file.write_text(CONFIG.replace("north", "south").replace("= 500", "= 700"))
+    file.write_text(CONFIG.replace("north", "south").replace("millis = 6000", "millis = 7000"))
     agents["a"].send_signal(signal.SIGHUP)
     until(
         "a reload",

@@ -132,7 +132,7 @@ def test_trouble_with_the_arbiter_fails_the_status_but_no_probe(made: Agents) ->
 @pytest.mark.parametrize("command", [["lead"], ["once", "name"]])
 def test_commands_inherit_no_secrets(command: list[str]) -> None:
     env = environment(SEAFOAM_KEYS=KEY, SEAFOAM_ARBITER="in-process")
-    words = (*command, "--defaults=0.3", "--listen-port=0", "--leader-lease-millis=1000")
+    words = (*command, "--defaults=0.3", "--listen-port=0")
     code, out, errors = run(*words, "--", "sh", "-c", 'env; exec "$0" agent', str(PROGRAM), env=env)
     assert (code, KEY in out, "is set but empty" in errors) == (2, False, True), errors
     assert KEY in run(*words, "--pass-keys", "--", "env", env=env)[1]

@@ -83,7 +83,6 @@ def open_shop(directory: Path, *options: str, **variables: str) -> Iterator[Shop
         "SEAFOAM_CLUSTER_NAME": f"shop-{uuid.uuid4()}",
         "SEAFOAM_LIGHTHOUSES": f"agent=127.0.0.1:{port}",
         "SEAFOAM_LISTEN_IP": "127.0.0.1",
-        "SEAFOAM_LEADER_LEASE_MILLIS": "1500",
         "REPAIRED": str(directory / "repaired"),
     }
     words = ("agent", "--name=agent", f"--listen-port={port}", f"--admin-address={admin}", *options)

@@ -48,7 +48,7 @@ def test_a_command_can_finish_when_its_host_stops(tmp_path: Path) -> None:
         os.kill(guard, signal.SIGKILL)
 
 
-def only_voter(lease_millis: int = 2000) -> tuple[str, ...]:
+def only_voter(lease_millis: int = 3000) -> tuple[str, ...]:
     """Return the command line of a host that is the only voter."""
     port = free_port()
     voters = f"--lighthouses=127.0.0.1:{port}"
@@ -168,9 +168,7 @@ def test_the_timeout_counts_again_after_a_loss_of_the_lead(tmp_path: Path) -> No
 
 @pytest.mark.slow
 def test_a_job_lease_causes_no_warning_about_its_permit() -> None:
-    code, _, errors = run(
-        *only_voter(lease_millis=3000), "--job-leases=true", "--job=mailer", "--", "true"
-    )
+    code, _, errors = run(*only_voter(), "--job-leases=true", "--job=mailer", "--", "true")
     assert (code, "the permit for the job" in errors) == (0, False), errors
 
 

@@ -72,7 +72,7 @@ def voters(made: Agents) -> Voters:
 # Safety test: never retried.
 def test_a_voter_is_replaced_through_a_member_that_does_not_lead(voters: Voters) -> None:
     for name in "abcd":
-        voters.start(name, "abc", leader_eligible=name == "b")
+        voters.start(name, "abc", leader_eligible=name == "b", leader_lease_millis=3000)
     voters.wait_until_ok("a", 4)
 
     def ask(*words: str) -> tuple[int, str, str]:

@@ -87,7 +87,7 @@ def test_a_role_that_cannot_create_the_table_is_told_the_statements(postgres: Po
 
 
 def test_status_and_doctor_show_an_outage_and_its_end(postgres: Postgres, made: Agents) -> None:
-    variables = settings(postgres.url(), SEAFOAM_LEADER_LEASE_MILLIS="1000")
+    variables = settings(postgres.url())
     made.start("north", **variables)
     until("it leads", lambda: made.ask("status")[0] == 0)
     until("the store responds", lambda: "no failure of the arbiter" in made.ask("doctor")[1])

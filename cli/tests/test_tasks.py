@@ -103,7 +103,6 @@ def test_a_lock_is_listed_and_taken_from_its_holder(arbiter: str | None) -> None
         multicast_enabled=False,
         admin_address=address,
         arbiter=arbiter,
-        leader_lease_millis=2000,
     ) as cluster:
         assert run("locks", "--release", name, env=env)[:2] == (1, "not held\n")
         with pytest.raises(LockLost) as lost, cluster.lock(name, at_most=3600) as lock:

@@ -23,7 +23,7 @@ static std::vector<Cluster> lighthouses(const std::string& group, std::size_t co
     const std::string seed(i == 0 ? "" : clusters[0].local_node().address());
     Config each = config(group, names.substr(i, 1), seed);
     each.set("lighthouses", list);
-    clusters.emplace_back(each.leader_lease_millis(count == 1 ? 1000 : 3000));
+    clusters.emplace_back(each.leader_lease_millis(3000));
   }
   return clusters;
 }

@@ -254,7 +254,7 @@ func TestTheLeaderHasItsRank(t *testing.T) {
 	fresh(t)
 	t.Setenv(engine.EnvName, "voter")
 	t.Setenv(engine.EnvLighthouses, "voter=127.0.0.1")
-	t.Setenv(engine.EnvLeaderLeaseMillis, "500")
+	t.Setenv(engine.EnvLeaderLeaseMillis, "3000")
 	self, _ := begin(t)
 	for event := range seafoam.Cluster().Events(soon(t), engine.Initial(), engine.OnlyKinds(engine.KindLeader)) {
 		if event, ok := event.(*engine.LeaderEvent); ok && event.Leader != nil {

@@ -9,6 +9,7 @@ import {
   first,
   joined,
   LONG,
+  LONG_LEASE,
   nameOf,
   newcomer,
   slow,
@@ -137,10 +138,8 @@ test('a newcomer has the state when it is ready, and work is divided', async (t)
   await within('the end of both', Promise.all(servers))
 })
 
-testWithNode('a member gets a number for each key of exclusive work', async (before, t) => {
-  const { address, port } = before.localNode()
-  await before.close()
-  const [one] = await cluster(t, 1, { lighthouses: [address], listenPort: port, leaderLeaseMillis: 500 })
+test('a member gets a number for each key of exclusive work', async (t) => {
+  const [one] = await cluster(t, 1, LONG_LEASE)
   const group = one.group('jobs')
   group.shareExclusively(['a', 'b'])
   const work = await first(group, 'the work', (event) => event.type === 'work')

@@ -11,7 +11,7 @@ import { addressOf, cluster, freshName, LONG_LEASE, local, until, within } from 
 
 // Nobody listens at these ports: the nodes find each other by their seed.
 const names = ['a', 'b', 'c']
-const LEASE_MILLIS = 1000
+const LEASE_MILLIS = 3000
 
 /** Starts `count` lighthouses, which are all candidates. */
 async function voters(t, count, leaderLeaseMillis = LEASE_MILLIS) {

@@ -35,7 +35,10 @@ ENDLESS_MILLIS = 600_000
 new_loop: Callable[[], asyncio.AbstractEventLoop] | None = None
 
 # Nobody listens at this port: n0 is the only voter.
-VOTER: dict[str, Any] = {"lighthouses": "n0=127.0.0.1:1", "leader_lease_millis": 500}
+VOTER: dict[str, Any] = {"lighthouses": "n0=127.0.0.1:1"}
+
+# For a quick first election, in a test that also passes if a stall ends a tenure.
+QUICK_VOTER: dict[str, Any] = {**VOTER, "leader_lease_millis": 500}
 
 # No stall ends a tenure. The kernel lock decides, because voters wait a lease before they elect.
 LONG_LEASE: dict[str, Any] = {"arbiter": "none", "leader_lease_millis": ENDLESS_MILLIS}

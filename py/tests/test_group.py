@@ -10,6 +10,7 @@ import pytest
 import seafoam
 from seafoam import ErrorCode, blocking
 from support import (
+    LONG_LEASE,
     SECONDS,
     fails,
     groups,
@@ -23,8 +24,6 @@ from support import (
     run,
     until_true,
 )
-
-from harness import free_port
 
 
 # Safety test: never retried.
@@ -120,17 +119,10 @@ def test_a_group_can_be_joined_again_after_its_block(cluster: blocking.Cluster) 
 # Safety test: never retried.
 @in_loop
 async def test_serve_gives_a_key_to_at_most_one_member() -> None:
-    port = free_port()
-    config = own(
-        lighthouses=f"127.0.0.1:{port}", initial_hosts=f"127.0.0.1:{port}", leader_lease_millis=500
-    )
     keys = [f"account {number}" for number in range(30)]
 
-    async with (
-        seafoam.Cluster(**config | {"listen_port": port}) as one,
-        seafoam.Cluster(**config) as two,
-    ):
-        members = [cluster.group("accounts") for cluster in (one, two)]
+    async with joined(2, **LONG_LEASE) as clusters:
+        members = [cluster.group("accounts") for cluster in clusters]
         held = [dict[str, int](), dict[str, int]()]
 
         def work(index: int, added: list[str], removed: list[str]) -> None:

@@ -10,7 +10,7 @@ import math
 import pytest
 import seafoam
 from seafoam import blocking
-from support import LONG_LEASE, SECONDS, VOTER, in_loop, joined, own
+from support import LONG_LEASE, QUICK_VOTER, SECONDS, in_loop, joined, own
 
 
 @in_loop
@@ -36,7 +36,7 @@ async def test_the_block_of_a_job_resigns_and_is_cancelled_with_its_tenure() -> 
 
 
 def test_jobs_and_claims_check_their_arguments() -> None:
-    with blocking.Cluster(name="n0", **own(**VOTER)) as cluster:
+    with blocking.Cluster(name="n0", **own(**QUICK_VOTER)) as cluster:
         with pytest.raises(TimeoutError, match="get the job mailer"):
             cluster.leadership(job="mailer", timeout=0).__enter__()
         for call in (cluster.is_leader, cluster.lease):

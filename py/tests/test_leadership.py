@@ -19,6 +19,7 @@ from seafoam import ErrorCode, LeadershipLost, blocking
 from support import (
     ENDLESS_MILLIS,
     LONG_LEASE,
+    QUICK_VOTER,
     SECONDS,
     VOTER,
     fails,
@@ -33,7 +34,7 @@ from support import (
 
 # Nobody listens at these ports: the nodes find each other by their seed.
 LISTED = ["n0=127.0.0.1:1", "n1=127.0.0.1:2", "n2=127.0.0.1:3"]
-THREE: dict[str, Any] = {"lighthouses": LISTED, "leader_lease_millis": 1000}
+THREE: dict[str, Any] = {"lighthouses": LISTED, "leader_lease_millis": 3000}
 # Every successful renewal began before the lighthouses closed, so no lease outlasts this time.
 LEASE_SECONDS = THREE["leader_lease_millis"] / 1000
 
@@ -302,4 +303,4 @@ def test_a_process_that_was_paused_beyond_its_lease_sees_the_tenure_end() -> Non
                     assert tenure.held()
                 stopper.wait()
     """
-    assert output_of(source, json.dumps({**own(name="n0"), **VOTER})) == ""
+    assert output_of(source, json.dumps({**own(name="n0"), **QUICK_VOTER})) == ""

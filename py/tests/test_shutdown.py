@@ -152,7 +152,7 @@ raise RuntimeError("intended")
 # Safety test: never retried.
 @pytest.mark.parametrize(
     "decider",
-    [{"arbiter": "in-process"}, {**VOTER, "leader_lease_millis": 2000}, {"arbiter": "none"}],
+    [{"arbiter": "in-process"}, VOTER, {"arbiter": "none"}],
     ids=["arbiter", "voter", "machine"],
 )
 @pytest.mark.slow

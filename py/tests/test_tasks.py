@@ -18,13 +18,22 @@ from typing import Any
 import pytest
 import seafoam
 from seafoam import blocking
-from support import SECONDS, fails, in_loop, joined, joined_blocking, own, run, until, until_true
+from support import (
+    SECONDS,
+    VOTER,
+    fails,
+    in_loop,
+    joined,
+    joined_blocking,
+    own,
+    run,
+    until,
+    until_true,
+)
 
 from harness import Process
 
-# Nobody listens at this port: the first node is the only voter.
-VOTER: dict[str, Any] = {"lighthouses": "n0=127.0.0.1:1", "leader_lease_millis": 2000}
-ARBITER: dict[str, Any] = {"arbiter": "in-process", "leader_lease_millis": 2000}
+ARBITER: dict[str, Any] = {"arbiter": "in-process"}
 DECIDERS = pytest.mark.parametrize("config", [VOTER, ARBITER, {}], ids=["voter", "arbiter", "none"])
 
 

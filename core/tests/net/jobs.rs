@@ -175,7 +175,7 @@ fn a_leave_waits_for_the_lost_callback() {
 
 #[test]
 fn a_leave_does_not_wait_for_work_that_cannot_be_running() {
-    let (_voter, node) = pair();
+    let (_voter, node) = pair_with_lease(3000);
     let group = node.group("feeds").unwrap();
     group.share_exclusively(["feed"], 1).unwrap();
     while !matches!(*group.events().next_timeout(LONG).unwrap().unwrap(), GroupEvent::Work { .. }) {

@@ -102,7 +102,7 @@ fn a_leader_without_a_waiting_program_hands_over_to_a_node_with_one() {
 
 #[test]
 fn two_tenures_never_overlap() {
-    let nodes = fleet(3);
+    let nodes = fleet_with_lease(3, LONG_LEASE_MILLIS);
     let inside = Arc::new(AtomicUsize::new(0));
     let stop = Arc::new(AtomicBool::new(false));
     let turns = Arc::new(AtomicUsize::new(0));

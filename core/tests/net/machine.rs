@@ -151,7 +151,7 @@ fn the_term_is_stored_in_the_state_dir() {
 #[test]
 fn a_node_that_closes_during_its_work_keeps_the_lock_for_the_rest_of_its_lease() {
     let name = cluster_name();
-    let [first, next] = [(); 2].map(|()| start(config(&name).leader_lease_millis(1500)));
+    let [first, next] = [(); 2].map(|()| start(config(&name).leader_lease_millis(3000)));
     elected(&first, 0);
     let began = Instant::now();
     let remaining = first.lease().unwrap().expect("a lease").remaining_millis;

@@ -39,7 +39,7 @@ class LeadershipTest extends Support {
     var a = startLeader();
     a.readyValid(1, PATIENCE);
     var term = a.leadership(PATIENCE).term();
-    var b = start(config("b").lighthouses("a=127.0.0.1:1").leaderLeaseMillis(1000));
+    var b = start(config("b").lighthouses("a=127.0.0.1:1").leaderLeaseMillis(3000));
     b.readyValidAsync(2, PATIENCE).get();
     assertFails(ErrorCode.NOT_LEADER, b::resign);
     var events = a.events(EventKind.LEADER);
@@ -97,7 +97,7 @@ class LeadershipTest extends Support {
   @Test
   void closeHandsAJobOverAfterItsWorkHasStopped() throws Exception {
     var a = startLeader();
-    var b = start(config("b").lighthouses("a=127.0.0.1:1").leaderLeaseMillis(1000));
+    var b = start(config("b").lighthouses("a=127.0.0.1:1").leaderLeaseMillis(3000));
     var seen = new LinkedBlockingQueue<String>();
     slowWork(b.job("mailer"), seen, new CountDownLatch(0));
     var successor = a.job("mailer").leadershipAsync().thenRun(() -> seen.add("successor"));

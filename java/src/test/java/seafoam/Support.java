@@ -64,7 +64,7 @@ abstract class Support {
 
   /** Starts the only lighthouse of a cluster. */
   Cluster startLeader() throws InterruptedException {
-    return start(config("a").lighthouses("a=127.0.0.1:1").leaderLeaseMillis(1000));
+    return start(config("a").lighthouses("a=127.0.0.1:1").leaderLeaseMillis(3000));
   }
 
   static byte[] bytes(String text) {
