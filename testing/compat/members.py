@@ -19,7 +19,7 @@ T = TypeVar("T")
 
 SECONDS = 30.0
 # A condition is checked this often at least, and at each event.
-LOOK = 0.05
+CHECK_INTERVAL = 0.05
 KEYS = (
     "c2VhZm9hbSBzZWFmb2FtIHNlYWZvYW0gc2VhZm9hbS4=",
     "Zm9hbSBzZWEgZm9hbSBzZWEgZm9hbSBzZWEgZm9hbS4=",
@@ -143,14 +143,14 @@ class Fleet:
                 last = "\n".join(f"{line.member}: {line.kind} {line.words}" for line in self.tail())
                 raise AssertionError(f"within {seconds:.0f} s not: {what}\n{last}")
             with contextlib.suppress(queue.Empty):
-                self.history.append(self._lines.get(timeout=LOOK))
+                self.history.append(self._lines.get(timeout=CHECK_INTERVAL))
 
     def watch(self, seconds: float) -> list[Line]:
         """Return what is reported in a span of time, to see that something does not happen."""
         begin, deadline = len(self.history), time.monotonic() + seconds
         while time.monotonic() < deadline:
             with contextlib.suppress(queue.Empty):
-                self.history.append(self._lines.get(timeout=LOOK))
+                self.history.append(self._lines.get(timeout=CHECK_INTERVAL))
         return self.history[begin:]
 
     def tail(self) -> list[Line]:

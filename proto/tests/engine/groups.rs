@@ -10,7 +10,7 @@ pub fn chat() -> (Bench, u64) {
     chat_with("chat")
 }
 
-/// The same with a member that publishes these entries of its groups.
+/// Returns a bench and the group's id, with a member that publishes these entries of its groups.
 pub fn chat_with(entries: &str) -> (Bench, u64) {
     chat_at(crate::support::PEER, entries)
 }

@@ -41,7 +41,7 @@ use story::Story;
 
 /// Maximum time between two checks of a condition. Some state changes without an event: a lease,
 /// for example, expires by the node's clock alone.
-const LOOK: Duration = Duration::from_millis(10);
+const CHECK_INTERVAL: Duration = Duration::from_millis(10);
 /// Time for which a leaving node waits for acknowledgements. It is the default of `leave`.
 const LEAVE_TIME: Duration = Duration::from_secs(5);
 /// Number of nodes, in order of creation, whose addresses every node receives at the start.
@@ -290,7 +290,7 @@ impl Cluster {
     /// `end` is measured from the creation of the cluster. Returns true if `end` has not been
     /// reached. The clock counts microseconds, so `end` is rounded up to the next one.
     pub fn step(&mut self, end: Duration) -> bool {
-        let look = (self.now() + LOOK).min(end).saturating_sub(self.now());
+        let look = (self.now() + CHECK_INTERVAL).min(end).saturating_sub(self.now());
         self.world.step_until(self.world.now + (look + Duration::from_nanos(999)));
         self.hear();
         self.now() < end

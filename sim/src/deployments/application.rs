@@ -29,8 +29,8 @@ pub(super) struct Application {
     group: u64,
     /// Time that it needs to stop its work.
     stop_time: Duration,
-    /// The same after a permit has expired. The manual allows a third of a lease, or a fifth with an
-    /// arbiter.
+    /// Time that it needs to stop after a permit has expired. The manual allows a third of a lease,
+    /// or a fifth with an arbiter.
     urgent_stop_time: Duration,
     confirms_early: bool,
     /// The events with their times. Like `serve`, it handles one after the other.

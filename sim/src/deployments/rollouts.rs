@@ -37,7 +37,8 @@ pub enum Kind {
     VotersByCall,
     /// A voter is added to the configuration or removed from it, and all processes restart.
     VotersByConfiguration,
-    /// The same with a list whose majorities need not overlap with the old ones. The manual forbids it.
+    /// All processes restart with a voter list whose majorities need not overlap with the old ones.
+    /// The manual forbids it.
     MistakenVoters,
     /// With an arbiter, tasks or job leases: processes are killed and replaced.
     Kills,

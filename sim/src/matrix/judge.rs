@@ -14,7 +14,7 @@ use super::cell::{Ending, Setup};
 pub enum Rule {
     /// When work starts, all earlier work has stopped.
     NoOverlap,
-    /// The same after an outage, even if the work needs more than its time to stop.
+    /// No work overlaps after an outage, even if it needs more than its time to stop.
     HolderFirst,
     /// Work whose overlap is excused has stopped when the excuse ends.
     LossIsNoticed,

@@ -22,7 +22,7 @@ const NONSENSE: Duration = Duration::from_secs(10);
 /// Time for updates and broadcasts to reach all nodes after the cluster has healed.
 const SETTLING: Duration = Duration::from_secs(15);
 /// Interval between two inspections of the whole world.
-const LOOK: Duration = Duration::from_secs(1);
+const CHECK_INTERVAL: Duration = Duration::from_secs(1);
 /// Number of lines in the timeline of a failure.
 const TIMELINE: usize = 40;
 
@@ -171,7 +171,7 @@ impl Swarm {
         self.checkers.observe(&happened);
         self.recent.extend(happened.into_iter().filter(tells));
         if self.world.now >= self.next_look {
-            self.next_look = self.world.now + LOOK;
+            self.next_look = self.world.now + CHECK_INTERVAL;
             self.checkers.inspect(&self.world);
         }
         while self.recent.len() > TIMELINE * 8 {

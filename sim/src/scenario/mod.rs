@@ -169,7 +169,7 @@ pub(crate) fn config(sealed: bool) -> Config {
     config.insecure(true)
 }
 
-/// The same with the first nodes as voters.
+/// Returns a configuration that lists the first nodes as voters.
 fn listing(plan: &Plan, voters: usize) -> Config {
     config(plan.sealed).lighthouses(World::names(0..voters))
 }

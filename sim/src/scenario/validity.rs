@@ -16,7 +16,7 @@ const WATCHED: Duration = Duration::from_secs(60);
 /// Time after which a cluster is at rest. Its nodes then send fewer probes.
 const REST: Duration = Duration::from_secs(30);
 /// Interval between two measurements.
-const LOOK: Duration = Duration::from_millis(50);
+const CHECK_INTERVAL: Duration = Duration::from_millis(50);
 /// Maximum time to wait for the effect of a cut or its end.
 const PATIENCE: Duration = Duration::from_secs(60);
 
@@ -83,7 +83,7 @@ fn watched(plan: &Plan, seed: u64, nodes: usize, permille: u64) -> (Vec<f64>, us
     world.network.lose(permille);
     let (end, mut ages, mut lapses) = (world.now + WATCHED, Vec::new(), 0);
     while world.now < end {
-        world.run(LOOK);
+        world.run(CHECK_INTERVAL);
         for node in LIGHTHOUSES..nodes {
             let until = world.engine(node).map(|engine| engine.valid_until());
             let left = until.unwrap_or_default().since(world.now).as_secs_f64();

@@ -52,7 +52,7 @@ pub struct Figures {
     pub cpu_seconds_per_minute: f64,
     /// Seconds from the crash of one node until the first other one reports it as DEAD.
     pub dead_first_seconds: f64,
-    /// The same until all others do.
+    /// Seconds from the crash of one node until all others report it as DEAD.
     pub dead_all_seconds: f64,
     /// Seconds to close all remaining nodes concurrently.
     pub close_seconds: f64,

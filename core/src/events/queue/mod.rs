@@ -573,8 +573,8 @@ impl<E: EventType> Queue<E> {
     fn drop_oldest_states(&self, inner: &mut Inner<E>) {
         while inner.states.len() >= inner.capacity.max(limits::STATES) {
             inner.states.pop_front();
-            // A group's queue cannot report this loss, because `GroupEvent` does not implement
-            // `lagged`.
+            // A group's queue cannot report this loss, because `GroupEvent` keeps the default
+            // of this module's `fn lagged`. `GroupEvent::Lagged` is created elsewhere.
             if self.on_read.is_none() {
                 inner.missed += 1;
                 self.lost.fetch_add(1, Ordering::Relaxed);

@@ -1,4 +1,5 @@
-//! Claims: of all calls with the same name, at most one returns true.
+//! Claims: of all calls with the same name, at most one returns true. Without voters, each side of a
+//! partition can have a winner.
 //!
 //! A *keeper* gives its vote for a claim to the first caller, and stores it. A caller wins with the
 //! votes of a quorum of keepers. A vote ends only when it expires or its caller returns it, so two

@@ -49,7 +49,7 @@ pub struct Counts {
     pub tenures_excused: u64,
     /// Jobs that were checked to stay with their holder while the holder of the lock was paused.
     pub bystanders: u64,
-    /// The same while a process of version 0.1.0 ran, which rules out a deputy.
+    /// Bystanders that were excused because a process of version 0.1.0 ran, which rules out a deputy.
     pub bystanders_excused: u64,
 }
 

@@ -26,7 +26,7 @@ use scene::Scene;
 /// Number of keys that the members share.
 const KEYS: usize = 40;
 /// Time between two measurements of all queues.
-const LOOK: Duration = Duration::from_secs(1);
+const CHECK_INTERVAL: Duration = Duration::from_secs(1);
 /// Time after which a program that was told to end is killed.
 const GRACE: Duration = Duration::from_secs(30);
 /// Number of deeds that are kept for the report of a violation.
@@ -176,7 +176,7 @@ impl Swarm {
         }
         self.note_faults();
         if self.scene.world.now >= self.next_look {
-            self.next_look = self.scene.world.now + LOOK;
+            self.next_look = self.scene.world.now + CHECK_INTERVAL;
             self.scene.measure();
         }
         for deed in std::mem::take(&mut self.scene.deeds) {

@@ -11,7 +11,8 @@ use crate::swarm_groups::deeds::{Deed, Facts, Process, What};
 /// Maximum duration of a call in a group without other faults than programs that do not read. Without
 /// these, it takes up to 50 ms in the simulated network.
 const LONGEST: Duration = Duration::from_millis(150);
-/// The same if 64 MiB wait for a member. Its program counts as slow until it has read nothing for a second.
+/// Replaces [`LONGEST`] if 64 MiB wait for a member. Its program counts as slow until it has read
+/// nothing for a second.
 const LONGEST_IF_FULL: Duration = Duration::from_millis(1150);
 /// Maximum duration of a call of a member that can reach others. A paused process is DEAD by then.
 const LONGEST_OF_ALL: Duration = Duration::from_secs(20);
