@@ -25,6 +25,11 @@ spec:
           securityContext:
             allowPrivilegeEscalation: false
             capabilities: { drop: [ALL] }
+          startupProbe: # a pod that cannot reach the voters replaces no other one
+            exec: { command: [seafoam, locks] }
+            periodSeconds: 2
+            timeoutSeconds: 15
+            failureThreshold: 150
           readinessProbe: # an old pod stays until a new one can take over
             tcpSocket: { port: 8000 }
             periodSeconds: 2

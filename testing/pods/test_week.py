@@ -17,6 +17,7 @@ from harness import until
 
 # Nothing listens on the node's own port 1, so the pull fails without a name lookup.
 MISSING_IMAGE = "127.0.0.1:1/not-pushed"
+CLOSED_DATABASE = "postgres://shop@127.0.0.1:1/shop"
 SLOW_START_S = 35  # longer than the patience of a default liveness probe
 OUTAGE_S = 25  # longer than the lease of a job, and shorter than that of a map
 
@@ -107,8 +108,18 @@ def test_a_bad_setting_and_its_correction(shops) -> None:
 
 
 @pytest.mark.long
-def test_a_setting_that_isolates_a_voter_does_not_reach_the_others(shops) -> None:
-    def step(shop: Shop) -> None:
+def test_a_setting_that_isolates_a_pod_does_not_reach_the_others(shops) -> None:
+    def change_the_arbiter(shop: Shop) -> None:
+        began, old = time.time(), shop.ready_pods()
+        shop.set_variables(f"SEAFOAM_ARBITER={CLOSED_DATABASE}")
+        until("the new pod serves", lambda: shop.history.since(began, "ready"), PATIENCE_S)
+        for _ in range(2):
+            shop.await_work(old)
+        assert shop.ready_pods() == old
+        shop.kubectl("rollout", "undo", shop.recipe.workload)
+        shop.await_rollout()
+
+    def change_the_key(shop: Shop) -> None:
         began = time.time()
         values = [f"--from-literal={name}={secrets.token_hex(32)}" for name in ("keys", "token")]
         shop.kubectl("create", "secret", "generic", "other-keys", *values)
@@ -122,7 +133,9 @@ def test_a_setting_that_isolates_a_voter_does_not_reach_the_others(shops) -> Non
         shop.apply()
         shop.await_rollout()
 
-    in_each(only(shops, VOTERS), step)
+    in_each(
+        shops, lambda shop: (change_the_key if shop.recipe == VOTERS else change_the_arbiter)(shop)
+    )
 
 
 @pytest.mark.long
