@@ -197,7 +197,7 @@ impl Membership {
         let scores =
             self.ctx.members.healthy_others().map(|(_, other)| score(&other.identity.name));
         let rank = scores.filter(|score| *score > mine).take(answerers).count();
-        // The nearest member responds whatever its rank, unless it is on the same host and so had
+        // The nearest member responds regardless of its rank, unless it is on the same host and so had
         // its turn above.
         let is_selected = rank < answerers || (is_nearest && !is_immediate);
         if is_selected && self.discovery.answers.take(now) {

@@ -438,7 +438,7 @@ impl Membership {
             // Its own datacenter decides.
             self.ctx.members.update_suspicion(id, |suspicion| suspicion.claimed = true);
         } else if before == NodeStatus::Alive {
-            // The timeout has ended elsewhere, so this node probes whatever its rank.
+            // The timeout has ended elsewhere, so this node probes regardless of its rank.
             self.probe(layers, now, id, ProbeKind::Confirm);
         }
     }

@@ -441,7 +441,7 @@ impl RunCall {
                 self.status = RunStatus::Offered;
                 self.due = (io.now + self.short_lease(io) / 4).min(self.valid_until);
             }
-            // The response took so long that the hold may have expired already.
+            // The response is late, so the hold may have expired already.
             Verdict::Held { .. } => self.send(io, Step::Acquire, true),
             Verdict::Queued { holder, token, ahead, polls_slowly } => {
                 if let CallTarget::Lock(lock) = &mut self.subject {

@@ -80,7 +80,7 @@ impl Orphans {
             match process {
                 Some(member) if member.status == Status::Left => return false,
                 Some(member) if member.is_healthy() => {}
-                // It has just asked for the job, whatever the member table says.
+                // It has just asked for the job, regardless of its status in the member table.
                 Some(_) | None if watched.seen == now => {}
                 Some(_) | None => watched.state = CandidateState::Dead,
             }

@@ -88,7 +88,7 @@ impl Peer {
         owes_ack || (sending.is_busy() && now < self.reach.broken_until)
     }
 
-    /// Returns whether the member has been unreachable for so long that requests and `send` fail.
+    /// Returns whether the member has been unreachable long enough for requests and `send` to fail.
     /// That depends on the policy, because version 0.2.0 has promised that they wait for a healthy
     /// member.
     pub(super) fn has_lasting_cut(&self, ctx: &Context) -> bool {

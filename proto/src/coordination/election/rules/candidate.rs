@@ -231,7 +231,7 @@ impl Candidate {
             }
         };
         if !promised {
-            // A voter that has promised in this round stays counted, whatever it responds to a
+            // A voter that has promised in this round stays counted, regardless of its response to a
             // retransmission.
             round.rejections |= bit & !round.promises;
             return self.abandon_if_lost(now);

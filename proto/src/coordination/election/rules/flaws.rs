@@ -47,7 +47,7 @@ flaws! {
     accept_ignores_promise,
     /// A renewal counts although the lease expired meanwhile.
     renewal_after_expiry,
-    /// A renewal keeps its term whatever the voters report.
+    /// A renewal keeps its term regardless of what the voters report.
     renewal_keeps_term,
     /// A renewal counts only records of exactly the ballot that it renews.
     renewal_of_exact_ballot,
