@@ -21,7 +21,16 @@ POSTGRES_TESTS = [
     f"cli/tests/test_postgres{it}.py" for it in ("", "_rows", "_neighbours", "_hosted")
 ]
 PYTHON_TOOLS = ["pytest", "pytest-asyncio", "pytest-timeout", "pytest-xdist", "jsonschema"]
-PYTHON_LIBRARIES = ["anyio", "fastapi", "gevent", "httpx", "trio", "typing_extensions", "uvicorn"]
+PYTHON_LIBRARIES = [
+    "anyio",
+    "fastapi",
+    "gevent",
+    "httpx",
+    "trio",
+    "typing_extensions",
+    "uvicorn",
+    "uvloop",
+]
 
 
 @pytest.fixture
