@@ -337,12 +337,14 @@ impl Membership {
         if view.is_silent() {
             self.raise_datacenter_version(now, number); // withdraws the report
         }
-        let Some(member) = self.ctx.members.get(id).filter(|member| member.lost) else { return };
-        let address = member.address();
-        self.restore(layers, now, id);
-        self.enqueue_update(now, id);
-        // That member knows which others are running there.
-        self.sync_with(layers.admission(), now, address);
+        if self.is_lost_with_datacenter(id)
+            && let Some(address) = self.ctx.members.address_of(id)
+        {
+            self.restore(layers, now, id);
+            self.enqueue_update(now, id);
+            // That member knows which others are running there.
+            self.sync_with(layers.admission(), now, address);
+        }
     }
 
     /// Returns the position at which a bridge confirms a suspicion in another datacenter: after the
@@ -555,10 +557,15 @@ impl Membership {
     /// Returns whether an ALIVE record restores a member without a higher incarnation. That holds
     /// if it was lost with its datacenter, and the datacenter responds again.
     pub(super) fn is_restored_by_record(&self, id: MemberId) -> bool {
-        let member = self.ctx.members.get(id);
-        member.is_some_and(|member| {
-            member.lost && !self.is_near(member) && !self.datacenters.is_lost(member.datacenter)
-        })
+        let responds = |member: &Member| !self.datacenters.is_lost(member.datacenter);
+        self.is_lost_with_datacenter(id) && self.ctx.members.get(id).is_some_and(responds)
+    }
+
+    /// Returns whether a member is DEAD only because its datacenter was lost. A disputed member
+    /// there can be marked as lost too, but only its own response restores it.
+    pub(super) fn is_lost_with_datacenter(&self, id: MemberId) -> bool {
+        self.ctx.members.get(id).is_some_and(|member| member.lost && !self.is_near(member))
+            && !self.disputes.contains(id)
     }
 
     /// Publishes the `datacenter` event when its last healthy member has died or its first one has

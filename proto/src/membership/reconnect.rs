@@ -168,7 +168,10 @@ impl Membership {
     /// healthy ones, then this node was on the smaller side of a cut.
     pub(super) fn weigh_disputes(&mut self, layers: &mut impl Layers, now: Time) {
         let alive = self.disputes.listed_as_alive();
-        if alive.len() > self.ctx.members.healthy() {
+        // This datacenter also counts by itself. The members of a lost one return without a
+        // dispute, and would make this side appear larger than it was.
+        let alive_here = alive.iter().filter(|id| self.far_of(**id).is_none()).count();
+        if alive.len() > self.ctx.members.healthy() || alive_here > self.near() {
             for id in alive {
                 self.withhold_death(id);
             }
@@ -176,10 +179,10 @@ impl Membership {
         self.ping_disputed(layers, now);
     }
 
-    /// Makes the death of a member of this datacenter private: no other node learns of it, and the
-    /// member returns without a refutation.
+    /// Makes the death of a member private: no other node learns of it, and the member
+    /// returns without a refutation.
     pub(super) fn withhold_death(&mut self, id: MemberId) {
-        if self.ctx.members.status_of(id) == Some(Status::Dead) && self.far_of(id).is_none() {
+        if self.ctx.members.status_of(id) == Some(Status::Dead) {
             self.ctx.members.update(id, |member| member.lost = true);
             self.ctx.updates.end(id);
             self.datacenters.across.end(id);
@@ -209,7 +212,7 @@ impl Membership {
     /// Ends the dispute about a member that has responded to any ping, and restores it if its death
     /// was private.
     pub(super) fn settle_by_response(&mut self, layers: &mut impl Layers, now: Time, id: MemberId) {
-        if self.ctx.members.get(id).is_some_and(|member| member.lost && self.is_near(member)) {
+        if self.ctx.members.get(id).is_some_and(|member| member.lost) {
             self.exchange_after_return(layers.admission(), now, id, true);
             self.restore(layers, now, id);
         }

@@ -408,10 +408,11 @@ impl Membership {
         let before = public_status(member.status);
         let suspicion = match member.status {
             Status::Dead => {
-                // A member of a lost datacenter has died alone meanwhile. In this datacenter, the
-                // record can come from a node that was cut off together with this one.
-                let is_near = self.is_near(member);
-                self.ctx.members.update(id, |member| member.lost &= is_near);
+                // A member of a lost datacenter has died alone meanwhile. Other private deaths stay
+                // private, because the record can come from a node that was cut off with this one.
+                if self.is_lost_with_datacenter(id) {
+                    self.ctx.members.update(id, |member| member.lost = false);
+                }
                 return;
             }
             Status::Left | Status::Unknown => return,
@@ -482,7 +483,8 @@ impl Membership {
         {
             let was_in_doubt = self.may_be_cut_off(now, id, &suspicion);
             self.declare_dead(layers, now, id);
-            if was_in_doubt {
+            // The end of an isolation recalls only the members of this datacenter.
+            if was_in_doubt && self.far_of(id).is_none() {
                 self.withhold_death(id); // this node may be the one that is cut off
             }
         } else if !self.monitors(id) && now < due + MAX_SUSPICION {

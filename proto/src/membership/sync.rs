@@ -79,6 +79,8 @@ pub(super) struct Syncs {
     pub(super) under_way: SortedMap<u64, SocketAddr>,
     /// The tokens of those that offer only the credential.
     queries: PagedSet<u64>,
+    /// The tokens of those that ask only for a statement.
+    statements: PagedSet<u64>,
     /// Earliest time of the next exchange caused by a digest.
     not_before: Time,
     /// The current minimum interval between such exchanges.
@@ -98,6 +100,13 @@ impl Syncs {
 
     pub(super) fn is_under_way(&self, to: SocketAddr) -> bool {
         self.under_way.values().any(|other| *other == to)
+    }
+
+    /// Returns whether an exchange in progress makes this one needless. A table includes a
+    /// statement, but a statement does not replace a table.
+    fn covers(&self, to: SocketAddr, offer: SyncOffer<'_>) -> bool {
+        let suffices = |token| offer == SyncOffer::Statement || !self.statements.contains(token);
+        self.under_way.iter().any(|(token, other)| *other == to && suffices(token))
     }
 
     /// Resets the interval, because the table has changed.
@@ -248,7 +257,7 @@ impl Membership {
         }
         let syncs = &mut self.syncs;
         let full = syncs.under_way.len() >= most;
-        if full || syncs.is_under_way(to) {
+        if full || syncs.covers(to, offer) {
             return;
         }
         let token = self.ctx.next_token();
@@ -257,7 +266,9 @@ impl Membership {
             syncs.queries.insert(token);
         }
         // A statement transfers no table, so it must not postpone the exchange that a digest causes.
-        if offer != SyncOffer::Statement {
+        if offer == SyncOffer::Statement {
+            syncs.statements.insert(token);
+        } else {
             syncs.not_before = now + syncs.pause;
             syncs.last_in_sync = now;
         }
@@ -395,6 +406,7 @@ impl Membership {
         answer: Result<Vec<u8>, StreamFailure>,
     ) {
         let Some(to) = self.syncs.under_way.remove(&token) else { return };
+        self.syncs.statements.remove(&token);
         // A refusal shows that no process runs there. Other failures can hide a sender.
         if matches!(answer, Err(StreamFailure::TimedOut | StreamFailure::Broken)) {
             self.departures.last_unreached = now;
@@ -504,16 +516,7 @@ impl Membership {
                         if let Some(listed) = &mut listed {
                             listed.insert(member.identity.short_id());
                         }
-                        // A disputed accusation waits for a ping, unless the exit mark proves it
-                        // first.
-                        // A disputed ALIVE record can be applied: its incarnation is too low to
-                        // revive the member, so it only brings newer tags.
-                        match self.disputes.note(&self.ctx, &member, sender_flags) {
-                            Some(id) if member.status.is_accusation() => {
-                                self.exit_marks.recheck(id);
-                            }
-                            Some(_) | None => self.apply_update(layers, now, &member, source),
-                        }
+                        self.apply_or_dispute(layers, now, &member, source, sender_flags);
                         // An unknown sender becomes known by its own record.
                         is_sender_noted =
                             is_sender_noted || self.note_stream_sender(layers, now, source.speaker);
@@ -536,6 +539,28 @@ impl Membership {
             self.end_solitude(layers, now);
         }
         Ok((source.speaker, sender_flags))
+    }
+
+    /// Applies a member record of an exchange with these flags, or plans a ping if it is disputed.
+    fn apply_or_dispute(
+        &mut self,
+        layers: &mut impl Layers,
+        now: Time,
+        record: &MemberRecord,
+        source: UpdateSource,
+        flags: u8,
+    ) {
+        // Only a whole table shows which side of a cut was the smaller one. All members can ask a
+        // returning node for a statement, and its pings would make each of them refute.
+        let is_table = flags & STATEMENT_ONLY == 0;
+        let disputed = if is_table { self.disputes.note(&self.ctx, record, flags) } else { None };
+        match disputed {
+            // The accusation waits for the ping, unless the exit mark proves it first.
+            Some(id) if record.status.is_accusation() => self.exit_marks.recheck(id),
+            // The incarnation of a disputed ALIVE record is too low to revive the member, so it only
+            // brings newer tags.
+            Some(_) | None => self.apply_update(layers, now, record, source),
+        }
     }
 
     /// Notes that a member was heard over TCP. Returns whether it is known. A stream also shows

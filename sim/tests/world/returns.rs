@@ -41,6 +41,49 @@ fn the_return_of_a_few_members_makes_no_other_one_suspected() {
     }
 }
 
+/// Asserts that only the five members that return refute, and the few that each is pinging at that moment.
+fn assert_few_refute(mut world: World, seed: u64) {
+    cut_off(&mut world, 5);
+    let before = total(&world, |it| it.refutations);
+    world.network.heal();
+    world.wait_until_whole(seconds(3));
+    world.run(seconds(5));
+    let refutations = total(&world, |it| it.refutations) - before;
+    assert!(refutations <= 30, "seed {seed}: {refutations} refutations");
+}
+
+fn in_datacenters(seed: u64, datacenter_of: fn(u8) -> u8) -> World {
+    let mut world = World::like_runtime(seed, plain_or_encrypted(seed));
+    for node in 0..76 {
+        world.configure(plain_or_encrypted(seed).datacenter(datacenter_of(node)));
+        world.start(&[0]);
+    }
+    world.wait_until_whole(seconds(10));
+    world.run(seconds(10));
+    world
+}
+
+#[test]
+fn few_refute_when_members_of_a_group_return() {
+    for seed in 0..2 {
+        assert_few_refute(chat(seed, 50).0, seed);
+    }
+}
+
+#[test]
+fn few_refute_when_members_of_two_datacenters_return() {
+    for seed in 0..2 {
+        assert_few_refute(in_datacenters(seed, |node| 1 + node % 2), seed);
+    }
+}
+
+#[test]
+fn few_refute_when_members_return_that_have_lost_another_datacenter() {
+    for seed in 0..2 {
+        assert_few_refute(in_datacenters(seed, |node| 1 + node / 38), seed);
+    }
+}
+
 #[test]
 fn all_members_merge_in_one_step_after_each_was_isolated() {
     for (seed, count) in [(0, 6), (1, 6), (2, 6), (3, 12)] {
