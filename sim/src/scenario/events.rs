@@ -78,8 +78,25 @@ struct Cost {
     agreement: Option<Duration>,
 }
 
+impl Cost {
+    /// Combines the trials of one event: the mean of their bytes, and the worst of all else.
+    fn of_trials(trials: &[Self]) -> Self {
+        let agreements: Option<Vec<_>> = trials.iter().map(|cost| cost.agreement).collect();
+        Self {
+            nodes: trials[0].nodes,
+            bytes: trials.iter().map(|cost| cost.bytes).sum::<u64>() / trials.len() as u64,
+            connections: trials.iter().map(|cost| cost.connections).fold(0, u64::max),
+            false_suspicions: trials.iter().map(|cost| cost.false_suspicions).fold(0, usize::max),
+            agreement: agreements.and_then(|times| times.into_iter().max()),
+        }
+    }
+}
+
 /// Measures each event in clusters of each size: plain ones, ones whose members are in groups of ten, and
 /// ones with two datacenters. [`Plan::only`] selects by a text such as `plain: one`.
+///
+/// Returns are measured [`Plan::trials`] times. Their cost can vary threefold, with the number of
+/// pings that cross when the cut ends.
 ///
 /// The scenario fails if a cost grows faster than its event needs, or if the return of a single
 /// member makes another one suspected.
@@ -100,7 +117,7 @@ pub fn events(plan: &Plan) -> Report {
             .nodes
             .iter()
             .map(|size| {
-                let costs = Trial::new(plan, setup, *size).measure_all(&cases);
+                let costs = Trial::new(plan, setup, *size).measure_all(&cases, plan.trials);
                 (plan.progress)(&format!("{cluster}: {size} nodes are done"));
                 costs
             })
@@ -189,11 +206,16 @@ impl Trial {
         Self { world, setup, is_sealed: plan.sealed, size, parts, tally }
     }
 
-    fn measure_all(mut self, cases: &[Case]) -> Vec<Cost> {
+    fn measure_all(mut self, cases: &[Case], return_trials: usize) -> Vec<Cost> {
         if cases[0].0 != CASES[0].0 {
             self.measure(Self::start_all);
         }
-        cases.iter().map(|(.., cause)| self.measure(*cause)).collect()
+        let measure_case = |(name, _, cause): &Case| {
+            let count = if name.contains("return") { return_trials.max(1) } else { 1 };
+            let trials: Vec<_> = (0..count).map(|_| self.measure(*cause)).collect();
+            Cost::of_trials(&trials)
+        };
+        cases.iter().map(measure_case).collect()
     }
 
     fn measure(&mut self, cause: fn(&mut Self)) -> Cost {
