@@ -4,7 +4,9 @@ from __future__ import annotations
 
 import contextlib
 import json
+import signal
 import sys
+import time
 import urllib.request
 import uuid
 from collections.abc import Iterator
@@ -79,6 +81,7 @@ class Shop:
 @contextlib.contextmanager
 def open_shop(directory: Path, *options: str, **variables: str) -> Iterator[Shop]:
     port, admin = free_port(), f"127.0.0.1:{free_port()}"
+    variables.setdefault("SEAFOAM_DEFAULTS", "0.6")
     variables |= {
         "SEAFOAM_CLUSTER_NAME": f"shop-{uuid.uuid4()}",
         "SEAFOAM_LIGHTHOUSES": f"agent=127.0.0.1:{port}",
@@ -123,6 +126,45 @@ def test_a_job_that_fails_in_every_replica_is_a_problem_until_it_succeeds(shop):
     shop.await_status("ok")
 
 
+def test_a_failing_job_changes_no_exit_code_with_older_defaults(tmp_path):
+    with open_shop(tmp_path, SEAFOAM_DEFAULTS="0.5") as shop:
+        shop.start("south", "work", "backup")
+        shop.start("north", "fail", "mailer")
+        until("failures", lambda: (tmp_path / "north").read_text().count("OSError: no") >= 3)
+        # Between two attempts, the job can be moving, for which `work` exits with 1.
+        work = until("a worker", lambda: (it := shop.ask("work"))[0] == 0 and it)
+        results = [work, shop.ask("status"), shop.ask("doctor", "--time=0.1")]
+        assert [code for code, _ in results] == [0, 0, 0], results
+        assert json.loads(shop.get("/members"))["problems"] == []
+        assert all("The job mailer keeps failing" in output for _, output in results)
+
+
+@pytest.mark.skipif(sys.platform == "win32", reason="needs SIGSTOP")
+@pytest.mark.parametrize("path", ["/members", "/metrics", "/status?cached=true"])
+def test_a_request_does_not_wait_for_a_paused_member_with_failures(tmp_path, path):
+    def is_quick():
+        shop.await_status("ok")
+        time.sleep(0.6)  # after which the node asks again
+        north.send_signal(signal.SIGSTOP)
+        try:
+            began = time.monotonic()
+            shop.get(path)
+            return time.monotonic() - began < 0.8
+        finally:
+            north.send_signal(signal.SIGCONT)
+
+    with open_shop(tmp_path, SEAFOAM_DEFAULTS="0.5") as shop:
+        north = shop.start("north", "fail", "mailer")
+        until("a failure", lambda: "OSError" in (tmp_path / "north").read_text())
+        assert any(is_quick() for _ in range(3))
+
+
+def test_scrapes_alone_find_a_failing_job(shop):
+    shop.start("north", "fail", "mailer")
+    until("a failure", lambda: "OSError" in (shop.directory / "north").read_text())
+    until("the gauge", lambda: 'seafoam_job_failing{name="mailer"} 1\n' in shop.get("/metrics"))
+
+
 def test_a_function_that_hangs_is_a_warning_once_another_replica_works(shop):
     shop.start("north", "hang", "mailer")
     shop.await_status("problem: The job mailer hangs on north")
@@ -134,7 +176,7 @@ def test_a_function_that_hangs_is_a_warning_once_another_replica_works(shop):
 
 
 def test_a_job_that_a_closed_node_keeps_for_too_long_is_a_problem(tmp_path):
-    with open_shop(tmp_path, SEAFOAM_DEFAULTS="0.6", SEAFOAM_WORK_TIMEOUT_MILLIS="1000") as shop:
+    with open_shop(tmp_path, SEAFOAM_WORK_TIMEOUT_MILLIS="1000") as shop:
         shop.start("north", "outlast", "mailer")
         assert "no stop within 1s" in shop.await_status("problem: The job mailer hangs on north")[1]
 

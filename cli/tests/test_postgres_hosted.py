@@ -200,16 +200,19 @@ def test_a_rejected_password_is_retried_rarely_until_its_file_changes(
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("cause", ["password authentication failed", "invalid peer certificate"])
+@pytest.mark.parametrize(
+    ("cause", "defaults"),
+    [("password authentication failed", "0.6"), ("invalid peer certificate", "0.5")],
+)
 def test_a_node_that_could_not_log_in_again_reports_it_and_keeps_leading(
-    postgres: Postgres, made: Agents, tmp_path: Path, cause: str
+    postgres: Postgres, made: Agents, tmp_path: Path, cause: str, defaults: str
 ) -> None:
     password, roots, directory = tmp_path / "password", tmp_path / "ca", postgres.servers.directory
     password.write_text(PASSWORD)
     shutil.copy(directory / "ca.crt", roots)
     url = postgres.url(f"sslmode=verify-full&sslrootcert={roots}")
-    lease = {"SEAFOAM_LEADER_LEASE_MILLIS": "10000"}
-    leading(made, url, SEAFOAM_ARBITER_PASSWORD_FILE=str(password), **lease)
+    settings = {"SEAFOAM_LEADER_LEASE_MILLIS": "10000", "SEAFOAM_DEFAULTS": defaults}
+    leading(made, url, SEAFOAM_ARBITER_PASSWORD_FILE=str(password), **settings)
     endpoint = made.environment("north")["SEAFOAM_ADMIN_ADDRESS"]
     assert "seafoam_arbiter_login_failing 0" in metrics(endpoint)
     if "password" in cause:
@@ -220,8 +223,9 @@ def test_a_node_that_could_not_log_in_again_reports_it_and_keeps_leading(
 
     until("the warning", lambda: cause in made.log("north"), 90)
     code, status, _ = made.ask("status")
-    assert (code, status.startswith("warning: This node cannot log in")) == (1, True), status
-    assert cause in status
+    assert (code, status.split(":")[0]) == ((1, "warning") if defaults == "0.6" else (0, "ok"))
+    assert "This node cannot log in" in status
+    assert cause in made.ask("status", "--json")[1]
     assert "north leads" in status
     assert "cannot log in" in made.ask("doctor", "--time=0.1")[1]
     assert "seafoam_arbiter_login_failing 1" in metrics(endpoint)

@@ -136,6 +136,16 @@ impl Client {
         self.get("/members").await
     }
 
+    /// Returns the member table once the node has the details of failing jobs, for which only `/status` waits.
+    pub async fn members_with_health(&self) -> Outcome<Members> {
+        let members = self.members().await?;
+        if !members.is_health_pending {
+            return Ok(members);
+        }
+        self.ask(Request::get("/status")).await?;
+        self.members().await
+    }
+
     /// Sends a request, and prints the response as it is or with `for_people`. Returns the response.
     pub async fn show<T: DeserializeOwned>(
         &self,

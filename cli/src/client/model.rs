@@ -76,6 +76,9 @@ pub struct Members {
     /// `None` before version 0.3.0.
     #[serde(default)]
     pub health: Option<Judgement>,
+    /// Whether members have yet to describe their failing jobs.
+    #[serde(default)]
+    pub is_health_pending: bool,
 }
 
 /// The health of the cluster, as a node judges it.

@@ -73,7 +73,7 @@ pub struct Running {
 impl Running {
     pub async fn ask(client: Client) -> Outcome<Self> {
         let subject = client.get("/config").await?;
-        let mut table = client.members().await?;
+        let mut table = client.members_with_health().await?;
         table.sort_by_urgency();
         Ok(Self { client, subject, table })
     }

@@ -122,7 +122,7 @@ pub struct Status {
 impl Status {
     pub async fn run(self) -> Outcome {
         let client = self.target.client().await?;
-        let health = Health::ask(&client, &client.members().await?).await?;
+        let health = Health::ask(&client, &client.members_with_health().await?).await?;
         if self.json {
             print_as_json(&health)?;
         } else {

@@ -22,22 +22,29 @@ const SURVEY_TIME: Duration = Duration::from_millis(1200);
 /// Maximum number of members that a title names.
 const NAMED: usize = 3;
 
-/// Asks the members that have failing functions, and waits briefly for them. Returns immediately if there are none.
-pub(super) async fn survey(cluster: &Cluster) -> Result<()> {
-    let began = Instant::now();
+/// Asks the members that have failing functions, without waiting for them.
+pub(super) fn start_survey(cluster: &Cluster) -> Result<()> {
     cluster.shared.with_engine(|engine, now| {
         survey_failures(engine, now);
         Ok(())
-    })?;
-    while cluster.shared.read_engine(|engine, _| Ok(awaits_failures(engine)))?
-        && began.elapsed() < SURVEY_TIME
-    {
+    })
+}
+
+/// Returns whether a member has yet to respond to [`start_survey`].
+pub(super) fn is_surveying(cluster: &Cluster) -> Result<bool> {
+    cluster.shared.read_engine(|engine, _| Ok(awaits_failures(engine)))
+}
+
+/// Waits briefly for the responses to [`start_survey`].
+pub(super) async fn await_survey(cluster: &Cluster) -> Result<()> {
+    let began = Instant::now();
+    while is_surveying(cluster)? && began.elapsed() < SURVEY_TIME {
         sleep(CHECK_INTERVAL).await;
     }
     Ok(())
 }
 
-/// Returns the result of the last [`survey`].
+/// Returns the failures of this node, and those in the last response of each member.
 pub(super) fn report(cluster: &Cluster) -> Result<FailureReport> {
     cluster.shared.read_engine(|engine, now| Ok(failure_report(engine, now)))
 }
@@ -111,21 +118,22 @@ pub(super) fn explain(function: &FailingFunction) -> Option<Explanation> {
 }
 
 /// Adds the failures to a report on the work, which is about the group or job `only` if that is given. Returns the
-/// field `failing` of the response.
+/// field `failing` of the response. Unless `affects_health` is set, nothing is added that fails `seafoam work`.
 pub(super) fn add_to_work(
     work: &mut WorkReport,
     failures: &FailureReport,
     only: Option<&str>,
+    affects_health: bool,
 ) -> Vec<Object> {
     let mut described = Vec::new();
     let is_wanted =
         |function: &&FailingFunction| only.is_none_or(|name| function.job.as_deref() == Some(name));
     for function in failures.functions.iter().filter(is_wanted) {
         let Some(explanation) = explain(function) else { continue };
-        if let Some(job) = &function.job {
+        if affects_health && let Some(job) = &function.job {
             explain_pause(&mut work.jobs, job, function);
         }
-        described.push(describe(function, &explanation));
+        described.push(describe(function, &explanation, affects_health));
     }
     work.jobs.compact_sort_by(|one, other| one.name.cmp(&other.name));
     work.unanswered.extend(failures.unanswered.iter().cloned());
@@ -170,15 +178,15 @@ fn explain_pause(jobs: &mut Vec<JobWork>, name: &Arc<str>, function: &FailingFun
     }
 }
 
-fn describe(function: &FailingFunction, explanation: &Explanation) -> Object {
+fn describe(function: &FailingFunction, explanation: &Explanation, affects_health: bool) -> Object {
     let member = |(name, failure): &(Arc<str>, Failure)| {
         fields!(failure; count, since_millis, text, is_blocked)
             .with("name", name)
             .with("kind", failure.kind.word())
     };
     let state = match function.severity {
-        Severity::Problem => "problem",
-        Severity::Warning => "warning",
+        Severity::Problem if affects_health => "problem",
+        Severity::Problem | Severity::Warning => "warning",
         Severity::Harmless => "ok",
     };
     object!({

@@ -18,7 +18,7 @@ use super::asked::Asked;
 use super::query::Query;
 use super::source::{Member, Reopen};
 use super::value::{Object, ToJson, object};
-use super::{json, problems, status};
+use super::{failures, json, problems, status};
 use crate::{Node, NodeStatus, Result};
 
 /// Maximum number of members in a list that is written at once.
@@ -105,10 +105,13 @@ pub(super) fn answer(Asked { member, reopen, query, .. }: Asked) -> Outcome {
 
 /// Returns all fields of the answer except `members`.
 fn other_fields(member: &dyn Member) -> Result<Object> {
+    // This is read first, so that false means that the findings below are complete.
+    let is_surveying = member.cluster().map_or(Ok(false), failures::is_surveying)?;
     let problems = member.cluster().ok().map(problems::find).transpose()?;
     Ok(object!({
         "problems": problems.unwrap_or_default(),
         "health": status::health(member)?,
+        "is_health_pending": is_surveying,
         "local": &member.local_node()?.name,
         "links": json::links(&member.links()?),
         "groups": member.groups()?.into_iter().collect::<Object>(),

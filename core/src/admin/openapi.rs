@@ -30,6 +30,7 @@ const ENDPOINT_RECORDS: &[(&str, Fields)] = &[
             ("stuck_groups", "map of text to list of text"),
             ("problems", "list of Problem"),
             ("health", "Health"),
+            ("is_health_pending", "bool"),
         ],
     ),
     ("Health", &[("state", "text"), ("leader", "text or none"), ("headlines", "list of Headline")]),

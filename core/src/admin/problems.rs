@@ -65,7 +65,6 @@ pub(super) fn find(cluster: &Cluster) -> Result<Vec<Problem>> {
     let is_led = cluster.leader()?.is_some();
     let arbiter = cluster.shared.read_engine(|engine, _| Ok(engine.arbiter_trouble()))?;
     let arbiter = arbiter.map(|trouble| of_arbiter(trouble, is_led));
-    let login = login_failure(cluster)?.map(|failure| of_login(&failure));
     let (faults, is_overloaded) = cluster
         .shared
         .with_engine(|engine, now| Ok((engine.link_faults(), engine.is_overloaded(now))))?;
@@ -78,19 +77,29 @@ pub(super) fn find(cluster: &Cluster) -> Result<Vec<Problem>> {
     let maps = cluster.maps()?.into_iter().filter_map(of_map);
     let name = cluster.shared.name_wait().map(|reason| of_name(&reason));
     let found = name.into_iter().chain(voters.into_iter().flatten());
+    let mut found: Vec<_> = found.chain(arbiter).chain(tables).chain(links).chain(maps).collect();
+    if cluster.all_settings()?.policy().count_failures_in_health {
+        found.extend(of_login_and_jobs(cluster)?);
+    }
+    Ok(found)
+}
+
+/// Returns the findings that [`find`] omits with older defaults, as headlines that leave the state `ok`.
+pub(super) fn notes(cluster: &Cluster) -> Result<Vec<Headline>> {
+    if cluster.all_settings()?.policy().count_failures_in_health {
+        return Ok(Vec::new());
+    }
+    let note = |problem: &Problem| Headline { state: HealthState::Ok, ..problem.headline() };
+    Ok(of_login_and_jobs(cluster)?.iter().map(note).collect())
+}
+
+fn of_login_and_jobs(cluster: &Cluster) -> Result<Vec<Problem>> {
+    let login = login_failure(cluster)?.map(|failure| of_login(&failure));
     let mut functions = failures::report(cluster)?;
     if cluster.all_settings()?.admin_requires_key {
         failures::hide_errors(&mut functions); // clients read these findings without a key
     }
-    let jobs = of_failures(&functions);
-    Ok(found
-        .chain(arbiter)
-        .chain(login)
-        .chain(tables)
-        .chain(links)
-        .chain(maps)
-        .chain(jobs)
-        .collect())
+    Ok(login.into_iter().chain(of_failures(&functions)).collect())
 }
 
 /// Returns why a new connection to the arbiter fails, unless requests fail too.

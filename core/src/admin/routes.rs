@@ -120,7 +120,7 @@ macro_rules! routes {
 
 routes! {
     GET "/status", "Judges the health of the cluster, as `seafoam status` and the live page show it." {
-        "cached": "true: do not ask the voters for their state first.",
+        "cached": "true: do not wait for the state of voters and of failing jobs.",
     } -> "Health" = judge_health;
     GET "/members", "Lists the nodes in the table, sorted by name, and the `problems` of voters and claims." {
         "status": "Only nodes with one of these statuses, separated by commas.",
@@ -228,10 +228,11 @@ routes! {
 async fn judge_health(asked: Asked) -> Outcome {
     let is_cached = asked.query.flag("cached")?;
     if let Ok(cluster) = asked.cluster() {
+        failures::start_survey(cluster)?;
         if !is_cached {
             voters::survey(cluster).await?;
+            failures::await_survey(cluster).await?;
         }
-        failures::survey(cluster).await?;
     }
     respond(status::health(&*asked.member)?)
 }
@@ -239,11 +240,11 @@ async fn judge_health(asked: Asked) -> Outcome {
 async fn list_members(asked: Asked) -> Outcome {
     listing::collect_descriptions(&*asked.member).await?;
     if let Ok(cluster) = asked.cluster() {
+        failures::start_survey(cluster)?;
         // A client that selects members, such as a load balancer's script, should not wait for voters.
         if asked.query.is_empty() {
             voters::survey(cluster).await?;
         }
-        failures::survey(cluster).await?;
     }
     listing::answer(asked)
 }
@@ -292,12 +293,15 @@ async fn work_report(asked: Asked) -> Outcome {
     let report = cluster
         .shared
         .call(Call::Work, |engine, now, ticket| engine.survey_work(now, ticket, query, timeout));
-    // Both surveys run concurrently. The failures are read first, because their responses expire.
-    failures::survey(cluster).await?;
+    // Both surveys run concurrently.
+    failures::start_survey(cluster)?;
+    failures::await_survey(cluster).await?;
     let mut failures = failures::report(cluster)?;
     let are_errors_hidden = !asked.has_key_access && failures::hide_errors(&mut failures);
     let mut report = report.await?;
-    let failing = failures::add_to_work(&mut report, &failures, asked.query.get("name"));
+    let affects_health = cluster.all_settings()?.policy().count_failures_in_health;
+    let failing =
+        failures::add_to_work(&mut report, &failures, asked.query.get("name"), affects_health);
     let response = json::work_report(&report).with("failing", failing);
     respond(response.with("are_errors_hidden", are_errors_hidden))
 }
@@ -492,7 +496,7 @@ async fn readiness(asked: Asked) -> Outcome {
 }
 
 async fn prometheus(asked: Asked) -> Outcome {
-    failures::survey(asked.cluster()?).await?;
+    failures::start_survey(asked.cluster()?)?;
     let records = asked.scrapes.records(asked.cluster()?).await?;
     Ok(whole(metrics::KIND, metrics::render(asked.cluster()?, &records)?))
 }

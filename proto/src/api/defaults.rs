@@ -72,6 +72,12 @@ pub struct Policy {
     pub stay_for_maps: bool,
     /// The leader of a datacenter needs only a majority of that datacenter's voters, not the cluster's quorum.
     pub elect_within_datacenter: bool,
+    /// Failing jobs and failing logins affect the health, and thereby the exit codes of commands.
+    pub count_failures_in_health: bool,
+    /// A cancellation in asyncio also reaches a cleanup, a function of `to_thread`, and a job of `APScheduler`.
+    pub forward_cancellations: bool,
+    /// A cancel scope of `AnyIO` does not interrupt the end of an `async with` block.
+    pub shield_exits: bool,
 }
 
 /// The values of `defaults` that differ from the one before.
@@ -129,6 +135,9 @@ impl Policy {
             await_suspended_keepers: since_0_6,
             stay_for_maps: since_0_6,
             elect_within_datacenter: since_0_6,
+            count_failures_in_health: since_0_6,
+            forward_cancellations: since_0_6,
+            shield_exits: since_0_6,
         }
     }
 }
@@ -282,7 +291,10 @@ const CHANGES_OF_0_6: &[&str] = &[
     "a job, task or lock stays held until its work has ended, even after `leave` and `close`",
     "a task fails if its function returns after it could see that it must stop",
     "a second call for a job waits for the first one of its process",
-    "a job is retried after a panic in Rust or Go, or any exception in C++",
+    "a job is retried after a panic in Rust or Go, any exception in C++, or `sys.exit` in Python",
+    "a second cancellation by asyncio interrupts the cleanup of a task or job",
+    "a cancel scope of AnyIO does not interrupt the end of an `async with` block",
+    "`seafoam status`, `work` and `doctor` exit with 1 if they report a failing job or login",
     "a new cluster in PostgreSQL has rows beside other logins, in tables of the role that its login inherits from",
     "`seafoam status` warns if the node is alone because no seed resolves or responds",
     "replicas share the `next_run_time` of a cron job that they add to APScheduler at their start",

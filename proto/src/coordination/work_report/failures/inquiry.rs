@@ -16,8 +16,8 @@ use crate::wire::{DecodeError, Message};
 const TIMEOUT: Duration = Duration::from_secs(1);
 /// Time for which a response also serves later callers.
 const REUSED_FOR: Duration = Duration::from_millis(500);
-/// Time after which a response is removed.
-const KEPT_FOR: Duration = Duration::from_secs(10);
+/// Time after which a response is removed. A scrape of the metrics shows the responses to the previous one.
+const KEPT_FOR: Duration = Duration::from_secs(330);
 
 struct AskedMember {
     short_id: u32,
@@ -128,6 +128,12 @@ impl Inquiry {
         let leader = leader.and_then(|id| ctx.members.get(id));
         let leader =
             leader.filter(|member| member.is_healthy() && member.candidacy.seeks).map(name);
-        FailureReport::of_responses(&responses, leader, unanswered)
+        let mut report = FailureReport::of_responses(&responses, leader, unanswered);
+        // A member is not reported as unanswered while it still has time for its first response.
+        let awaited = self.0.iter().filter(|(_, asked)| asked.response.is_none());
+        for member in awaited.filter_map(|(id, asked)| ctx.members.instance(*id, asked.short_id)) {
+            report.unanswered.retain(|name| *name != member.identity.name);
+        }
+        report
     }
 }
