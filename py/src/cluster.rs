@@ -222,11 +222,14 @@ impl ClusterBase {
         self.call(|cluster| Ok(cluster.all_settings()?.policy().share_startup_runs))
     }
 
-    /// Lets the node outlast the next `close` while a function of `to_thread` runs.
-    fn _keep_blocking_work(&self) {
-        if let Some(cluster) = self.running.get() {
-            cluster.keep_blocking_work();
-        }
+    /// Returns whether the cluster closes by itself, after a function of `to_thread`.
+    fn _defer_close(&self) -> bool {
+        self.running.get().is_some_and(|cluster| cluster.defer_close())
+    }
+
+    /// Returns whether the end of a block ignores cancel scopes.
+    fn _shields_exits(&self) -> bool {
+        self.running.get().and_then(Cluster::policy).is_some_and(|policy| policy.shield_exits)
     }
 
     #[allow(clippy::needless_pass_by_value)] // PyO3 creates an owned list

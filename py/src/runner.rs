@@ -123,6 +123,11 @@ impl NativeRunner {
         self.0.retries_after_panic()
     }
 
+    /// Returns whether the end of a block ignores cancel scopes.
+    fn shields_exits(&self) -> bool {
+        self.0.cluster().policy().is_some_and(|policy| policy.shield_exits)
+    }
+
     fn close(&self) {
         self.0.close();
     }
@@ -158,8 +163,8 @@ impl NativeRun {
         self.0.note_stop();
     }
 
-    fn fails_if_stopped(&self) -> bool {
-        self.0.fails_if_stopped()
+    fn forwards_cancellations(&self) -> bool {
+        self.0.runner().cluster().policy().is_some_and(|policy| policy.forward_cancellations)
     }
 
     fn can_complete(&self) -> bool {

@@ -126,7 +126,7 @@ fn list(
 ///
 /// Iterate over it, or call `next` or `next_batch`. Several threads can read one subscription; each
 /// event goes to one of them. Ctrl-C ends a wait of the main thread within 200 ms.
-#[pyclass(frozen, name = "Events", module = "seafoam.blocking")]
+#[pyclass(frozen, weakref, name = "Events", module = "seafoam.blocking")]
 pub(crate) struct BlockingEvents {
     home: Home,
     events: AnyEvents,

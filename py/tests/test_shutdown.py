@@ -301,7 +301,6 @@ async def test_a_blocking_function_keeps_its_hold_after_leave(kind: str, checks:
         try:
             await in_time(node.__aexit__(None, None, None))
             assert "ends" not in seen
-            assert node.is_closed()
             await until_true(told_to_stop.is_set)
             await asyncio.wait([second], timeout=STOP_SECONDS)
         finally:
@@ -318,15 +317,42 @@ async def test_a_blocking_function_keeps_its_hold_after_leave(kind: str, checks:
         second.cancel()
 
 
+@pytest.mark.parametrize("defaults", ["0.5", "0.6"])
 @in_loop
-async def test_a_blocking_function_that_reads_events_ends_with_the_cluster() -> None:
+async def test_only_older_defaults_keep_the_cluster_open_for_a_function(defaults: str) -> None:
+    began, may_end = threading.Event(), threading.Event()
+    seen: list[object] = []
+
+    def export(cluster: blocking.Cluster) -> None:
+        began.set()
+        may_end.wait(SECONDS)
+        try:
+            cluster.broadcast(b"exported")
+            seen.append(len(cluster.all_nodes()))
+        except seafoam.SeafoamError as error:
+            seen.append(error.code)
+
+    config = own(defaults=defaults, work_timeout_millis=100, **LONG_LEASE)
+    async with seafoam.Cluster(**config) as node:
+        worker = node.run_as_leader(lambda run: run.to_thread(export, node.blocking), job="j")
+        await until_true(began.is_set)
+    may_end.set()
+    await in_time(worker.wait())
+    assert seen == [1 if defaults == "0.5" else seafoam.ErrorCode.CLOSED]
+    await until_true(node.is_closed)
+
+
+@pytest.mark.parametrize("defaults", ["0.4", "0.6"])
+@in_loop
+async def test_a_blocking_function_that_reads_events_ends_with_the_block(defaults: str) -> None:
     began = threading.Event()
 
     def follow(cluster: blocking.Cluster) -> None:
         for _ in cluster.events(initial=True):
             began.set()
 
-    async with joined(1, **LONG_LEASE, work_timeout_millis=100) as (node,):
+    config = own(defaults=defaults, work_timeout_millis=100, **LONG_LEASE)
+    async with seafoam.Cluster(**config) as node:
         worker = node.run_as_leader(lambda run: run.to_thread(follow, node.blocking), job="j")
         await until_true(began.is_set)
     await in_time(worker.wait())

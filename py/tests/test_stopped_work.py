@@ -315,7 +315,7 @@ async def test_a_second_cancellation_interrupts_the_cleanup_but_still_waits_for_
 
 @in_loop
 async def test_a_cancel_scope_does_not_cut_the_leave_short():
-    config = own(**LONG_LEASE)
+    config = own(defaults="0.6", **LONG_LEASE)
     async with seafoam.Cluster(**config) as observer:
         seeds = [observer.local_node().address]
         with anyio.CancelScope() as scope:
@@ -328,6 +328,29 @@ async def test_a_cancel_scope_does_not_cut_the_leave_short():
         assert other.is_closed()
         await worker.wait()
         await until_true(lambda: observer.node("other").status == "left")
+
+
+@pytest.mark.parametrize("block", ["cluster", "worker"])
+@in_loop
+async def test_a_deadline_limits_the_end_of_a_block_with_older_defaults(block):
+    began, may_end = asyncio.Event(), asyncio.Event()
+
+    async def work(_):
+        began.set()
+        try:
+            await asyncio.Event().wait()
+        finally:
+            await asyncio.wait_for(may_end.wait(), SECONDS)
+
+    async with joined(1, defaults="0.5", **LONG_LEASE) as (cluster,):
+        worker = cluster.run_as_leader(work, job="mailer")
+        await began.wait()
+        with anyio.move_on_after(0.1) as scope:
+            async with cluster if block == "cluster" else worker:
+                pass
+        may_end.set()
+        await worker.wait()
+        assert scope.cancelled_caught
 
 
 def test_a_cancel_scope_does_not_make_the_loop_spin():
@@ -378,8 +401,8 @@ class Unusual(BaseException):
     pass
 
 
-@pytest.mark.parametrize("error", [SystemExit, Unusual])
-def test_a_job_on_a_thread_is_retried_after_any_exception(error, caplog):
+@pytest.mark.parametrize(("error", "defaults"), [(SystemExit, "0.6"), (Unusual, "0.5")])
+def test_a_job_on_a_thread_is_retried_after_any_exception(error, defaults, caplog):
     attempts = []
 
     def work(run):
@@ -388,17 +411,19 @@ def test_a_job_on_a_thread_is_retried_after_any_exception(error, caplog):
             raise error(1)
         run.wait_lost()
 
-    with blocking.Cluster(**own(**LONG_LEASE)) as cluster, cluster.run_as_leader(work, job="j"):
+    config = own(defaults=defaults, **LONG_LEASE)
+    with blocking.Cluster(**config) as cluster, cluster.run_as_leader(work, job="j"):
         assert until(lambda: attempts == [1, 2] and error.__name__ in caplog.text)
 
 
 @pytest.mark.parametrize("defaults", ["0.5", "0.6"])
-def test_a_successful_exit_ends_a_worker_only_with_older_defaults(defaults, caplog):
+@pytest.mark.parametrize("code", [0, 1, "text"])
+def test_an_exit_ends_a_worker_only_with_older_defaults(defaults, code, caplog):
     attempts = []
 
     def work(run):
         attempts.append(run.attempt)
-        sys.exit(0)
+        sys.exit(code)
 
     with blocking.Cluster(**own(defaults=defaults, **LONG_LEASE)) as cluster:
         worker = cluster.run_as_leader(work, job="j")
@@ -407,7 +432,7 @@ def test_a_successful_exit_ends_a_worker_only_with_older_defaults(defaults, capl
         else:
             worker.wait()
             assert attempts == [1]
-            assert "will not run again" in caplog.text
+            assert f"job j has called sys.exit({code!r}), so it will not run again" in caplog.text
 
 
 @pytest.mark.parametrize("place", ["coroutine", "thread"])

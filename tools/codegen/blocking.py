@@ -31,7 +31,7 @@ _REPLACEMENTS = {
     r"\(await (self\._ready\(\))\)": r"\1",
     r"(await .*)\.asyncio\b": r"\1",
     r"await (.*\b(?:relay\.ready|relay\.post|rooms\.confirm|box\.get))\(": r"\1_blocking(",
-    r", shielded\(\)": "",
+    r", shielded\(.*\)": "",
     r"\brun_async\b": "run_blocking",
     r"\bAsyncIterator\b": "Iterator",
     r"Coroutine\[Any, Any, (\w+)\]": r"\1",

@@ -29,7 +29,9 @@ pub(crate) struct Closing {
     /// Notified when `stays` or `is_stopped` is set.
     changed: Notify,
     /// Whether `close` keeps the engine running for blocking functions, even with older defaults.
-    pub(crate) keeps_blocking_work: AtomicBool,
+    keeps_blocking_work: AtomicBool,
+    /// Whether the cluster closes when a node that has stayed for a blocking function has left.
+    is_deferred: AtomicBool,
     last_calls: Mutex<LastCalls>,
 }
 

@@ -233,6 +233,11 @@ impl Waiters {
         !matches!(self.state.lock().leave, Leave::No)
     }
 
+    /// Returns whether the calls of `leave` have completed.
+    pub(crate) fn has_left(&self) -> bool {
+        matches!(self.state.lock().leave, Leave::Done)
+    }
+
     /// Adds a call of `close`. It completes when everything is released. A call from inside a
     /// callback does not wait for callbacks.
     pub(crate) fn add_close(&self, promise: Promise<()>, inside: bool) -> Deliveries {

@@ -152,14 +152,14 @@ class Cluster(OwnLogger, LiveSetters):
         trace: TracebackType | None,
     ) -> None:
         """Leave and close the cluster."""
-        with left_to_parent(), shielded():
+        with left_to_parent(), shielded(self._shields_exits()):
             try:
                 await self.leave()
             except SeafoamError as error:
                 records.debug("leaving before close: %s", error)
             finally:
-                self._keep_blocking_work()
-                await self.close()
+                if not self._work.defer_close(self):
+                    await self.close()
 
     async def ready(
         self,

@@ -90,7 +90,7 @@ class Lock(BaseLock):
 
     async def __aexit__(self, *_: object) -> None:
         """Release the lock."""
-        with left_to_parent(), shielded():
+        with left_to_parent(), shielded(self._runner.shields_exits()):
             await self.release()
 
 
@@ -144,7 +144,7 @@ class Locking:
         is_interrupted = is_interruption(error) and not is_cancelled_by_loss
         with closing(lock._runner), reporting_loss(error, is_interrupted=is_interrupted):
             await lock._threads.join()
-            with shielded():
+            with shielded(lock._runner.shields_exits()):
                 await result(lock._runner.unlock())
 
 

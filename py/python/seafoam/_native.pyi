@@ -67,8 +67,10 @@ class ClusterBase:
         """
     def _shares_startup_runs(self) -> bool:
         r"""Returns whether replicas share the extra run of a cron job that they add at their start."""
-    def _keep_blocking_work(self) -> None:
-        r"""Lets the node outlast the next `close` while a function of `to_thread` runs."""
+    def _defer_close(self) -> bool:
+        r"""Returns whether the cluster closes by itself, after a function of `to_thread`."""
+    def _shields_exits(self) -> bool:
+        r"""Returns whether the end of a block ignores cancel scopes."""
     def _join(self, addresses: Sequence[str], timeout: float | None) -> Pending:
         ...
     def _elected(self, after_term: int) -> Pending:
@@ -1352,6 +1354,8 @@ class NativeRunner:
         ...
     def retries_after_panic(self) -> bool:
         ...
+    def shields_exits(self) -> bool:
+        r"""Returns whether the end of a block ignores cancel scopes."""
     def close(self) -> None:
         ...
 
@@ -1370,7 +1374,7 @@ class NativeRun:
         r"""Waits as `lost` does, but for the package. The function does not see the result."""
     def note_stop(self) -> None:
         ...
-    def fails_if_stopped(self) -> bool:
+    def forwards_cancellations(self) -> bool:
         ...
     def can_complete(self) -> bool:
         ...

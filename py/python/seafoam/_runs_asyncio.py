@@ -74,7 +74,7 @@ async def call_while_held(function: Function, run: Run) -> None:
 
     def cancel_again() -> None:
         # With older defaults, an application can rely on a cleanup that is never interrupted.
-        if run._native.fails_if_stopped():
+        if run._native.forwards_cancellations():
             withdraw(work)
             work.cancel()
 
@@ -191,7 +191,7 @@ class Worker:
 
     async def __aexit__(self, *_: object) -> None:
         """Stop the worker."""
-        with shielded():
+        with shielded(self._runner.shields_exits()):
             await self.stop()
 
 

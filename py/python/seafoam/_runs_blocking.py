@@ -77,16 +77,18 @@ def drive(runner: NativeRunner, function: Function) -> bool:
     return has_run
 
 
-def _is_failure_of_job(runner: NativeRunner, error: BaseException) -> bool:
+def _is_failure_of_job(runner: NativeRunner, job: str | None, error: BaseException) -> bool:
     """Return whether a worker continues after an exception.
 
     Python would end the thread silently at SystemExit. GreenletExit is how gevent cancels it.
     """
-    if isinstance(error, SystemExit) and not error.code and not runner.retries_after_panic():
-        # A released program can end its worker in this way when the work is done.
+    if isinstance(error, SystemExit) and not runner.retries_after_panic():
+        # A released application can end its worker in this way.
         records.warning(
-            "the function of run_as_leader has called sys.exit(0), so it will not run again in "
-            'this process. With defaults = "0.6", it is retried: call `stop` on its worker instead'
+            "the function of %s has called sys.exit(%r), so it will not run again in this process. "
+            'With defaults = "0.6", it is retried: to end it, call `stop` on its worker',
+            "the leader" if job is None else f"the job {job}",
+            error.code,
         )
         return False
     greenlet = sys.modules.get("greenlet")
@@ -96,9 +98,10 @@ def _is_failure_of_job(runner: NativeRunner, error: BaseException) -> bool:
 class Worker:
     """The result of `run_as_leader`. `with` stops it at the end of the block."""
 
-    def __init__(self, runner: NativeRunner, function: Function) -> None:
+    def __init__(self, runner: NativeRunner, function: Function, job: str | None = None) -> None:
         """Start the thread. Applications get a worker from `run_as_leader`."""
         self._runner = runner
+        self._job = job
         self._thread = threading.Thread(
             target=self._work, args=[function], name="seafoam-leads", daemon=True
         )
@@ -106,7 +109,7 @@ class Worker:
 
     def _work(self, function: Function) -> None:
         with reporting_end(), suppress(SystemExit):
-            _run_all(self._runner, function, partial(_is_failure_of_job, self._runner))
+            _run_all(self._runner, function, partial(_is_failure_of_job, self._runner, self._job))
 
     def stop(self) -> None:
         """End the run for the function, wait until that has returned, and give up the lead."""

@@ -16,6 +16,7 @@ from seafoam._cancellation import (
     wait_despite_cancellation,
 )
 from seafoam._runs import reject_coroutine
+from seafoam._work import is_in_blocking_function
 
 if TYPE_CHECKING:
     from seafoam._native import NativeRun
@@ -70,7 +71,12 @@ class Threads:
         if run is None:
             return False
         # Only the function of a cancelled call is told to stop, and only with newer `defaults`.
-        if call is not None and call.run is run and call.is_cancelled and run.fails_if_stopped():
+        if (
+            call is not None
+            and call.run is run
+            and call.is_cancelled
+            and run.forwards_cancellations()
+        ):
             call.has_seen_cancellation = True
             return False
         return run.is_held()
@@ -126,6 +132,7 @@ class Threads:
 
         def in_thread() -> T:
             _current_call.set(call)
+            is_in_blocking_function.set(True)
             if run is None or not run.begin_blocking():
                 raise lost
             try:

@@ -403,7 +403,7 @@ class AsyncIOExecutor(_ClaimingExecutor, asyncio_executors.AsyncIOExecutor):  # 
 
         async def while_held(task: _runs_asyncio.Run) -> None:
             # With older defaults, a coroutine job continues after the loss of its lease.
-            if task._native.fails_if_stopped():
+            if task._native.forwards_cancellations():
                 await _runs_asyncio.call_while_held(as_task, task)
             else:
                 await as_task(task)

@@ -363,7 +363,7 @@ class Cluster(OwnLogger, LiveSetters):
         """
         progress_timeout = to_seconds("progress_timeout", progress_timeout)
         _runs_blocking.plain(function)
-        return Worker(NativeRunner.leader(self, job, progress_timeout), function)
+        return Worker(NativeRunner.leader(self, job, progress_timeout), function, job)
 
     def events(
         self,
@@ -392,7 +392,9 @@ class Cluster(OwnLogger, LiveSetters):
         subscriptions are open.
         """
         timeout = to_seconds("timeout", timeout)
-        return self._subscribe_blocking(kinds, capacity, initial, timeout)
+        events = self._subscribe_blocking(kinds, capacity, initial, timeout)
+        self._work.note_subscription(events)
+        return events
 
     def on_event(
         self,
@@ -456,8 +458,8 @@ class Cluster(OwnLogger, LiveSetters):
             except SeafoamError as error:
                 records.debug("leaving before close: %s", error)
             finally:
-                self._keep_blocking_work()
-                self.close()
+                if not self._work.defer_close(self):
+                    self.close()
 
     def ready(
         self,

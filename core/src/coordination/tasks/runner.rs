@@ -243,10 +243,15 @@ impl Runner {
     /// Otherwise the binding ends the run as failed, and passes the panic to its caller.
     #[must_use]
     pub fn retries_after_panic(&self) -> bool {
-        let shared = &self.0.cluster.shared;
         matches!(self.0.source, Source::Leadership(_))
-            && shared.check_home().is_ok()
-            && shared.settings.read().policy().retry_after_panic
+            && self.cluster().policy().is_some_and(|policy| policy.retry_after_panic)
+    }
+
+    /// Returns the cluster of this runner.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn cluster(&self) -> &Cluster {
+        &self.0.cluster
     }
 
     /// Returns `None` for the function of a leader, and if the cluster is closed.
@@ -383,8 +388,7 @@ impl Run {
     #[doc(hidden)]
     #[must_use]
     pub fn fails_if_stopped(&self) -> bool {
-        let shared = &self.runner.0.cluster.shared;
-        shared.check_home().is_ok() && shared.settings.read().policy().fail_stopped_runs
+        self.runner.cluster().policy().is_some_and(|policy| policy.fail_stopped_runs)
     }
 
     /// For a binding: returns whether a task or lock can still succeed, even if a shutdown has told it to stop.
