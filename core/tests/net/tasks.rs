@@ -198,3 +198,17 @@ fn a_leave_keeps_the_group_that_the_holder_of_a_lock_reads() {
         assert_eq!(there.publish(b"result").wait().unwrap().confirmed.len(), 1);
     });
 }
+
+#[test]
+fn a_job_can_be_boxed_as_a_future_that_is_sync() {
+    let cluster = start(config(&cluster_name()));
+    let (ran, has_run) = std::sync::mpsc::channel();
+    let job: std::pin::Pin<Box<dyn Future<Output = _> + Send + Sync>> =
+        Box::pin(cluster.run_as_leader(Some("job"), None, |_| async {
+            ran.send(()).unwrap();
+            drop(cluster.close());
+            Ok::<_, Error>(())
+        }));
+    drop(block_on(job));
+    assert_eq!(has_run.try_recv(), Ok(()));
+}

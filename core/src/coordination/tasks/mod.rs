@@ -47,19 +47,15 @@ impl CloseOnDrop {
             let Some(run) = self.0.start()? else { continue };
             // Inside the future, so that `catch_panic` also covers the call of `function` itself.
             let work = async { function(run.clone()).await };
-            let result = match catch_panic(while_held(&run, work)).await {
+            // The payload of a panic is not `Sync`, so it must be gone before the next `await`.
+            let outcome =
+                catch_panic(while_held(&run, work)).await.map_err(|panic| self.on_panic(panic));
+            let result = match outcome {
                 Ok(None) if reports_loss => Err(lost(&run).into()),
                 Ok(result) => result.unwrap_or(Ok(())),
-                Err(panic) if self.0.retries_after_panic() => {
-                    let failure = describe_panic(panic);
+                Err(failure) => {
                     self.0.end(Some(&failure)).await?;
                     continue;
-                }
-                Err(panic) => {
-                    self.0.cancel();
-                    // The panic does not wait until the failure is recorded.
-                    drop(self.0.end(Some("it has panicked")));
-                    resume_unwind(panic);
                 }
             };
             let failure = result.as_ref().err().map(ToString::to_string);
@@ -67,6 +63,17 @@ impl CloseOnDrop {
             last = Some(result);
         }
         Ok(last)
+    }
+
+    /// Returns the description of a panic if the function is retried, and otherwise resumes it.
+    fn on_panic(&self, panic: Box<dyn Any + Send>) -> String {
+        if self.0.retries_after_panic() {
+            return describe_panic(&*panic);
+        }
+        self.0.cancel();
+        // The panic does not wait until the failure is recorded.
+        drop(self.0.end(Some("it has panicked")));
+        resume_unwind(panic)
     }
 }
 
@@ -84,8 +91,7 @@ async fn catch_panic<T>(work: impl Future<Output = T>) -> std::thread::Result<T>
     .await
 }
 
-#[allow(clippy::needless_pass_by_value)] // the caller must not keep the payload across an `await`
-fn describe_panic(panic: Box<dyn Any + Send>) -> String {
+fn describe_panic(panic: &(dyn Any + Send)) -> String {
     let text = panic.downcast_ref::<String>().map(String::as_str);
     format!("panic: {}", text.or(panic.downcast_ref::<&str>().copied()).unwrap_or("no message"))
 }

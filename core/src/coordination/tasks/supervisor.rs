@@ -278,14 +278,15 @@ impl Supervisor {
             Some(text) => FunctionEvent::Failed { after: now.since(run.began), text },
             None => FunctionEvent::Cleared,
         };
+        let retry = if state.is_cancelled {
+            String::new()
+        } else {
+            format!("; this node takes part again in {pause:?}")
+        };
         drop(state);
         self.report(event);
         if let Some(failure) = failure {
-            logged!(
-                Error,
-                "{} failed; this node takes part again in {pause:?}: {failure}",
-                self.title()
-            );
+            logged!(Error, "{} failed{retry}: {failure}", self.title());
         }
         self.step_down(term);
     }
