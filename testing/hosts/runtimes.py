@@ -38,7 +38,7 @@ def _installed(manifest: str, *command: str) -> Path:
             (directory / manifest).write_text(wanted)
             done = subprocess.run(command, cwd=directory, capture_output=True, check=False)
             if done.returncode != 0:
-                pytest.skip(f"cannot install testing/hosts/{manifest}: {done.stderr[-300:]!r}")
+                pytest.fail(f"cannot install testing/hosts/{manifest}: {done.stderr[-300:]!r}")
             stamp.write_text(wanted)
     return directory
 

@@ -68,9 +68,7 @@ def test_one_call_of_each_feature(stage, host):
 def test_a_signal_lets_the_work_end_before_its_successor_begins(stage, host, number, work):
     cluster = stage.cluster
     events = cluster.events(kinds="status", timeout=LONG_S)
-    # With older defaults, a cancel scope interrupts the leave.
-    defaults = "0.6" if host in ANYIO else "0.5"
-    process = stage.run(host, program_for(host, "worker"), WORK=work, SEAFOAM_DEFAULTS=defaults)
+    process = stage.run(host, program_for(host, "worker"), WORK=work)
     name = stage.line(process, "working:")
 
     def succeed():

@@ -71,7 +71,8 @@ class Site:
 def control() -> Iterator[Host]:
     """Yield the first host, with the examples in its directory."""
     if reason := programs.missing() or refusal():
-        pytest.skip(reason)
+        # A skip would let the release check pass without a single pod.
+        pytest.fail(reason, pytrace=False)
     programs.install()
     shutil.rmtree(LOGS, ignore_errors=True)
     LOGS.mkdir(parents=True)
