@@ -116,7 +116,7 @@ fn the_cost_of_one_member_grows_no_faster_than_the_cluster() {
 #[ignore = "long"]
 fn no_cost_grows_faster_than_its_event_needs() {
     for sealed in [false, true] {
-        let events = scenario::events(&Plan { nodes: vec![50, 150], sealed, ..plan(0, 4) });
+        let events = scenario::events(&Plan { nodes: vec![50, 150], sealed, ..plan(0, 6) });
         assert_eq!((events.rows.len(), events.broken.len()), (60, 0), "{events:?}");
     }
 }
