@@ -249,7 +249,11 @@ def test_an_untrusted_certificate_is_reported_while_the_connection_works(
 ) -> None:
     url, directory = own_account(kubernetes, tmp_path / "account"), kubernetes.servers.directory
     made.start(
-        "north", SEAFOAM_ARBITER=url, SEAFOAM_CLUSTER_NAME="roots", SEAFOAM_LISTEN_IP="127.0.0.1"
+        "north",
+        SEAFOAM_ARBITER=url,
+        SEAFOAM_CLUSTER_NAME="roots",
+        SEAFOAM_DEFAULTS="0.6",
+        SEAFOAM_LISTEN_IP="127.0.0.1",
     )
     made.await_output("north leads", "status")
     kubernetes.servers.certificate("other", issuer=None)

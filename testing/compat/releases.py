@@ -318,6 +318,9 @@ _WITHOUT_NOTES = (
 )
 _NOTES: dict[str, tuple[str, ...]] = {"cli/tests/command/groups.rs": _WITHOUT_NOTES}
 
+# The test server reads today's manifests, which have the service account in a file of its own.
+_ACCOUNT = ('apply("deployment.yaml")', 'apply("rbac.yaml")')
+
 # Today's tests of the caches need this helper.
 _OUTPUT_OF = """def output_of(*arguments):
     done = python(*arguments)
@@ -601,6 +604,7 @@ RELEASES = (
             **_NOTES,
             **_NAMED_CLUSTER,
             **_UNSTABLE,
+            "cli/tests/test_kubernetes.py": _ACCOUNT,
             "cli/tests/test_tutorial.py": ('"make wheels"', '"rm -f dist"', *_TUTORIAL_SHELL),
             "py/tests/support.py": ("def python(", f"{_OUTPUT_OF}\n\ndef python("),
             # The test removes the optional dependencies from its class path. There is a new one.
@@ -636,6 +640,7 @@ RELEASES = (
             ),
             # A slow process also warns that the record of the claims is nearly full.
             "cli/tests/test_kubernetes.py": (
+                *_ACCOUNT,
                 "import ssl",
                 "import re, ssl",
                 'claim("0.3") == "ran"',
@@ -661,6 +666,7 @@ RELEASES = (
             **_LATER_DEFAULTS,
             **_HOLD_CHANGES,
             **_NOTES,
+            "cli/tests/test_kubernetes.py": _ACCOUNT,
             "cli/tests/test_tutorial.py": _TUTORIAL_SHELL,
             "sim/src/coordination/store/rows.rs": _NO_PIPELINING,
             "sim/src/trace.rs": ('(["group_frame"])', '(["group_frame", "hold_change"])'),
@@ -674,6 +680,7 @@ RELEASES = (
         "0.5.0",
         "4aa7a83ed7580fadd90d370d4a661354fbc23e0c",
         adapted={
+            "cli/tests/test_kubernetes.py": _ACCOUNT,
             # No version promises that `defaults` rejects the number of a later one.
             "proto/tests/engine/defaults.rs": ('resolve("0.6", "")', 'resolve("9.9", "")'),
             # The test expects an empty standard error. A collected group that stays for its
@@ -693,6 +700,8 @@ WITH_CLAIMS = RELEASES[2:]
 WITH_ARBITER = RELEASES[3:]
 # The releases that have rows, maps and `udp = false`.
 WITH_ROWS = RELEASES[4:]
+# The releases whose elections become slow with age.
+WITH_AGING = RELEASES[:6]
 
 
 def current_library(folder: Path) -> Path:

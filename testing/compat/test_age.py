@@ -12,6 +12,7 @@ from pathlib import Path
 import pytest
 
 from members import SECONDS, Fleet, tenures, wrong_leaders
+from releases import WITH_AGING, Release
 
 # The ballot counter after 30 days with the default lease, which is renewed once a second.
 AGE = 30 * 86_400
@@ -93,7 +94,7 @@ def rounds_of_catching_up(fleet: Fleet) -> int:
 
 
 def test_an_old_cluster_recovers_when_it_is_upgraded(
-    program: Path, released: Path, current: Path, tmp_path: Path
+    release: Release, program: Path, released: Path, current: Path, tmp_path: Path
 ) -> None:
     with Fleet(program, tmp_path, lighthouses="abc") as fleet:
 
@@ -111,8 +112,9 @@ def test_an_old_cluster_recovers_when_it_is_upgraded(
         start_stopped(released)
         let_a_month_pass(fleet)
         start_stopped(released)
-        # The control: the cluster has the fault.
-        assert rounds_of_catching_up(fleet) > 10
+        # The control: the cluster has the fault, unless its version has the repair already.
+        rounds = rounds_of_catching_up(fleet)
+        assert rounds > 10 if release in WITH_AGING else rounds == 0
         start_stopped(released)
 
         old = tenures(fleet.history)[-1]
