@@ -350,6 +350,8 @@ async def test_a_blocking_function_that_reads_events_ends_with_the_block(default
     def follow(cluster: blocking.Cluster) -> None:
         for _ in cluster.events(initial=True):
             began.set()
+        with suppress(seafoam.SeafoamError):
+            list(cluster.events())  # a later subscription ends too
 
     config = own(defaults=defaults, work_timeout_millis=100, **LONG_LEASE)
     async with seafoam.Cluster(**config) as node:

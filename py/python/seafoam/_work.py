@@ -28,6 +28,7 @@ class RunningWork:
         # Only operations that are atomic are used, because a signal handler can call `leave`.
         self._all = set[weakref.ref[Work]]()
         self._subscriptions: set[weakref.ref[Events]] = set()
+        self._is_close_deferred = False
 
     def add(self, work: Work) -> None:
         """Add a block or a group, until it is garbage collected."""
@@ -44,6 +45,8 @@ class RunningWork:
         """Remember a subscription for `defer_close`, if a function of `to_thread` has opened it."""
         if is_in_blocking_function.get():
             self._subscriptions.add(weakref.ref(events, self._subscriptions.discard))
+            if self._is_close_deferred:
+                events.close()
 
     def defer_close(self, cluster: ClusterBase) -> bool:
         """Return whether the cluster closes by itself, after the functions of `to_thread`.
@@ -52,6 +55,7 @@ class RunningWork:
         """
         if not cluster._defer_close():
             return False
+        self._is_close_deferred = True
         for reference in self._subscriptions.copy():
             if (events := reference()) is not None:
                 events.close()
