@@ -507,9 +507,10 @@ _LANES = {
         "long-simulator long-map-histories"
     ),
     "compilers": "rust packages gate",
-    "faults": "lab deployment hosts map-recipes soak",
+    # This lane ends first, so it also has the released suites for Rust.
+    "faults": f"lab deployment hosts map-recipes soak {_LAST}-rust",
     # The released starter is not here, because it shares a Maven repository with the part `spring`.
-    "released": f"stored-data {_LAST} {_LAST}-rust",
+    "released": f"stored-data {_LAST}",
     # Neighbours starve the rigs, nodes with short leases, and a program under valgrind.
     QUIET: (
         "kubernetes default-rig calls endings fencing failures valgrind arbiter rig map-rig "
