@@ -159,6 +159,17 @@ def test_a_request_does_not_wait_for_a_paused_member_with_failures(tmp_path, pat
         assert any(is_quick() for _ in range(3))
 
 
+@pytest.mark.skipif(sys.platform == "win32", reason="needs SIGSTOP")
+def test_a_failure_without_details_is_not_ok(shop):
+    north = shop.start("north", "fail", "mailer")
+    until("failures", lambda: (shop.directory / "north").read_text().count("OSError: no") >= 3)
+    north.send_signal(signal.SIGSTOP)
+    try:
+        assert "A job has failed on north" in shop.get("/status?cached=true")
+    finally:
+        north.send_signal(signal.SIGCONT)
+
+
 def test_scrapes_alone_find_a_failing_job(shop):
     shop.start("north", "fail", "mailer")
     until("a failure", lambda: "OSError" in (shop.directory / "north").read_text())

@@ -31,7 +31,7 @@ pub struct Why {
 impl Why {
     pub async fn run(self) -> Outcome {
         let client = self.target.client().await?;
-        let mut all = client.members().await?;
+        let mut all = client.members_with_health().await?;
         let Some(text) = &self.member else {
             if !self.json {
                 print(&Health::ask(&client, &all).await?.line(Screen::of_stdout()))?;

@@ -152,7 +152,7 @@ fn of_failures(report: &FailureReport) -> Vec<Problem> {
     }
     if !report.unanswered.is_empty() {
         let title = format!("A job has failed on {}", list(&report.unanswered, NAMED));
-        let detail = "This node could not get the details";
+        let detail = "This node has not received the details";
         let fix = "run `seafoam status` there, or read the log";
         found.push(Problem::warning("jobs", &title, detail, Some(fix)));
     }

@@ -128,12 +128,6 @@ impl Inquiry {
         let leader = leader.and_then(|id| ctx.members.get(id));
         let leader =
             leader.filter(|member| member.is_healthy() && member.candidacy.seeks).map(name);
-        let mut report = FailureReport::of_responses(&responses, leader, unanswered);
-        // A member is not reported as unanswered while it still has time for its first response.
-        let awaited = self.0.iter().filter(|(_, asked)| asked.response.is_none());
-        for member in awaited.filter_map(|(id, asked)| ctx.members.instance(*id, asked.short_id)) {
-            report.unanswered.retain(|name| *name != member.identity.name);
-        }
-        report
+        FailureReport::of_responses(&responses, leader, unanswered)
     }
 }
