@@ -679,6 +679,12 @@ RELEASES = (
     Release(
         "0.5.0",
         "4aa7a83ed7580fadd90d370d4a661354fbc23e0c",
+        corrected={
+            "sim/tests/world/age.rs::a_node_learns_of_an_early_death_that_it_has_missed": (
+                "a table made members suspected without a ping, and after a cut nearly all of them"
+            )
+        },
+        replaced={"go/export_test.go": "it gives the tests of callbacks their private state"},
         adapted={
             "cli/tests/test_kubernetes.py": _ACCOUNT,
             # No version promises that `defaults` rejects the number of a later one.
