@@ -67,6 +67,10 @@ _SUITES = (
     *("proto/tests/*", "sim/tests/*", "core/tests/net/*", "cli/tests/test_*.py"),
     *("py/tests/test_*.py", "node/test/*.test.mjs", "go/*_test.go", "java/*src/test/*"),
     *("testing/compat/*", "testing/*/test_*.py", "tools/tests/*"),
+    # No other suite imports from these. The manifests of the crates stay inputs of every build.
+    *("testing/calls/*", "testing/deployment/*", "testing/hosts/*", "testing/migrations/*"),
+    *("testing/pods/*", "testing/versions/*", "testing/model/*.rs"),
+    *("testing/bench/*.rs", "testing/bench/*.py", "testing/bench/*.md", "testing/bench/gate.json"),
 )
 # The simulator and the models depend on no other crate of the workspace than the engine.
 _ABOVE_THE_ENGINE = (

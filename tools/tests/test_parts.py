@@ -286,6 +286,9 @@ def test_the_engine_and_the_build_are_inputs_of_all_steps(file: str) -> None:
         ("sim/src/lib.rs", {"seeds of swarm", "histories of a map", "python"}, set()),
         ("docs/reference/node.md", {"node", "programs of the pages"}, {"long tests"}),
         ("testing/compat/releases.py", {"released names", "interface of c"}, {"python"}),
+        ("testing/pods/shop.py", {"real pods", "history of pods"}, {"faults in the lab"}),
+        ("testing/model/src/maps.rs", {"tests of the models"}, {"long tests", "python"}),
+        ("testing/bench/rivals/results.md", {"documentation"}, {"real pods"}),
     ],
 )
 def test_a_file_voids_the_steps_that_can_read_it(file: str, voids: set, keeps: set) -> None:
