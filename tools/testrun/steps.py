@@ -71,6 +71,7 @@ _SUITES = (
     *("testing/calls/*", "testing/deployment/*", "testing/hosts/*", "testing/migrations/*"),
     *("testing/pods/*", "testing/versions/*", "testing/model/*.rs"),
     *("testing/bench/*.rs", "testing/bench/*.py", "testing/bench/*.md", "testing/bench/gate.json"),
+    *("tools/packaging/tests/*", "tools/packaging/trial/*", "tools/packaging/builder/sizes.py"),
 )
 # The simulator and the models depend on no other crate of the workspace than the engine.
 _ABOVE_THE_ENGINE = (
@@ -583,7 +584,8 @@ def _model(name: str, command: str, reads: Reader = None) -> Step:
 
 def _as_user(name: str, line: str, after: tuple[str, ...], *needs: Need) -> Step:
     reads = pytest if line.startswith("pytest") else plain
-    return Step(name, "users", line, reads, (*_PACKAGES, "testing/compat/*"), after, needs=needs)
+    covers = (*_EXAMPLES, "testing/compat/*") if "testing/compat" in line else _PACKAGES
+    return Step(name, "users", line, reads, covers, after, needs=needs)
 
 
 def _released(commit: str) -> list[Step]:
