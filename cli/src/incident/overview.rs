@@ -35,10 +35,10 @@ pub struct Overview {
 impl Overview {
     pub async fn ask(client: &Client, filter: &Filter) -> Outcome<Self> {
         let mut selected: Members = client.read(filter.request()).await?;
-        let health = if filter.is_empty() {
+        let health = if filter.is_empty() && !selected.is_health_pending {
             Health::ask(client, &selected).await?
         } else {
-            Health::ask(client, &client.members().await?).await?
+            Health::ask(client, &client.members_with_health().await?).await?
         };
         selected.sort_by_urgency();
         let mut reasons = BTreeMap::new();
