@@ -292,6 +292,8 @@ const CHANGES_OF_0_6: &[&str] = &[
     "a task fails if its function returns after it could see that it must stop",
     "a second call for a job waits for the first one of its process",
     "a job is retried after a panic in Rust or Go, any exception in C++, or `sys.exit` in Python",
+    "a cancelled `to_thread` makes `held()` false, and APScheduler's coroutine jobs are cancelled when their lease is lost",
+    "the end of a cluster's `with` block closes it, even for a running function of `to_thread`",
     "a second cancellation by asyncio interrupts the cleanup of a task or job",
     "a cancel scope of AnyIO does not interrupt the end of an `async with` block",
     "`seafoam status`, `work` and `doctor` exit with 1 if they report a failing job or login",
