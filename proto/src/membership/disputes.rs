@@ -11,7 +11,7 @@
 //! A dead member usually returns by a refutation, which tells all nodes at once. That is wasteful if only a few nodes
 //! list it as dead. These mark it as [`lost`](Member::lost), and each takes it back when it responds.
 //!
-//! When a node's isolation ends, or one of its lost members sends anything, it pings all of them.
+//! When a node's isolation ends, or one of its lost members sends anything, it pings those of its own datacenter.
 
 use super::members::{Member, MemberId, Members, SELF};
 use crate::context::Context;
@@ -53,7 +53,7 @@ impl Disputes {
         let id = ctx.members.by_name(&record.identity.name).filter(|id| *id != SELF)?;
         let member = ctx.members.get(id).filter(|member| is_disputed(member, record))?;
         if member.lost && member.datacenter != ctx.settings.datacenter {
-            return None; // it returns with its datacenter
+            return None; // it returns with its datacenter, or is already disputed
         }
         // A ping in progress decides about the latest record, so no second one is needed.
         match self.pinged.get_mut(&id) {

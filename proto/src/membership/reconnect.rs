@@ -165,7 +165,7 @@ impl Membership {
 
 impl Membership {
     /// Handles the end of a table. If it lists more of this node's dead members as alive than this node has
-    /// healthy ones, then this node was on the smaller side of a cut.
+    /// healthy ones, in all or in this datacenter alone, then this node was on the smaller side of a cut.
     pub(super) fn weigh_disputes(&mut self, layers: &mut impl Layers, now: Time) {
         let alive = self.disputes.listed_as_alive();
         // This datacenter also counts by itself. The members of a lost one return without a

@@ -166,12 +166,12 @@ fn members_for<'a>(ctx: &'a Context, now: Time, request: &[u8]) -> Vec<(MemberId
 }
 
 impl Membership {
-    /// Starts an exchange with the node at this address, unless one is in progress or too many are.
+    /// Starts an exchange with the node at this address, unless one in progress covers it, or too many are in progress.
     pub(super) fn sync_with(&mut self, admission: &mut dyn Admission, now: Time, to: SocketAddr) {
         self.sync_up_to(admission, now, to, limits::SYNCS);
     }
 
-    /// Starts an exchange, unless one with this address or `most` in all are in progress. Seeds and
+    /// Starts an exchange, unless one in progress covers it, or `most` are in progress. Seeds and
     /// added addresses get a higher limit than [`sync_with`](Self::sync_with) has, so that the
     /// exchanges which strangers cause cannot displace them.
     pub(super) fn sync_up_to(
@@ -242,7 +242,7 @@ impl Membership {
         }
     }
 
-    /// Starts an exchange with this offer, unless one with the address or `most` in all are in
+    /// Starts an exchange with this offer, unless one in progress covers it, or `most` are in
     /// progress. While admission is undecided, it passes the address on for a later attempt.
     fn begin_sync(
         &mut self,

@@ -37,7 +37,7 @@ pub(super) const SCENARIOS: &[Scenario] = &[
     ("across", scenario::across, &[100, 1000], 3, 5),
     ("apart", scenario::apart, &[100], 10, 10),
     ("scale", scenario::scale, &[10, 30, 100, 300], 1, 5),
-    ("events", scenario::events, &[100, 300], 1, 1),
+    ("events", scenario::events, &[100, 300], 1, 6),
     ("large", scenario::large, &[1000, 3000], 1, 5),
 ];
 

@@ -1,6 +1,6 @@
 //! Members that return after a cut: only a few exchange tables with them, and their verdicts accuse nobody.
 
-use crate::groups::chat;
+use crate::groups::{chat, join};
 use crate::messages::tag;
 use crate::steps::Steps;
 use crate::support::{
@@ -82,6 +82,34 @@ fn few_refute_when_members_return_that_have_lost_another_datacenter() {
     for seed in 0..2 {
         assert_few_refute(in_datacenters(seed, |node| 1 + node / 38), seed);
     }
+}
+
+#[test]
+fn most_members_of_a_small_datacenter_return() {
+    for seed in 0..2 {
+        // In that datacenter, the member that stays is on the smaller side.
+        let mut world = in_datacenters(seed, |node| 1 + u8::from(node >= 3));
+        cut_off(&mut world, 2);
+        world.network.heal();
+        world.wait_until_whole(seconds(3));
+    }
+}
+
+#[test]
+fn a_datacenter_whose_members_are_in_a_group_returns() {
+    let mut world = in_datacenters(0, |node| 1 + node / 38);
+    for node in 0..76 {
+        join(&mut world, node);
+    }
+    world.run(seconds(10));
+    cut_off(&mut world, 38);
+    let before = total(&world, |it| it.syncs_started);
+    world.network.heal();
+    world.wait_until_whole(seconds(5));
+    world.run(seconds(5));
+    // Each member asks each returning one for a statement, and that counts as an exchange too.
+    let exchanges = total(&world, |it| it.syncs_started) - before;
+    assert!(exchanges <= 2 * 38 * 38 + 12 * 76, "{exchanges} exchanges");
 }
 
 #[test]
