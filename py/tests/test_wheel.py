@@ -1,6 +1,6 @@
 """One wheel for every Python: what it holds, and that it works.
 
-SEAFOAM_WHEEL names the one that is tried. `make nightly PART=fresh-clone` builds and passes it.
+SEAFOAM_WHEEL names the one that is tried. `make weekly PART=fresh-clone` builds and passes it.
 """
 
 from __future__ import annotations

@@ -70,7 +70,9 @@ def cells():
 def released_cells():
     for language in LANGUAGES if IS_SLOW else ("python-threads", "node"):
         for row in RELEASED_ROWS:
-            yield Cell(language, *row, "machine", "0.5")
+            # A function of `to_thread` keeps its lock with any defaults.
+            if (language, row[1]) != ("python-asyncio", "ignore"):
+                yield Cell(language, *row, "machine", "0.5")
 
 
 def compared_cells():

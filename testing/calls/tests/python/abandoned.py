@@ -131,6 +131,7 @@ async def close_under_a_thread(context):
         successor = spawn(observer_gets(kind, name, check=check_overlap))
         if context.chance(0.3):
             holder.cancel()
-    if not cluster.is_closed():
+    # With older defaults, the cluster closes after the function.
+    if not await until(cluster.is_closed, 0 if world.HOLDS_OUTLAST_CLOSE else world.PATIENCE_S):
         violation("open after its block", f"with a function of to_thread under a {kind}")
     await join([holder, successor])
