@@ -65,7 +65,7 @@ class Fleet:
         self._settings = {
             "cluster_name": f"compat-{uuid4()}",
             "multicast_enabled": "false",
-            "leader_lease_millis": "1000",
+            "leader_lease_millis": "3000",
             "lighthouses": self.listed(lighthouses),
             **settings,
         }

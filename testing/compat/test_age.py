@@ -96,7 +96,8 @@ def rounds_of_catching_up(fleet: Fleet) -> int:
 def test_an_old_cluster_recovers_when_it_is_upgraded(
     release: Release, program: Path, released: Path, current: Path, tmp_path: Path
 ) -> None:
-    with Fleet(program, tmp_path, lighthouses="abc") as fleet:
+    # The counter rises in one step for each renewal. A stall that ends a tenure does no harm here.
+    with Fleet(program, tmp_path, lighthouses="abc", leader_lease_millis="1000") as fleet:
 
         def start(names: Iterable[str], library: Path) -> None:
             for name in sorted(names):

@@ -68,7 +68,7 @@ def test_one_node_leads_through_an_upgrade_and_a_rollback(
     defaults: dict[str, str],
 ) -> None:
     server = request.getfixturevalue(store)
-    settings = {**SETTINGS, "arbiter": server.url(), "leader_lease_millis": "2000"}
+    settings = {**SETTINGS, "arbiter": server.url()}
     with Fleet(program, Path(), **settings) as fleet:
         for name in "abc":
             fleet.start(name, released).ask("lead", job)

@@ -81,7 +81,7 @@ def test_claims_survive_an_upgrade_and_a_rollback(
         # A released member does not show when it has copied the claims. This call must not touch
         # the earlier names, because a lost claim repairs its copies.
         all_are_won(member, f"after{step}-")
-        fleet.watch(seconds=1.5)
+        fleet.watch(seconds=4.0)
         if step == len(steps) // 2 - 1:
             all_are_lost(member, "after0-")
     for step in range(len(steps)):

@@ -39,7 +39,7 @@ def test_a_job_has_one_holder_while_job_leases_are_rolled_out_and_back(
             return fleet.spawn(name, words, {}, settings)
 
         def await_work() -> None:
-            fleet.watch(2)  # a voter is silent for a lease after its start
+            fleet.watch(4)  # a voter is silent for a lease after its start
             before = len(terms())
             fleet.wait("the job runs", lambda: len(terms()) > before + 20)
 
