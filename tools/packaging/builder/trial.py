@@ -279,7 +279,8 @@ def _since(begin: float) -> str:
 def attempt(title: str, packages: Iterable[Path], action: Callable[[Path], str]) -> Result:
     """Run the trial of packages in an empty folder, unless the same ones have passed it."""
     digest = hashlib.sha256()
-    for file in [*packages, *sorted(PROGRAMS.glob("*.*")), *_FIRST_PYTHON_PROGRAMS]:
+    trials = [*Path(__file__).parent.glob("*.py"), *PROGRAMS.glob("*.*")]
+    for file in [*packages, *sorted(trials), *_FIRST_PYTHON_PROGRAMS]:
         digest.update(file.read_bytes())
     passed = BUILT / "passed" / digest.hexdigest()
     if passed.is_file():
