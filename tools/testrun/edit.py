@@ -22,6 +22,8 @@ ARCHITECTURE = Path("docs", "internals", "architecture.md")
 
 # The steps for a file. The first pattern that matches counts.
 CLOSEST = {
+    "*Cargo.toml": ("libraries",),
+    "Cargo.lock": ("libraries",),
     "proto/src/*": ("proto",),
     "proto/tests/*": ("engine",),
     "sim/*": ("simulator",),
@@ -49,6 +51,7 @@ CLOSEST = {
     "testing/pods/*": ("history of pods",),
     "testing/scenarios/endings/*": ("each ending of work",),
     "testing/scenarios/listening/*": ("each way of listening",),
+    "testing/scenarios/*.json": ("python",),
     "tools/*": ("tools",),
     ".github/*": ("tools",),
 }
