@@ -18,7 +18,7 @@ from testrun.counts import Counts
 from testrun.model import EACH_PUSH, MINUTE, Outcome, Result, Step, Tier
 from testrun.passes import Passes
 from testrun.runner import LOG_FOLDER, Run, step_environment
-from testrun.steps import STEPS
+from testrun.steps import EXPECTED_SKIPS, STEPS
 
 TREE = Path(__file__).resolve().parents[2]
 USAGE_ERROR = 2
@@ -26,6 +26,8 @@ USAGE_ERROR = 2
 TEST_PART = "test"
 # The fixed seeds of all tests lie below this range.
 NEW_SEEDS = range(100_000, 1_000_000)
+# These variables leave out tests, or make them use a build from another directory.
+NARROWING = ("PYTEST_ADDOPTS", "ONLY", "TESTS", "STORIES", "LIBRARY_DIR", "SEAFOAM")
 
 
 def parser() -> argparse.ArgumentParser:
@@ -128,9 +130,14 @@ def _plan(steps: Sequence[Step], options: argparse.Namespace, tree: Path) -> Pla
     if is_long and not options.edit and not os.environ.get("CI"):
         plan.passes = Passes(tree, steps, os.environ)
         if options.resume or (options.release and not options.again):
-            found = map(plan.passes.find, plan.asked)
-            plan.reused = {result.step.name: result for result in found if result}
+            found = filter(None, map(plan.passes.find, plan.asked))
+            # The machine may now have what the skipped tests lacked.
+            plan.reused = {it.step.name: it for it in found if not _unexpected_skips(it)}
     return plan
+
+
+def _unexpected_skips(result: Result) -> list[str]:
+    return [reason for reason in result.skips if not choice.matches(reason, EXPECTED_SKIPS)]
 
 
 def main(
@@ -255,6 +262,13 @@ def _gaps(plan: Plan, results: Sequence[Result]) -> list[str]:
     """Return why a run without a failed test is still no evidence for a release."""
     skipped = [result for result in results if result.outcome is Outcome.SKIPPED]
     found = [f"a release needs the skipped step {result.step.label}" for result in skipped]
+    found += [
+        f"a release needs the skipped tests of {result.step.label}: {reason}"
+        for result in results
+        if result.outcome is Outcome.PASSED
+        for reason in _unexpected_skips(result)
+    ]
+    found += [f"{name} is set, and changes what is tested" for name in NARROWING if os.getenv(name)]
     if plan.passes and (changed := plan.passes.changed_inputs(plan.asked)):
         found.append(f"{len(changed)} of the files changed during the run, such as {changed[0]}")
     return found

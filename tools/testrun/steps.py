@@ -80,6 +80,15 @@ _ABOVE_THE_ENGINE = (
     *("node/src/*", "go/*", "java/*", "testing/lab/*", "docs/*"),
 )
 
+# The reasons for which a release can do without a test, as globs. Any other skip fails its check.
+EXPECTED_SKIPS = (
+    # Another step or an exploration runs these.
+    *("slow; *SLOW_TESTS=1*", "long", "runs only with real nodes", "Node 22.10 or later"),
+    "SEAFOAM_WHEEL is not set; *",
+    # These are no checks.
+    *("other tests run it as *", "another test runs it as *", "measures: *"),
+)
+
 _SETUP = ("setup",)
 _BINDINGS = (*_SETUP, "bindings")
 _COMPILED = (*_BINDINGS, "tests of the engine")

@@ -16,6 +16,7 @@ from pathlib import Path
 import pytest
 from sources import Tree
 from testrun import choice, cli, passes, runner
+from testrun.counts import plain
 from testrun.model import EACH_PUSH, ON_DEMAND, Step, Tier, tool
 from testrun.steps import STEPS
 
@@ -182,6 +183,24 @@ def test_a_skipped_step_fails_the_release_check_and_is_no_pass(tree: Path) -> No
     status, output = run(tree, steps, "--release")
     assert (status, output.splitlines()[-2]) == (1, "the release check has not passed")
     assert ran(tree, steps, "--release") == ["lacking"]
+
+
+@pytest.mark.parametrize(("reason", "status"), [("long", 0), ("PostgreSQL is not installed", 1)])
+def test_a_release_needs_each_test_whose_skip_is_not_expected(
+    tree: Path, reason: str, status: int
+) -> None:
+    command = f"printf 'SKIP: {reason}\\n1 passed, 0 failed, 1 skipped\\n'"
+    steps = [replace(GATE, command=command, reads=plain)]
+    assert run(tree, steps, "--release")[0] == status
+    assert ran(tree, steps, "--release") == (["gate"] if status else [])
+
+
+def test_a_variable_that_leaves_out_tests_fails_the_release_check(
+    tree: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setenv("PYTEST_ADDOPTS", "-k one")
+    status, output = run(tree, [GATE], "--release")
+    assert (status, "PYTEST_ADDOPTS is set" in output) == (1, True)
 
 
 def test_a_failure_removes_a_pass_and_is_reported_after_the_next_one(tree: Path) -> None:
