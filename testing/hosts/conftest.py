@@ -2,6 +2,7 @@
 
 import contextlib
 import shutil
+import signal
 import uuid
 from collections.abc import Iterator
 from dataclasses import dataclass
@@ -13,6 +14,9 @@ from runtimes import HOSTS, TOP, Command
 from seafoam import blocking
 
 from harness import Process, clean_environment, until
+
+# Behind a shell's `&`, SIGINT is ignored, and the hosts would inherit that.
+signal.signal(signal.SIGINT, signal.default_int_handler)
 
 
 @dataclass
