@@ -689,6 +689,15 @@ RELEASES = (
             "cli/tests/test_kubernetes.py": _ACCOUNT,
             # No version promises that `defaults` rejects the number of a later one.
             "proto/tests/engine/defaults.rs": ('resolve("0.6", "")', 'resolve("9.9", "")'),
+            # These compare all flags of a table exchange. Released nodes ignore the new one.
+            "proto/tests/engine/instances.rs": (
+                "SyncResponse { flags, .. } => flags,",
+                "SyncResponse { flags, .. } => flags & !8,",
+            ),
+            "proto/tests/engine/joining.rs": (
+                "SyncRequest { flags, .. } => flags,",
+                "SyncRequest { flags, .. } => flags & !8,",
+            ),
             # The test expects an empty standard error. A collected group that stays for its
             # presence entries now logs a warning.
             "node/test/process.test.mjs": (
