@@ -83,8 +83,9 @@ _ABOVE_THE_ENGINE = (
 # The reasons for which a release can do without a test, as globs. Any other skip fails its check.
 EXPECTED_SKIPS = (
     # Another step or an exploration runs these.
-    *("slow; *SLOW_TESTS=1*", "long", "runs only with real nodes", "Node 22.10 or later"),
-    "SEAFOAM_WHEEL is not set; *",
+    *("slow; *SLOW_TESTS=1*", "needs SLOW_TESTS=1", "long", "Node 22.10 or later"),
+    *("runs only with real nodes", "runs only with the mock endpoint, *"),
+    *("SEAFOAM_WHEEL is not set; *", "Python 3.* is not at hand"),
     # These are no checks.
     *("other tests run it as *", "another test runs it as *", "measures: *"),
 )
@@ -591,26 +592,42 @@ def _model(name: str, command: str, reads: Reader = None) -> Step:
     return Step(name, "unit", command, reads, covers, _SETUP, ignores=_ABOVE_THE_ENGINE)
 
 
+def _in_own_directory(*steps: Step) -> list[Step]:
+    """Let steps compile at their low priority without holding cargo's lock for the other lanes."""
+    env = {"CARGO_TARGET_DIR": str(bindings.directory().with_name("background"))}
+    return [replace(step, env={**step.env, **env}) for step in steps]
+
+
 def _as_user(name: str, line: str, after: tuple[str, ...], *needs: Need) -> Step:
     reads = pytest if line.startswith("pytest") else plain
     covers = (*_EXAMPLES, "testing/compat/*") if "testing/compat" in line else _PACKAGES
     return Step(name, "users", line, reads, covers, after, needs=needs)
 
 
-def _released(commit: str) -> list[Step]:
-    """Return the parts of a release. They have the tests that `make test` leaves out."""
+def _released_tests(commit: str, expression: str) -> str:
+    """Return the command for those slow tests of a release that match an expression of pytest."""
     others = " or ".join(other for other in _RELEASES if other != commit)
+    return f"pytest testing/compat -m 'not quick' -k 'not ({others}) and {expression}'"
+
+
+def _released_simulator(commit: str) -> list[Step]:
+    """Return a part that compiles the engine again, and mostly repeats today's simulations."""
+    command = _released_tests(commit, "test_suites.py and test_engine")
+    return _part(f"compat-{commit}-simulator", _as_user(f"simulator of {commit}", command, _SETUP))
+
+
+def _released(commit: str) -> list[Step]:
+    """Return the other parts of a release. They have the tests that `make test` leaves out."""
     rust = "test_suites.py and (test_rust or test_engine)"
-    command = "pytest testing/compat -m 'not quick' -k 'not ({}) and {}'"
     has_arbiter = _RELEASES.index(commit) >= _RELEASES.index("ea68ba8")
     stores = "test_arbiter.py or test_tasks.py or test_starter"
-    programs = command.format(
-        others, f"not ({rust} or {stores})" if has_arbiter else f"not ({rust})"
+    programs = _released_tests(
+        commit, f"not ({rust} or {stores})" if has_arbiter else f"not ({rust})"
     )
     builds = (*_BINDINGS, "program seafoam")
     with_stores = _as_user(
         f"arbiter and starter of {commit}",
-        command.format(others, f"({stores})"),
+        _released_tests(commit, f"({stores})"),
         (*builds, "servers of kubernetes"),
         _GCC,
         *_JAVA_NEEDS,
@@ -623,7 +640,11 @@ def _released(commit: str) -> list[Step]:
         ),
         *_part(
             f"compat-{commit}-rust",
-            _as_user(f"rust tests of {commit}", command.format(others, rust), _SETUP),
+            _as_user(
+                f"rust tests of {commit}",
+                _released_tests(commit, "test_suites.py and test_rust"),
+                _SETUP,
+            ),
         ),
         *(stores_part if has_arbiter else ()),
     ]
@@ -652,18 +673,23 @@ _FOR_PARTS = (
 )
 
 _RELEASE = (
-    *_part("model-tests", _model("tests of the models", f"{_TEST} -p seafoam-model", cargo)),
+    *_part(
+        "model-tests",
+        *_in_own_directory(_model("tests of the models", f"{_TEST} -p seafoam-model", cargo)),
+    ),
     *_part("simulator", _ignored("long tests", "--skip deployments::", STORIES="12..100")),
     *_part("seeds", *(_seeds("seeds", it, _FEWER_SEEDS.get(it, "0..100")) for it in SCENARIOS)),
     *_part("map-histories", _histories("histories of 360 deployments", "10..70")),
     *_part(
         "rust",
-        *_OTHER_FEATURES,
-        _lint(
-            "clippy for the other packages",
-            "cargo clippy --locked -p seafoam-examples -p seafoam-model "
-            "--all-targets -- -D warnings",
-            *_RUST,
+        *_in_own_directory(
+            *_OTHER_FEATURES,
+            _lint(
+                "clippy for the other packages",
+                "cargo clippy --locked -p seafoam-examples -p seafoam-model "
+                "--all-targets -- -D warnings",
+                *_RUST,
+            ),
         ),
     ),
     *_part(
@@ -678,7 +704,6 @@ _RELEASE = (
             after=(),
         ),
     ),
-    # Early, because it would later wait for cargo's lock behind a build with a low priority.
     *_part(
         "examples",
         _example("first programs", "hello"),
@@ -709,14 +734,6 @@ _RELEASE = (
         "node",
         _slow("node"),
         _slow("page of running programs", (*_BINDINGS, *_PROGRAM)),
-        Step(
-            "node with bundlers, npm, jest and pm2",
-            "bindings",
-            "npm --prefix node run test:nightly",
-            node,
-            (*_NODE, *_MANUAL),
-            _BINDINGS,
-        ),
         Step(
             "page behind proxies and in many tabs",
             "network",
@@ -838,6 +855,18 @@ _NIGHTLY = (
             needs=(tool("micromamba"),),
         ),
     ),
+    # It installs the newest versions of other packages, so its result can change without an edit.
+    *_part(
+        "node-tools",
+        Step(
+            "node with bundlers, npm, jest and pm2",
+            "bindings",
+            "npm --prefix node run test:nightly",
+            node,
+            (*_NODE, *_MANUAL),
+            _BINDINGS,
+        ),
+    ),
     *_part(
         "migrations",
         Step(
@@ -930,6 +959,7 @@ _WEEKLY = (
         _ciphers("arm64", "aarch64-unknown-linux-musl", "qemu-aarch64"),
     ),
     *(step for commit in _RELEASES[:-1] for step in _released(commit)),
+    *(step for commit in _RELEASES for step in _released_simulator(commit)),
     *_part(
         "install",
         _as_user(

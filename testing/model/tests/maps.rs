@@ -14,12 +14,13 @@ fn assert_safe(model: Maps) {
 }
 
 #[test]
+#[ignore = "long"]
 fn failovers_resets_and_resignations_keep_the_guarantees() {
     assert_safe(LEAVES);
 }
 
 #[test]
-fn they_also_do_with_two_writes() {
+fn failovers_keep_the_guarantees_with_two_writes() {
     assert_safe(FAILOVERS);
 }
 
