@@ -672,12 +672,16 @@ _FOR_PARTS = (
     ),
 )
 
+# These repeat tests of `make test` with many more seeds.
+_REPETITIONS = ("deployments::", "matrix::", "subject_faults::")
+_WITHOUT_REPETITIONS = " ".join(f"--skip {module}" for module in _REPETITIONS)
+
 _RELEASE = (
     *_part(
         "model-tests",
         *_in_own_directory(_model("tests of the models", f"{_TEST} -p seafoam-model", cargo)),
     ),
-    *_part("simulator", _ignored("long tests", "--skip deployments::", STORIES="12..100")),
+    *_part("simulator", _ignored("long tests", _WITHOUT_REPETITIONS, STORIES="12..100")),
     *_part("seeds", *(_seeds("seeds", it, _FEWER_SEEDS.get(it, "0..100")) for it in SCENARIOS)),
     *_part("map-histories", _histories("histories of 360 deployments", "10..70")),
     *_part(
@@ -937,7 +941,7 @@ _WEEKLY = (
         _model("all states of the models", _make(".", "model")),
     ),
     *_part("arbiter-model", _model("all states of the arbiter", _make(".", "model ARGS=arbiter"))),
-    *_part("long-simulator", _ignored("thousands of deployments", "deployments::")),
+    *_part("long-simulator", _ignored("thousands of seeds", " ".join(_REPETITIONS))),
     *_part("long-map-histories", _histories("histories of 5,000 deployments", "{seeds:840}")),
     # Five rigs side by side would starve the databases on two cores.
     *_part("long-rig", _rig("450 faults with postgresql", f"{_SHORT_LEASE} --rigs 3 --faults 450")),
