@@ -86,6 +86,7 @@ EXPECTED_SKIPS = (
     *("slow; *SLOW_TESTS=1*", "needs SLOW_TESTS=1", "long", "Node 22.10 or later"),
     *("runs only with real nodes", "runs only with the mock endpoint, *"),
     *("SEAFOAM_WHEEL is not set; *", "Python 3.* is not at hand"),
+    "the program fork cannot run under this memory checker",
     # These are no checks.
     *("other tests run it as *", "another test runs it as *", "measures: *"),
 )
