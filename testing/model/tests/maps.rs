@@ -13,6 +13,7 @@ fn assert_safe(model: Maps) {
     assert!(violated.is_empty(), "{model:?}: {violated:?}");
 }
 
+// This needs at least 6 GB of memory, so it runs in `make weekly PART=models`.
 #[test]
 #[ignore = "long"]
 fn failovers_resets_and_resignations_keep_the_guarantees() {
