@@ -93,6 +93,9 @@ impl Platform {
         }
         let ended = self.claims.ended(self.world.now, ticket, &result, &mut self.report);
         let Some((node, name)) = ended else { return };
+        if result.is_err() && self.is_cut_off_from_voters(node) {
+            self.claims.fails_behind_cut(node, &name);
+        }
         let Some(pod) = self.pods.get_mut(&node) else { return };
         pod.caller.open -= 1;
         if result.is_err() && pod.role != Role::Command {
@@ -122,11 +125,17 @@ impl Platform {
         if !self.report.is_stuck() {
             self.await_claims(Duration::from_secs(40));
             self.claim_again(FINAL_SAMPLE);
+            if self.long_lived().is_empty() {
+                // After scaling to zero, no process is left that could repeat the failed calls of commands.
+                let node = self.create(Role::Replica);
+                self.pods.entry(node).and_modify(|pod| pod.caller.follows_schedule = false);
+                self.await_ready(&[node]);
+            }
             if let Some(node) = self.long_lived().first() {
                 self.claims.without_winner().iter().for_each(|name| self.claim(*node, name));
             }
             self.await_claims(Duration::from_secs(40));
-            self.report.check(self.world.now, Check::Progress, self.claims.undecided());
+            self.report.judge(self.world.now, Check::Progress, self.claims.check_decisions());
         }
         self.claims.check_failed_calls(self.world.now, &mut self.report);
     }

@@ -332,6 +332,9 @@ impl Platform {
         }
         self.messaging.last_departure = Some(self.world.now);
         self.note_loss_of_memory(node);
+        if self.is_cut_off_from_voters(node) {
+            self.claims.exits_behind_cut(node);
+        }
         self.claims.exited(node);
         let lacks_store =
             self.world.engine(node).is_some_and(|it| it.all_stats().arbiter_failing > 0);
@@ -347,6 +350,12 @@ impl Platform {
         self.close_map(node);
         self.machine.kill(node);
         self.world.crash(node);
+    }
+
+    pub(super) fn is_cut_off_from_voters(&self, node: usize) -> bool {
+        let is_unreachable = |voter: &usize| !self.world.network.reaches(node, *voter);
+        matches!(self.drawn.mode, Mode::Disks | Mode::Memory)
+            && self.with_role(Role::Voter).iter().any(is_unreachable)
     }
 
     /// Informs the checker of claims if a majority of voters without disks is about to be down,

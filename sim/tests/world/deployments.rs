@@ -97,6 +97,18 @@ fn a_few_deployments_with_job_leases_keep_the_guarantees() {
 }
 
 #[test]
+fn the_claims_of_commands_are_decided_once_a_replica_runs_again() {
+    run_seeds(95..96, |_| {});
+}
+
+#[test]
+fn only_the_name_of_a_caller_that_exited_behind_a_cut_stays_undecided() {
+    let summary = run_seeds(7..8, |options| options.has_job_leases = true);
+    let excuses = summary.count(Mode::Memory, Check::Progress).excuses;
+    assert!(excuses.keys().any(|reason| reason.contains("behind a cut")), "{summary}");
+}
+
+#[test]
 #[ignore = "long"]
 fn five_thousand_deployments_keep_the_guarantees() {
     for modes in [&Mode::ALL, ARBITER, JOB_LEASES] {

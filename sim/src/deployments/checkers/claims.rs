@@ -13,6 +13,7 @@ const MAJORITY_RESTARTED: &str = "a majority of the voters had lost its memory";
 const MEMBERS_GONE: &str = "all members had left before a new one joined";
 const STALE_SEED: &str = "all addresses of a stale seed refused, so a node began a second cluster";
 const CALLER_KILLED: &str = "a process exited before it could withdraw its call";
+const CALLER_CUT_OFF: &str = "a caller exited behind a cut, so the voters do not know its outcome";
 
 /// Time that two clusters get to exchange their claims after they have met.
 const MERGING: Duration = Duration::from_secs(5);
@@ -36,6 +37,10 @@ struct Name {
     is_taken: bool,
     /// Whether a process has exited during a call.
     is_abandoned: bool,
+    /// The nodes whose calls have failed while they were cut off from voters.
+    failed_behind_cut: BTreeSet<usize>,
+    /// Whether a process has exited behind a cut, with a call that was open or had failed behind it.
+    is_stranded: bool,
 }
 
 struct Call {
@@ -83,6 +88,21 @@ impl Claims {
         for name in self.names.values_mut().filter(|name| name.failed_at.contains(&node)) {
             name.is_abandoned = true;
         }
+    }
+
+    /// Records that a process is about to exit while it is cut off from voters. They cannot distinguish that
+    /// from a cut that lasts, so they keep their votes for its calls.
+    pub(crate) fn exits_behind_cut(&mut self, node: usize) {
+        for call in self.calls.values().filter(|call| call.node == node) {
+            self.names.entry(call.name.clone()).or_default().is_stranded = true;
+        }
+        for name in self.names.values_mut().filter(|name| name.failed_behind_cut.contains(&node)) {
+            name.is_stranded = true;
+        }
+    }
+
+    pub(crate) fn fails_behind_cut(&mut self, node: usize, name: &str) {
+        self.names.entry(name.to_owned()).or_default().failed_behind_cut.insert(node);
     }
 
     pub(crate) const fn majority_restarts(&mut self) {
@@ -205,13 +225,22 @@ impl Claims {
         }
     }
 
-    /// Describes a name that has an open call, or only failed ones.
-    pub(crate) fn undecided(&self) -> Option<String> {
-        let is_decided = |state: &Name| state.win.is_some() || state.is_taken;
-        let failed = self.names.iter().filter(|(_, it)| it.failure.is_some() && !is_decided(it));
-        let name =
-            self.calls.values().map(|call| &call.name).chain(failed.map(|it| it.0)).next()?;
-        Some(format!("{name:?} is not decided after the faults: {}", self.last_error(name)))
+    /// Checks that no name has an open call, or only failed ones.
+    pub(crate) fn check_decisions(&self) -> Verdict {
+        let only_fails = |it: &Name| it.failure.is_some() && it.win.is_none() && !it.is_taken;
+        // Applications retry such a name, so it has open calls too.
+        let is_excused = |it: &Name| it.is_stranded && only_fails(it);
+        let failed = self.names.iter().filter(|(_, it)| only_fails(it));
+        let open = self.calls.values().map(|call| &call.name);
+        let undecided: Vec<_> = open.chain(failed.map(|(name, _)| name)).collect();
+        match undecided.iter().find(|name| !is_excused(&self.names[**name])) {
+            Some(name) => Verdict::Violated(format!(
+                "{name:?} is not decided after the faults: {}",
+                self.last_error(name)
+            )),
+            None if undecided.is_empty() => Verdict::Held,
+            None => Verdict::Excused(CALLER_CUT_OFF),
+        }
     }
 
     /// Returns a random name that was claimed before.
