@@ -4,7 +4,9 @@ from __future__ import annotations
 
 import contextlib
 import json
+import os
 import signal
+import subprocess
 import sys
 import time
 import urllib.request
@@ -14,7 +16,7 @@ from dataclasses import dataclass
 from pathlib import Path
 
 import pytest
-from program import environment, new_key, run, running
+from program import PROGRAM, environment, new_key, run, running
 
 from harness import LONG_S, Process, free_port, until
 
@@ -168,6 +170,17 @@ def test_a_failure_without_details_is_not_ok(shop):
         assert "A job has failed on north" in shop.get("/status?cached=true")
     finally:
         north.send_signal(signal.SIGCONT)
+
+
+@pytest.mark.skipif(sys.platform == "win32", reason="needs a pseudoterminal")
+def test_the_first_headline_of_the_members_has_the_details_of_a_failing_job(shop):
+    shop.start("north", "fail", "mailer")
+    until("failures", lambda: (shop.directory / "north").read_text().count("OSError: no") >= 3)
+    main, terminal = os.openpty()  # a pipe gets no headline
+    with os.fdopen(main, "rb") as screen, os.fdopen(terminal, "wb") as output:
+        env = environment(SEAFOAM_ADMIN_ADDRESS=shop.admin)
+        subprocess.run([PROGRAM, "members"], stdout=output, env=env, check=True, timeout=LONG_S)
+        assert b"The job mailer keeps failing on north" in screen.readline()
 
 
 def test_scrapes_alone_find_a_failing_job(shop):

@@ -443,3 +443,21 @@ def test_a_missing_program_is_reported_before_anything_is_compiled(
     told = capsys.readouterr().err
     assert "linux-x64: it does not compile" in told
     assert "apt install mingw-w64" in told
+
+
+def test_a_trial_runs_again_if_its_package_or_its_program_has_changed(
+    monkeypatch: pytest.MonkeyPatch, tmp_path: Path
+) -> None:
+    package, program = tmp_path / "package", tmp_path / "meet.py"
+    monkeypatch.setattr(trial, "BUILT", tmp_path / "built")
+    monkeypatch.setattr(trial, "PROGRAMS", tmp_path)
+    runs: list[Path] = []
+
+    def runs_with(package_text: str, program_text: str) -> int:
+        package.write_text(package_text)
+        program.write_text(program_text)
+        trial.attempt("package", [package], lambda folder: runs.append(folder) or "met")
+        return len(runs)
+
+    texts = [("a", "b"), ("a", "b"), ("changed", "b"), ("changed", "changed")]
+    assert [runs_with(*each) for each in texts] == [1, 1, 2, 3]
