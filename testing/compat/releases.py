@@ -5,11 +5,14 @@ A new release is one more row in `RELEASES`.
 
 from __future__ import annotations
 
+import fcntl
 import os
 import shutil
 import subprocess
 import sys
 import tempfile
+from collections.abc import Iterator
+from contextlib import contextmanager
 from dataclasses import dataclass, field
 from pathlib import Path
 
@@ -34,6 +37,15 @@ class Packages:
 
 
 CURRENT_PACKAGES = Packages(TREE / "py" / "python", TREE / "node")
+
+
+@contextmanager
+def _building() -> Iterator[None]:
+    """Keep other processes from compiling a release, because all share `TARGET`."""
+    BUILD.mkdir(parents=True, exist_ok=True)
+    with (BUILD / "lock").open("w") as lock:
+        fcntl.flock(lock, fcntl.LOCK_EX)
+        yield
 
 
 @dataclass(frozen=True)
@@ -119,6 +131,7 @@ class Release:
             last.write_text(self.commit)
         return self.tree()
 
+    @_building()
     def library(self) -> Path:
         """Return the folder of the shared library, compiled at the first call."""
         folder = self.folder / "lib"
@@ -128,6 +141,7 @@ class Release:
             _install(TARGET / "debug" / "libseafoam.so", folder)
         return folder
 
+    @_building()
     def command(self) -> Path:
         """Return the program `seafoam`, compiled at the first call."""
         program = self.folder / "seafoam"
@@ -136,6 +150,7 @@ class Release:
             shutil.copy2(TARGET / "debug" / "seafoam", program)
         return program
 
+    @_building()
     def packages(self) -> Packages:
         """Return the packages for Python and Node, compiled at the first call."""
         folder = self.folder / "packages"

@@ -29,8 +29,8 @@ class Classes:
 
 
 @pytest.fixture(scope="module")
-def classes(release: Release, current: Path, tmp_path_factory: pytest.TempPathFactory) -> Classes:
-    run(TREE / "java" / "spring", "make", "class-path", LIBRARY_DIR=str(current))
+def classes(release: Release, tmp_path_factory: pytest.TempPathFactory) -> Classes:
+    run(TREE / "java" / "spring", "make", "class-path")
     spring = (CURRENT_TARGET / "java" / "spring" / "class-path").read_text()
     old, new, replica = (tmp_path_factory.mktemp("classes") for _ in range(3))
     for tree, out in ((release.tree(), old), (TREE, new)):

@@ -125,9 +125,12 @@ def test_java(release: Release, tree: Path, current: Path) -> None:
 
 
 @pytest.mark.with_arbiter
-def test_starter(release: Release, tree: Path, current: Path) -> None:
+def test_starter(release: Release, current: Path) -> None:
+    # Another process can run the other suites meanwhile, so this one has its own directories.
+    tree = overlay(release, release.folder / "starter")
+    places = made(release, current) | {"CARGO_TARGET_DIR": str(release.folder / "made-starter")}
     repository = f"REPOSITORY=-Dmaven.repo.local={TREE / '.tools' / 'maven'}"
-    run(tree / "java" / "spring", "make", "check", repository, **made(release, current))
+    run(tree / "java" / "spring", "make", "check", repository, **places)
 
 
 def test_c(release: Release, tree: Path, current: Path) -> None:
