@@ -147,7 +147,8 @@ class Step:
     def niceness(self) -> int:
         """How far the step lowers its priority, to let tests with time limits go first."""
         if self.lane in COMPUTING:
-            return 15
+            # The packages take longest, and often use only one core, so they must not come last.
+            return 10 if self.lane == "compilers" else 15
         # At 5, a busy neighbour gets three times as much processor time, and does not starve it.
         return 5 if self.room == "lint" or (self.room == "unit" and self.reads is cargo) else 0
 

@@ -43,7 +43,7 @@ _COMMAND = (*_RUNTIME, "cli/*", "sim/src/*")
 _STORIES = ("testing/scenarios/*", "include/*")
 _C = (*_RUNTIME, *_STORIES, "ffi-c/*")
 _PYTHON = (*_COMMAND, *_STORIES, "py/*", "examples/python/*")
-_NODE = (*_COMMAND, *_STORIES, "node/*", "examples/node/*")
+_NODE = (*_COMMAND, *_STORIES, "node/*", "examples/node/*", "tools/packaging/builder/platforms.py")
 _GO = (*_RUNTIME, *_STORIES, "ffi-c/src/*", "go/*", "examples/go/*", "testing/lab/agents/go/*")
 _JAVA = (*_RUNTIME, *_STORIES, "ffi-c/src/*", "java/*", "examples/java/*", "testing/lab/*.java")
 _EXAMPLES = (*_C, *_PYTHON, *_NODE, *_GO, *_JAVA, "examples/*", "testing/lab/*")
@@ -71,7 +71,7 @@ _SUITES = (
     *("testing/calls/*", "testing/deployment/*", "testing/hosts/*", "testing/migrations/*"),
     *("testing/pods/*", "testing/versions/*", "testing/model/*.rs"),
     *("testing/bench/*.rs", "testing/bench/*.py", "testing/bench/*.md", "testing/bench/gate.json"),
-    *("tools/packaging/tests/*", "tools/packaging/trial/*", "tools/packaging/builder/sizes.py"),
+    *("tools/packaging/tests/*", "tools/packaging/trial/*", "tools/packaging/builder/*"),
 )
 # The simulator and the models depend on no other crate of the workspace than the engine.
 _ABOVE_THE_ENGINE = (
@@ -147,7 +147,7 @@ def _example(name: str, target: str, needs: tuple[Need, ...] = ()) -> Step:
 
 def _page_example(name: str, test: str) -> Step:
     command = f"pytest examples/mixed/test_pages.py -k test_{test}"
-    return Step(name, "network", command, pytest, _EXAMPLES, _BINDINGS, needs=(tool("pkg-config"),))
+    return Step(name, "network", command, pytest, _PACKAGES, _BINDINGS, needs=(tool("pkg-config"),))
 
 
 def _as_on_macos(name: str, step: Step) -> Step:
@@ -478,7 +478,7 @@ _HOSTS = (
     ),
     _page_example("one cluster of the README", "readme"),
     _as_on_macos("README", _page_example("README", "readme")),
-    replace(_page_example("output of the guide", "guide"), covers=(*_EXAMPLES, *_MANUAL)),
+    replace(_page_example("output of the guide", "guide"), covers=(*_PACKAGES, *_MANUAL)),
 )
 
 _QUICK = (
@@ -519,14 +519,13 @@ _LAST = f"compat-{_RELEASES[-1]}"
 # The other parts share the lane "languages".
 _LANES = {
     "simulations": (
-        "model-tests simulator seeds map-histories new-seeds coverage models arbiter-model "
-        "long-simulator long-map-histories"
+        "model-tests simulator seeds map-histories rust new-seeds growth coverage models "
+        "arbiter-model long-simulator long-map-histories"
     ),
-    "compilers": "rust packages gate",
-    # This lane ends first, so it also has the released suites for Rust.
-    "faults": f"lab deployment hosts map-recipes soak {_LAST}-rust",
-    # The released starter is not here, because it shares a Maven repository with the part `spring`.
-    "released": f"stored-data {_LAST}",
+    "compilers": "packages gate",
+    # The starters of both versions must stay in one lane, because they share a Maven repository.
+    "faults": f"lab deployment hosts map-recipes soak spring spring-variants {_LAST}-stores",
+    "released": f"stored-data {_LAST} {_LAST}-rust {_LAST}-slow",
     # Neighbours starve the rigs, nodes with short leases, and a program under valgrind.
     QUIET: (
         "kubernetes default-rig calls endings fencing failures valgrind arbiter rig map-rig "
@@ -617,6 +616,14 @@ def _released_simulator(commit: str) -> list[Step]:
     return _part(f"compat-{commit}-simulator", _as_user(f"simulator of {commit}", command, _SETUP))
 
 
+def _released_slow_tests(commit: str) -> list[Step]:
+    """Return a part that repeats the suites of the languages with their slow tests."""
+    suites = "test_suites.py and not (test_rust or test_engine or test_starter)"
+    command, builds = _released_tests(commit, suites), (*_BINDINGS, *_PROGRAM)
+    step = _as_user(f"slow tests of {commit}", command, builds, _GCC)
+    return _part(f"compat-{commit}-slow", replace(step, env=_BUILT))
+
+
 def _released(commit: str) -> list[Step]:
     """Return the other parts of a release. They have the tests that `make test` leaves out."""
     rust = "test_suites.py and (test_rust or test_engine)"
@@ -634,10 +641,12 @@ def _released(commit: str) -> list[Step]:
         *_JAVA_NEEDS,
     )
     stores_part = _part(f"compat-{commit}-stores", replace(with_stores, env=_BUILT))
+    # The slow tests of the last release are nearly today's, which the release check runs anyway.
+    env = {**_BUILT, "SLOW_TESTS": "0"} if commit == _RELEASES[-1] else _BUILT
     return [
         *_part(
             f"compat-{commit}",
-            replace(_as_user(f"release {commit}", programs, builds, _GCC), env=_BUILT),
+            replace(_as_user(f"release {commit}", programs, builds, _GCC), env=env),
         ),
         *_part(
             f"compat-{commit}-rust",
@@ -675,7 +684,11 @@ _FOR_PARTS = (
 
 # These repeat tests of `make test` with many more seeds.
 _REPETITIONS = ("deployments::", "matrix::", "subject_faults::")
-_WITHOUT_REPETITIONS = " ".join(f"--skip {module}" for module in _REPETITIONS)
+# It takes longer than all other long tests together, and `make test` has a small form of it.
+_GROWTH = "no_cost_grows_faster_than_its_event_needs"
+_WITHOUT_REPETITIONS = " ".join(f"--skip {tests}" for tests in (*_REPETITIONS, _GROWTH))
+# The example runs on each version of Spring Boot, and the others on the newest one with rows.
+_EACH_APPLICATION_ONCE = "test_example.py or not (3.5. or records)"
 
 _RELEASE = (
     *_part(
@@ -732,7 +745,7 @@ _RELEASE = (
         replace(
             _slow("command", (*_BINDINGS, *_PROGRAM)),
             # The part `kubernetes` runs the slow tests of this file.
-            command=f"{_slow('command').command} --ignore cli/tests/test_without_peers.py",
+            command=f"{_slow('command').command} -m slow --ignore cli/tests/test_without_peers.py",
         ),
     ),
     *_part(
@@ -754,7 +767,7 @@ _RELEASE = (
     *_part(
         "spring",
         _spring("spring starter", "check", plain),
-        _spring("spring applications", "example", pytest),
+        _spring("spring applications", f"example \"ARGS=-k '{_EACH_APPLICATION_ONCE}'\"", pytest),
     ),
     *_part(
         "c",
@@ -838,6 +851,7 @@ _NIGHTLY = (
         _histories("histories of new deployments", "{seeds:140}"),
         _ignored("new stories of broadcasts", "each_broadcast_arrives", STORIES="{seeds:300}"),
     ),
+    *_part("growth", _ignored("growth of the costs", _GROWTH)),
     *_part(
         "gate",
         _target("instruction counts", "gate", _GATE, _VALGRIND),
@@ -848,6 +862,15 @@ _NIGHTLY = (
         ),
     ),
     *_part("other-java", *map(_on_java, (21, 25))),
+    *_part(
+        "spring-variants",
+        _spring(
+            "spring applications with other versions and formats",
+            f"example \"ARGS=-k 'not ({_EACH_APPLICATION_ONCE})'\"",
+            pytest,
+        ),
+    ),
+    *_released_slow_tests(_RELEASES[-1]),
     *_part(
         "versions",
         Step(
