@@ -107,6 +107,11 @@ class Hosts:
 
         return until(f"a run after term {term}", later)[0]
 
+    def current(self) -> Span:
+        """Wait for a run that has not ended. A stall of the machine can end one at any time."""
+        until("a command runs", self.workers)
+        return self.spans()[-1]
+
     def check(self) -> None:
         """No two runs overlap, and terms rise."""
         broken = Path(f"{self.book}.broken")

@@ -50,9 +50,8 @@ def _soak(folder: Path, minutes: float, chance: random.Random, job: str | None) 
     waits, gaps = defaultdict[str, list[float]](list), defaultdict[str, list[float]](list)
     deadline = time.monotonic() + minutes * 60
     with hosts(folder, "--stubborn", "--scatter", job=job, lease_millis=1500) as made:
-        span = made.after(0)
         while time.monotonic() < deadline:
-            harm, harmed, at = chance.choice(harms), span, time.monotonic_ns()
+            harm, harmed, at = chance.choice(harms), made.current(), time.monotonic_ns()
             print(f"{harmed.host} leads: {harm.__doc__}", flush=True)
             harm(made, harmed.host)
             span = made.after(harmed.term)

@@ -22,12 +22,13 @@ from harness import Process, free_port, is_running, until
 
 
 def test_the_command_runs_again_after_any_failure_of_the_leader(tmp_path: Path) -> None:
-    with hosts(tmp_path, "--stubborn", "--scatter") as made:
-        span = made.after(0)
+    # The command must end before the lease does, so with the default a stall of 1 s can end it.
+    with hosts(tmp_path, "--stubborn", "--scatter", lease_millis=6000) as made:
         for harm in HARMS:
-            leader = span.host
+            harmed = made.current()
+            leader = harmed.host
             harm(made, leader)
-            span = made.after(span.term)
+            span = made.after(harmed.term)
             # A host that has resigned can be the only one that may lead.
             assert span.host != leader or harm is resigned, harm.__doc__
             repair(made, leader)

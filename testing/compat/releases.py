@@ -702,6 +702,8 @@ RELEASES = (
         replaced={"go/export_test.go": "it gives the tests of callbacks their private state"},
         adapted={
             "cli/tests/test_kubernetes.py": _ACCOUNT,
+            # With this lease, a stall of half a second ends a command that the test then looks for.
+            "cli/tests/hosts.py": ("LEASE_MILLIS = 1500", "LEASE_MILLIS = 6000"),
             # No version promises that `defaults` rejects the number of a later one.
             "proto/tests/engine/defaults.rs": ('resolve("0.6", "")', 'resolve("9.9", "")'),
             # These compare all flags of a table exchange. Released nodes ignore the new one.
