@@ -524,8 +524,10 @@ _LANES = {
     ),
     "compilers": "packages gate",
     # The starters of both versions must stay in one lane, because they share a Maven repository.
-    "faults": f"lab deployment hosts map-recipes soak spring spring-variants {_LAST}-stores",
-    "released": f"stored-data {_LAST} {_LAST}-rust {_LAST}-slow",
+    "faults": (
+        f"lab deployment hosts map-recipes soak spring spring-variants {_LAST}-stores {_LAST}-rust"
+    ),
+    "released": f"stored-data {_LAST} {_LAST}-slow",
     # Neighbours starve the rigs, nodes with short leases, and a program under valgrind.
     QUIET: (
         "kubernetes default-rig calls endings fencing failures valgrind arbiter rig map-rig "
@@ -629,9 +631,14 @@ def _released(commit: str) -> list[Step]:
     rust = "test_suites.py and (test_rust or test_engine)"
     has_arbiter = _RELEASES.index(commit) >= _RELEASES.index("ea68ba8")
     stores = "test_arbiter.py or test_tasks.py or test_starter"
-    programs = _released_tests(
-        commit, f"not ({rust} or {stores})" if has_arbiter else f"not ({rust})"
-    )
+    others = f"not ({rust} or {stores})" if has_arbiter else f"not ({rust})"
+    # Two steps, so that a failure in one does not repeat the other.
+    halves = {
+        f"mixed clusters with {commit}": _released_tests(
+            commit, f"{others} and not test_suites.py"
+        ),
+        f"suites of {commit}": _released_tests(commit, f"{others} and test_suites.py"),
+    }
     builds = (*_BINDINGS, "program seafoam")
     with_stores = _as_user(
         f"arbiter and starter of {commit}",
@@ -646,7 +653,7 @@ def _released(commit: str) -> list[Step]:
     return [
         *_part(
             f"compat-{commit}",
-            replace(_as_user(f"release {commit}", programs, builds, _GCC), env=env),
+            *(replace(_as_user(*half, builds, _GCC), env=env) for half in halves.items()),
         ),
         *_part(
             f"compat-{commit}-rust",
