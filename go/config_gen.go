@@ -241,7 +241,7 @@ var configKeys = []ConfigKey{
 	{"meta", "SEAFOAM_META", "", "a text of 0 to 512 bytes", false, true, false, "Metadata of this node at its start, which all members see: bytes in code, text elsewhere. `set_meta` changes it later."},
 	{"program", "SEAFOAM_PROGRAM", "", "a text of 1 to 128 bytes", false, true, false, "Name and version of this application, as the admin endpoint and the command show it. Default: the name of the executable."},
 	{"event_capacity", "SEAFOAM_EVENT_CAPACITY", "1024", "a whole number from 1 to 1048576", false, true, false, "Number of events that wait for a slow reader, per subscription."},
-	{"suspicion_floor_millis", "SEAFOAM_SUSPICION_FLOOR", "", "a whole number from 50 to 600000", false, true, false, "Shortest time between the suspicion of a member and its death, in milliseconds. Default: `1200`; `3000` with the `profile` patient, `600` with one_second."},
+	{"suspicion_floor_millis", "SEAFOAM_SUSPICION_FLOOR", "", "a whole number from 50 to 600000", false, true, false, "Shortest time from the suspicion of a silent member to its death, in milliseconds. Default: `1200`; `3000` with the `profile` patient, `600` with one_second."},
 	{"hung_patience_millis", "SEAFOAM_HUNG_PATIENCE", "", "a whole number from 50 to 600000", false, true, false, "Time between suspicion and death for a process that is paused while its host still accepts connections, in milliseconds. Default: `10000`; `15000` with the `profile` patient."},
 	{"max_members", "SEAFOAM_MAX_MEMBERS", "16384", "a whole number from 2 to 16384", false, true, false, "Maximum number of nodes in the table, including the local node."},
 	{"forget_dead_after_seconds", "SEAFOAM_FORGET_DEAD_AFTER", "0", "a whole number from 0 to 31536000", false, true, false, "Time after which a dead member is removed from the table, in seconds. 0 keeps it, so that a member returns after a network partition of any length. Default: `600` with a store as `arbiter`; `86400` with seeds or voters and the recommended `defaults`; otherwise `0`."},
@@ -541,7 +541,7 @@ func WithEventCapacity(value int) Option {
 	return With("event_capacity", strconv.Itoa(value))
 }
 
-// WithSuspicionFloorMillis sets suspicion_floor_millis. Shortest time between the suspicion of a member and its death, in milliseconds. Default: 1200; 3000 with the profile patient, 600 with one_second.
+// WithSuspicionFloorMillis sets suspicion_floor_millis. Shortest time from the suspicion of a silent member to its death, in milliseconds. Default: 1200; 3000 with the profile patient, 600 with one_second.
 //
 // Takes a whole number from 50 to 600000.
 func WithSuspicionFloorMillis(value int) Option {

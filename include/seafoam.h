@@ -661,7 +661,7 @@ enum {
 #define SEAFOAM_DEFAULT_EVENT_CAPACITY "1024"
 
 /**
- * Shortest time between the suspicion of a member and its death, in milliseconds. Default: `1200`; `3000` with the `profile` patient, `600` with one_second.
+ * Shortest time from the suspicion of a silent member to its death, in milliseconds. Default: `1200`; `3000` with the `profile` patient, `600` with one_second.
  * Takes a whole number from 50 to 600000; fixed at start.
  */
 #define SEAFOAM_KEY_SUSPICION_FLOOR_MILLIS "suspicion_floor_millis"

@@ -296,7 +296,7 @@ public:
     return self().set("event_capacity", std::to_string(value));
   }
 
-  /// Shortest time between the suspicion of a member and its death, in milliseconds. Default:
+  /// Shortest time from the suspicion of a silent member to its death, in milliseconds. Default:
   /// `1200`; `3000` with the `profile` patient, `600` with one_second.
   /// Takes a whole number from 50 to 600000; fixed at start.
   Self& suspicion_floor_millis(std::int64_t value) {

@@ -87,7 +87,7 @@ export interface Settings {
   program: string
   /** Number of events that wait for a slow reader, per subscription. Environment: `SEAFOAM_EVENT_CAPACITY`. Default: `1024`. Takes a whole number from 1 to 1048576. */
   eventCapacity: number
-  /** Shortest time between the suspicion of a member and its death, in milliseconds. Default: `1200`; `3000` with the `profile` patient, `600` with one_second. Environment: `SEAFOAM_SUSPICION_FLOOR`. Takes a whole number from 50 to 600000. */
+  /** Shortest time from the suspicion of a silent member to its death, in milliseconds. Default: `1200`; `3000` with the `profile` patient, `600` with one_second. Environment: `SEAFOAM_SUSPICION_FLOOR`. Takes a whole number from 50 to 600000. */
   suspicionFloorMillis: number
   /** Time between suspicion and death for a process that is paused while its host still accepts connections, in milliseconds. Default: `10000`; `15000` with the `profile` patient. Environment: `SEAFOAM_HUNG_PATIENCE`. Takes a whole number from 50 to 600000. */
   hungPatienceMillis: number

@@ -338,7 +338,7 @@ config_table! {
     event_capacity: u32 = "1024", "SEAFOAM_EVENT_CAPACITY", Accepts::Range(*limits::EVENT_CAPACITY.start() as u64, *limits::EVENT_CAPACITY.end() as u64), start, stands,
         "Number of events that wait for a slow reader, per subscription.";
     suspicion_floor_millis: Option<u64> = "", "SEAFOAM_SUSPICION_FLOOR", Accepts::Range(50, 600_000), start, stands,
-        "Shortest time between the suspicion of a member and its death, in milliseconds. Default: `1200`; `3000` with the `profile` patient, `600` with one_second.";
+        "Shortest time from the suspicion of a silent member to its death, in milliseconds. Default: `1200`; `3000` with the `profile` patient, `600` with one_second.";
     hung_patience_millis: Option<u64> = "", "SEAFOAM_HUNG_PATIENCE", Accepts::Range(50, 600_000), start, stands,
         "Time between suspicion and death for a process that is paused while its host still accepts connections, in milliseconds. Default: `10000`; `15000` with the `profile` patient.";
     max_members: u32 = "16384", "SEAFOAM_MAX_MEMBERS", Accepts::Range(2, 16_384), start, stands,

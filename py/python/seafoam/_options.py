@@ -263,7 +263,7 @@ class Options(TypedDict, total=False):
     Environment: SEAFOAM_EVENT_CAPACITY. Default: 1024.
     """
     suspicion_floor_millis: int | timedelta | str | None
-    """Shortest time between the suspicion of a member and its death, in milliseconds. Default:
+    """Shortest time from the suspicion of a silent member to its death, in milliseconds. Default:
     `1200`; `3000` with the `profile` patient, `600` with one_second.
 
     Environment: SEAFOAM_SUSPICION_FLOOR.

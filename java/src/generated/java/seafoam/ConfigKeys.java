@@ -412,7 +412,7 @@ abstract sealed class ConfigKeys permits Config {
   }
 
   /**
-   * Shortest time between the suspicion of a member and its death, in milliseconds. Default:
+   * Shortest time from the suspicion of a silent member to its death, in milliseconds. Default:
    * <code>1200</code>; <code>3000</code> with the <code>profile</code> patient, <code>600</code>
    * with one_second. Takes a whole number from 50 to 600000. Variable:
    * <code>SEAFOAM_SUSPICION_FLOOR</code>.
