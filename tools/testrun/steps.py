@@ -47,10 +47,10 @@ _NODE = (*_COMMAND, *_STORIES, "node/*", "examples/node/*", "tools/packaging/bui
 _GO = (*_RUNTIME, *_STORIES, "ffi-c/src/*", "go/*", "examples/go/*", "testing/lab/agents/go/*")
 _JAVA = (*_RUNTIME, *_STORIES, "ffi-c/src/*", "java/*", "examples/java/*", "testing/lab/*.java")
 _EXAMPLES = (*_C, *_PYTHON, *_NODE, *_GO, *_JAVA, "examples/*", "testing/lab/*")
-_PACKAGES = (*_EXAMPLES, "tools/packaging/*", "distribution.ini", "deny.toml")
+_PACKAGES = (*_EXAMPLES, "tools/packaging/*", "distribution.ini", "deny.toml", "README.md")
 _GATE = (*_RUNTIME, "testing/bench/*")
 _TOOLS = ("tools/*", "examples/*", ".github/*", "distribution.ini", "sim/src/command/*")
-_MANUAL = ("README.md", "*/README.md", "docs/guide/*", "docs/reference/*")
+_MANUAL = ("*/README.md", "docs/guide/*", "docs/reference/*")
 _PAGES = ("README.md", "docs/*", "*.md")
 _PAGE = "core/src/admin/page"
 _PAGE_FILES = (f"{_PAGE}/*", "cli/src/play/page/*", "node/*.json")
@@ -58,7 +58,7 @@ _RUST = ("*.rs",)
 
 # A change of these files keeps the pass of a test that does not cover them.
 _NOTES = (
-    *("CHANGELOG.md", "CONTRIBUTING.md", ".github/*"),
+    *("README.md", "CHANGELOG.md", "CONTRIBUTING.md", ".github/*"),
     *("docs/status.md", "docs/internals/*", "docs/charts/*"),
     # The definition of a step is part of its pass anyway.
     "tools/testrun/steps.py",

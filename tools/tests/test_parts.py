@@ -304,6 +304,7 @@ def test_the_engine_and_the_build_are_inputs_of_all_steps(file: str) -> None:
         ("go/task_test.go", {"go", "go, with slow tests"}, {"python", "rig with default leases"}),
         ("sim/src/lib.rs", {"seeds of swarm", "histories of a map", "python"}, set()),
         ("docs/reference/node.md", {"node", "programs of the pages"}, {"long tests"}),
+        ("README.md", {"README as on macOS", "packages of this platform"}, {"real pods", "python"}),
         ("testing/compat/releases.py", {"released names", "interface of c"}, {"python"}),
         ("testing/pods/shop.py", {"real pods", "history of pods"}, {"faults in the lab"}),
         ("testing/model/src/maps.rs", {"tests of the models"}, {"long tests", "python"}),
