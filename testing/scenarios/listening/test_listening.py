@@ -32,6 +32,9 @@ LANGUAGES = ("python-asyncio", "python-threads", "node", "c", "cpp", "go", "java
 CAPACITY = 8
 # Members keep a broadcast for 10 s, in which they can repair its loss.
 CUT_S = 12
+# Until its `exec`, a child has a copy of each socket of this process. If the other story starts a
+# child while the shard closes, the shard's port would still be in use at its restart.
+SPAWNING = threading.Lock()
 
 
 def command_of(language):
@@ -45,7 +48,9 @@ def command_of(language):
     compiler = {"c": "cc", "cpp": "c++", "go": "go", "java": "javac"}[language]
     if shutil.which(compiler) is None:
         pytest.skip(f"{compiler} is not installed")
-    subprocess.run(["make", "-C", HERE, language, f"PROFILE={PROFILE}"], check=True)
+    with SPAWNING:
+        make = subprocess.Popen(["make", "-C", HERE, language, f"PROFILE={PROFILE}"])
+    assert make.wait() == 0
     return [TARGET / "listening" / language]
 
 
@@ -97,7 +102,8 @@ class Story:
             settings = self.settings(view.way, "none") | {"event_capacity": str(CAPACITY)}
             env = {f"SEAFOAM_{key.upper()}": value for key, value in settings.items()}
             env |= clean_environment() | {"LD_LIBRARY_PATH": str(TARGET / "listening")}
-            process = Process([*command, view.way], env=env, stderr=subprocess.STDOUT)
+            with SPAWNING:
+                process = Process([*command, view.way], env=env, stderr=subprocess.STDOUT)
             self.processes.append(stack.enter_context(process))
             process.follow(view.read)
 
@@ -113,7 +119,8 @@ class Story:
         }
 
     def member(self, name, state):
-        return seafoam.blocking.Cluster.start(**self.settings(name, state))
+        with SPAWNING:
+            return seafoam.blocking.Cluster.start(**self.settings(name, state))
 
     def until_all(self, what, holds):
         deadline = time.monotonic() + LONG_S
