@@ -70,6 +70,8 @@ def _build(toolchain: Toolchain, platform: Platform, crate: Path, libraries: Pat
         "RUSTC_BOOTSTRAP": "1",
         "RUSTC": toolchain.rustc,
         "CARGO_TARGET_DIR": str(crate / "target"),
+        # The link-time optimisation of the packages needs the bitcode, which cargo would omit.
+        "CARGO_ENCODED_RUSTFLAGS": "-Cembed-bitcode=yes",
     }
     build = [toolchain.cargo, "build", "--release", "--target", platform.triple]
     command.run(
