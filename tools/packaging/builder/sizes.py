@@ -10,7 +10,7 @@ from builder.platforms import Platform
 from builder.report import Package
 
 PLATFORM = "linux-x64"
-# 5 % above the sizes in docs/internals/measurements.md.
+# About 3 % above the sizes in docs/internals/measurements.md.
 PACKAGE_BYTES = {"python": 7_250_000, "free-threaded-python": 7_250_000, "node": 7_000_000}
 LIBRARY_BYTES = 10_850_000
 
