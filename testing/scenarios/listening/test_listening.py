@@ -49,8 +49,9 @@ def command_of(language):
     if shutil.which(compiler) is None:
         pytest.skip(f"{compiler} is not installed")
     with SPAWNING:
-        make = subprocess.Popen(["make", "-C", HERE, language, f"PROFILE={PROFILE}"])
-    assert make.wait() == 0
+        make = Process(["make", "-C", HERE, language, f"PROFILE={PROFILE}"], stdout=None)
+    with make:
+        assert make.wait() == 0
     return [TARGET / "listening" / language]
 
 
