@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.micrometer.core.instrument.binder.MeterBinder;
 import io.micrometer.core.instrument.simple.SimpleMeterRegistry;
+import java.lang.ref.Reference;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 import org.springframework.boot.actuate.health.HealthIndicator;
@@ -42,7 +43,8 @@ class MonitoringTest extends Support {
   void eachStatisticIsAMeterThatOutlivesTheCluster() throws Exception {
     var a = run(application());
     var registry = new SimpleMeterRegistry();
-    a.getBean(MeterBinder.class).bindTo(registry);
+    var binder = a.getBean(MeterBinder.class);
+    binder.bindTo(registry);
     assertThat(registry.getMeters()).hasSize(cluster(a).stats().asMap().size() + 2);
     var leader = registry.get("seafoam.leader").gauge();
     var sent = registry.get("seafoam.datagrams.sent").functionCounter();
@@ -52,7 +54,10 @@ class MonitoringTest extends Support {
     eventually(() -> leader.value() == 1 && sent.count() > 0);
     tenure.close();
     a.close();
+    System.gc();
     eventually(() -> leader.value() == 0);
     assertThat(sent.count()).isPositive();
+    // Meters refer to their source weakly, and the closed context has released it.
+    Reference.reachabilityFence(binder);
   }
 }
