@@ -11,6 +11,7 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 
 use seafoam_os::descriptor_limit;
 use tokio::sync::{Notify, OwnedSemaphorePermit, Semaphore};
+use tokio::task::yield_now;
 
 use crate::limits;
 use crate::sync::Mutex;
@@ -72,6 +73,19 @@ impl Slots {
     /// Takes a slot for a connection from `ip`. Returns `None` if either limit is reached.
     pub(super) fn take(self: &Arc<Self>, ip: IpAddr) -> Option<Slot> {
         self.take_within(ip, if has_spare_descriptors() { usize::MAX } else { descriptor_share() })
+    }
+
+    /// Like [`take`](Self::take), but if a limit is reached, lets the earlier connections run and
+    /// tries again. After a pause of this process, most of them are closed already.
+    ///
+    /// It does not yield otherwise, because a busy seed would then accept only one newcomer each time
+    /// that all other tasks have run.
+    pub(super) async fn take_after_earlier(self: &Arc<Self>, ip: IpAddr) -> Option<Slot> {
+        if let Some(slot) = self.take(ip) {
+            return Some(slot);
+        }
+        yield_now().await;
+        self.take(ip)
     }
 
     /// Takes a slot. If only `share` file descriptors are available, the limit per address shrinks
@@ -207,6 +221,15 @@ mod tests {
             assert!(greetings.waiting.take_within(ip(100), share).is_some());
             assert!(at_once(greetings.place(ip(100))).flatten().is_some());
         }
+    }
+
+    #[tokio::test]
+    async fn a_connection_waits_for_earlier_ones_only_if_the_slots_are_full() {
+        let (slots, ip) = (Slots::new(1, 1), Ipv4Addr::LOCALHOST.into());
+        let closed = at_once(slots.take_after_earlier(ip)).flatten().expect("a slot is free");
+        tokio::spawn(async move { drop(closed) });
+        let _open = slots.take_after_earlier(ip).await.expect("the earlier one has ended");
+        assert!(slots.take_after_earlier(ip).await.is_none());
     }
 
     #[test]

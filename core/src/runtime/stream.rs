@@ -8,7 +8,6 @@ use seafoam_os::is_exhausted;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::oneshot;
-use tokio::task::yield_now;
 use tokio::time::timeout;
 
 use super::channel::{CHECK, Channel, Seal, greeting_of, reject_as_busy};
@@ -92,13 +91,11 @@ async fn accept_all(acceptor: Arc<Acceptor>, listener: &TcpListener, is_second_p
     let first_slots = if sealed { &acceptor.greetings.waiting } else { &acceptor.slots };
     let (full, failing) = (LogLimiter::default(), LogLimiter::default());
     loop {
-        // Earlier connections go first. After a pause, most of those that wait are closed already.
-        yield_now().await;
         wait_for_descriptor().await;
         match listener.accept().await {
             Ok((stream, from)) => {
                 let from = plain(from);
-                let Some(slot) = first_slots.take(from.ip()) else {
+                let Some(slot) = first_slots.take_after_earlier(from.ip()).await else {
                     shared.counters.streams_refused.one();
                     full.warn(format_args!(
                         "a TCP connection of {from} was closed: all slots are taken"
