@@ -3,7 +3,7 @@
 
 use std::time::Duration;
 
-use seafoam_proto::api::task::TaskOptions;
+use seafoam_proto::api::task::{LockOptions, TaskOptions};
 use seafoam_proto::unstable::{EngineExt, HoldKey, RunStatus, WorkState};
 use seafoam_proto::{NodeStatus, Notice};
 use seafoam_sim::{Happening, World};
@@ -285,6 +285,40 @@ fn the_end_of_a_kept_run_waits_for_the_store_up_to_the_work_timeout() {
         world.wait_until(seconds(25), |world| world.status(3, 0) == Some(NodeStatus::Left));
         world.crash(3);
         assert_eq!(retry.acquire(&mut world).unwrap().is_some(), is_retried);
+    }
+}
+
+#[test]
+fn the_end_of_kept_work_is_recorded_although_leave_had_no_time() {
+    let long_lease = LockOptions::default().lease(seconds(300));
+    for config in [postgres(), voters(), plain()] {
+        for options in [leased(), long_lease] {
+            let mut world = World::like_runtime(1, config.clone().defaults("0.6"));
+            world.start_many(4);
+            world.run(seconds(20));
+            let lock = Call::lock(&mut world, 3, "migrate", options);
+            let (key, token) = (HoldKey::Run(lock.id), lock.acquire(&mut world).unwrap().unwrap());
+            world.command(3, |engine, _| engine.report_work(&key, token, WorkState::Returned));
+            world.command(3, |engine, now| engine.shut_down(now, Duration::ZERO));
+            world.wait_until(seconds(1), |world| world.has_left(3));
+
+            // The first attempt to record the release is lost.
+            world.isolate(3);
+            world.store().down_until = world.now + millis(100);
+            lock.end(&mut world, None);
+            let ended = world.now;
+            while world.command(3, |engine, _| engine.has_announced_leave()) == Some(false) {
+                assert!(world.now < ended + seconds(3), "the node stays");
+                if world.now >= ended + millis(100) {
+                    world.network.heal();
+                }
+                world.run(millis(10));
+            }
+            world.crash(3);
+            world.network.heal();
+            Call::waiter(&mut world, 0, "migrate", None).held(&mut world);
+            assert!(world.now < ended + seconds(3), "{:?}", world.now.since(ended));
+        }
     }
 }
 
