@@ -4767,6 +4767,9 @@ bool seafoam_run_retries_after_panic(const seafoam_run *run);
 /**
  * Frees the handle. A lock is released, and a run in progress counts as failed. `run` can be NULL.
  *
+ * If the node has outlasted `seafoam_cluster_close` only for this work, the call returns when the
+ * node has left.
+ *
  * Threads: any, when no other call uses `run`.
  */
 void seafoam_run_free(seafoam_run *run);

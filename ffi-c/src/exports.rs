@@ -6150,6 +6150,9 @@ pub unsafe extern "C" fn seafoam_run_retries_after_panic(
 
 /// Frees the handle. A lock is released, and a run in progress counts as failed. `run` can be NULL.
 ///
+/// If the node has outlasted `seafoam_cluster_close` only for this work, the call returns when the
+/// node has left.
+///
 /// Threads: any, when no other call uses `run`.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn seafoam_run_free(

@@ -289,8 +289,12 @@ pub(crate) fn seafoam_run_retries_after_panic(run: &seafoam_run) -> Option<bool>
 
 /// Frees the handle. A lock is released, and a run in progress counts as failed. `run` can be NULL.
 ///
+/// If the node has outlasted `seafoam_cluster_close` only for this work, the call returns when the
+/// node has left.
+///
 /// Threads: any, when no other call uses `run`.
 pub(crate) fn seafoam_run_free(run: Box<seafoam_run>) {
-    run.runner.close();
+    // A failure cannot be reported here, and the memory is freed in any case.
+    let _ = run.runner.close_and_finish().wait();
     drop(run);
 }

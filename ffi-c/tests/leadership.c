@@ -266,6 +266,26 @@ static void jobs_and_claims_check_their_arguments(void) {
   seafoam_cluster_free(cluster);
 }
 
+static void freeing_the_last_lock_of_a_closed_cluster_waits_for_its_node(void) {
+  seafoam_config* config = test_config("kept", "a", "");
+  set_key(config, SEAFOAM_KEY_DEFAULTS, "0.6");
+  set_key(config, SEAFOAM_KEY_LIGHTHOUSES, "a=127.0.0.1:1");
+  set_key(config, SEAFOAM_KEY_LEADER_LEASE_MILLIS, "3000");
+  seafoam_cluster* cluster = start_with(config);
+  seafoam_run* lock = NULL;
+  char address[80];
+  REQUIRE(cluster != NULL);
+  address_of(cluster, address, sizeof address);
+  WORKS(seafoam_cluster_lock(cluster, "kept", 0, 0, 300000, DEADLINE, &lock, &error));
+  seafoam_cluster_free(cluster);
+  seafoam_run_free(lock);
+
+  /* The node releases its port last. */
+  config = test_config("kept", "b", "");
+  set_key(config, SEAFOAM_KEY_LISTEN_PORT, strrchr(address, ':') + 1);
+  seafoam_cluster_free(start_with(config));
+}
+
 int main(void) {
   RUN(a_lease_fills_all_its_results);
   RUN(the_loss_of_lighthouses_ends_a_tenure_and_validity);
@@ -275,5 +295,6 @@ int main(void) {
   RUN(refused_calls_drop_the_user_data);
   RUN(the_callbacks_of_a_job_run_until_the_close);
   RUN(jobs_and_claims_check_their_arguments);
+  RUN(freeing_the_last_lock_of_a_closed_cluster_waits_for_its_node);
   return REPORT();
 }

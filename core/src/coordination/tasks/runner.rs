@@ -220,6 +220,16 @@ impl Runner {
         self.0.close(true);
     }
 
+    /// Does what [`close`](Self::close) does. If that ends the last work of a closed cluster, completes when the node
+    /// has left, as [`end`](Self::end) does.
+    #[doc(hidden)]
+    pub fn close_and_finish(&self) -> Pending<()> {
+        let was_running = self.0.token.load(Ordering::Acquire) != 0;
+        self.close();
+        let closed = Pending::ready(Ok(()));
+        if was_running { self.0.cluster.shared.after_last_work(Ok(()), closed) } else { closed }
+    }
+
     /// Ends all waits, from any thread, but lets a run in progress continue until [`end`](Self::end).
     pub fn cancel(&self) {
         match &self.0.source {
