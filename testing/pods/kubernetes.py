@@ -230,7 +230,10 @@ class Cluster:
         accounts = ("--service-account-private-key-file=accounts.key", "--root-ca-file=ca.crt")
         manager = (*client, *accounts, "--flex-volume-plugin-dir=volume-plugins")
         self.control.start("kube-controller-manager", "kube-controller-manager", *manager)
-        self.control.start("kube-scheduler", "kube-scheduler", *client)
+        # A pod whose volume is bound while the scheduler rejects the pod can stay pending until the
+        # scheduler tries it again, which takes five minutes by default.
+        retry = "--pod-max-in-unschedulable-pods-duration=10s"
+        self.control.start("kube-scheduler", "kube-scheduler", *client, retry)
         self.control.start("coredns", "coredns", "-conf", self.control.write("Corefile", COREFILE))
 
     def _create_disks(self) -> None:

@@ -189,11 +189,12 @@ class Shop:
         poll(f"the status has {text!r}", lambda: text in self.kubectl(*status))
 
     def describe(self) -> str:
-        """Return the pods, and the last lines of the nodes' logs."""
+        """Return the pods, their volumes, and the last lines of the nodes' logs."""
         lines = self.history.since(0, "log", "error", "failure", "start", "stop", "left")[-40:]
         log = [f"{it.at:.1f} {it.process} {it.kind} {it.value or ''}" for it in lines]
         try:
-            return "\n".join([self.kubectl("get", "pods", "--output=wide"), *log])
+            objects = self.kubectl("get", "pods,persistentvolumeclaims", "--output=wide")
+            return "\n".join([objects, *log])
         except ChildProcessError:
             return "\n".join(log)
 
