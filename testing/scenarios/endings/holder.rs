@@ -14,7 +14,7 @@ use std::thread;
 use std::time::{Duration, SystemTime};
 
 use futures::executor::block_on;
-use seafoam::{Cluster, Config, EventKinds, EventOptions, LockOptions, Run, TaskOptions};
+use seafoam::{Cluster, Config, EventKinds, EventOptions, LockOptions, Pending, Run, TaskOptions};
 
 type Outcome = Result<(), Box<dyn Error>>;
 
@@ -35,13 +35,13 @@ struct Holder {
 }
 
 impl Holder {
-    fn work(&self, is_held: impl Fn() -> bool) -> Outcome {
+    fn work(&self, lost: impl FnOnce() -> Pending<bool>) -> Outcome {
         println!("begin");
         let ending =
             if self.has_run.swap(true, Ordering::Relaxed) { "again" } else { &self.ending };
         match ending {
             "again" => {}
-            "heed" => wait_until(|| !is_held()),
+            "heed" => _ = lost().wait()?,
             "listen" => {
                 let kinds = EventKinds::of(&[]);
                 let options = EventOptions { kinds, initial: false, capacity: None };
@@ -60,14 +60,14 @@ impl Holder {
     }
 
     async fn call(&self) -> Outcome {
-        let work = |run: Run| async move { self.work(|| run.is_held()) };
+        let work = |run: Run| async move { self.work(|| run.lost()) };
         match &*self.kind {
             "task" => {
                 let options = TaskOptions::default().retries(2).lease(self.lease);
                 self.cluster.run_task("work", Some(self.scheduled), options, work).await.map(drop)
             }
             "lock" => {
-                let block = async |lock: &seafoam::Lock| self.work(|| lock.is_held());
+                let block = async |lock: &seafoam::Lock| self.work(|| lock.lost());
                 self.cluster
                     .lock("work", None, LockOptions::default().lease(self.lease), block)
                     .await

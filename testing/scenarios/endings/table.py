@@ -100,9 +100,11 @@ def why_not(cell):
 def sees_stop(cell):
     """Return whether the function of a task or lock learns that it must stop."""
     is_told = cell.situation == "lost" or cell.outlasts_leave
-    # An interruption or a cancellation arrives without a look. `to_thread` holds the latter back.
+    # `to_thread` holds a cancellation back, unless the lease is lost.
+    is_held_back = cell.ending in ("ignore", "listen") and cell.situation != "lost"
+    # An interruption or a cancellation arrives without a look.
     is_interrupted = cell.language == "java" or (
-        cell.language == "python-asyncio" and cell.ending not in ("ignore", "listen")
+        cell.language == "python-asyncio" and not is_held_back
     )
     return cell.ending == "heed" or (is_told and is_interrupted)
 
