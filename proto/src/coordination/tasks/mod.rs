@@ -478,6 +478,12 @@ impl Tasks {
         self.open_releases.as_ref().is_some_and(|open| !open.is_empty())
     }
 
+    /// Returns whether a node that has stayed for work must stay until its end is recorded. An end that is not worth
+    /// waiting out an outage still needs time for a response, because the timeout of `leave` may be zero.
+    pub(crate) fn is_recording_end(&self, now: Time) -> bool {
+        self.has_open_releases() || self.awaits_response(now)
+    }
+
     /// Returns whether this node has a run or lock that it must renew, release or wait for.
     pub(crate) fn holds_any(&self) -> bool {
         self.calls.values().any(RunCall::needs_connection)

@@ -172,15 +172,11 @@ impl Engine {
         if kept_work {
             deadlines.recording_end = self.membership.ctx.work_deadline(now);
         }
-        // The timeout of `leave` may be zero, so even an end that is not worth waiting out an outage
-        // for needs its own time to be recorded.
-        let records_end =
-            coordination.tasks.has_open_releases() || coordination.tasks.awaits_response(now);
         Pending {
             stopping_work: false,
             stopping_keys: is_patient && coordination.work.is_any_stopping(now),
             kept_work,
-            kept_outcome: now < deadlines.recording_end && records_end,
+            kept_outcome: now < deadlines.recording_end && coordination.tasks.is_recording_end(now),
             draining: true,
             maps: true,
             claims: true,
