@@ -4768,7 +4768,8 @@ bool seafoam_run_retries_after_panic(const seafoam_run *run);
  * Frees the handle. A lock is released, and a run in progress counts as failed. `run` can be NULL.
  *
  * If the node has outlasted `seafoam_cluster_close` only for this work, the call returns when the
- * node has left.
+ * node has left, which an outage can delay by `work_timeout_millis`. It does not wait in a
+ * callback, or after `seafoam_run_end_async`.
  *
  * Threads: any, when no other call uses `run`.
  */

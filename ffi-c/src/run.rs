@@ -290,7 +290,8 @@ pub(crate) fn seafoam_run_retries_after_panic(run: &seafoam_run) -> Option<bool>
 /// Frees the handle. A lock is released, and a run in progress counts as failed. `run` can be NULL.
 ///
 /// If the node has outlasted `seafoam_cluster_close` only for this work, the call returns when the
-/// node has left.
+/// node has left, which an outage can delay by `work_timeout_millis`. It does not wait in a
+/// callback, or after `seafoam_run_end_async`.
 ///
 /// Threads: any, when no other call uses `run`.
 pub(crate) fn seafoam_run_free(run: Box<seafoam_run>) {

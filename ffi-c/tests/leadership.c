@@ -266,24 +266,56 @@ static void jobs_and_claims_check_their_arguments(void) {
   seafoam_cluster_free(cluster);
 }
 
-static void freeing_the_last_lock_of_a_closed_cluster_waits_for_its_node(void) {
-  seafoam_config* config = test_config("kept", "a", "");
+/* Starts a node that stays after `close` for the lock that it has acquired. */
+static seafoam_cluster* start_with_lock(const char* group, seafoam_run** lock) {
+  seafoam_config* config = test_config(group, "a", "");
   set_key(config, SEAFOAM_KEY_DEFAULTS, "0.6");
   set_key(config, SEAFOAM_KEY_LIGHTHOUSES, "a=127.0.0.1:1");
   set_key(config, SEAFOAM_KEY_LEADER_LEASE_MILLIS, "3000");
   seafoam_cluster* cluster = start_with(config);
+  WORKS(seafoam_cluster_lock(cluster, "kept", 0, 0, 300000, DEADLINE, lock, &error));
+  return cluster;
+}
+
+static void freeing_the_last_lock_of_a_closed_cluster_waits_for_its_node(void) {
   seafoam_run* lock = NULL;
+  seafoam_cluster* cluster = start_with_lock("kept", &lock);
   char address[80];
-  REQUIRE(cluster != NULL);
+  REQUIRE(lock != NULL);
   address_of(cluster, address, sizeof address);
-  WORKS(seafoam_cluster_lock(cluster, "kept", 0, 0, 300000, DEADLINE, &lock, &error));
   seafoam_cluster_free(cluster);
   seafoam_run_free(lock);
 
   /* The node releases its port last. */
-  config = test_config("kept", "b", "");
+  seafoam_config* config = test_config("kept", "b", "");
   set_key(config, SEAFOAM_KEY_LISTEN_PORT, strrchr(address, ':') + 1);
   seafoam_cluster_free(start_with(config));
+}
+
+struct owner {
+  seafoam_run* lock;
+  struct latch freed;
+};
+
+static void ignore_event(void* owner, const seafoam_event* event) {
+  (void)owner;
+  (void)event;
+}
+
+static void free_lock(void* data) {
+  struct owner* owner = data;
+  seafoam_run_free(owner->lock);
+  latch_up(&owner->freed);
+}
+
+static void a_callback_that_frees_the_last_lock_ends_before_close(void) {
+  static struct owner owner = {NULL, LATCH};
+  seafoam_cluster* cluster = start_with_lock("owned", &owner.lock);
+  REQUIRE(owner.lock != NULL);
+  MUST_WORK(seafoam_cluster_on_event(cluster, SEAFOAM_EVENT_BIT(SEAFOAM_EVENT_CLOSED), ignore_event,
+                                     &owner, free_lock, NULL, &error));
+  seafoam_cluster_free(cluster);
+  CHECK(latch_count(&owner.freed) == 1);
 }
 
 int main(void) {
@@ -296,5 +328,6 @@ int main(void) {
   RUN(the_callbacks_of_a_job_run_until_the_close);
   RUN(jobs_and_claims_check_their_arguments);
   RUN(freeing_the_last_lock_of_a_closed_cluster_waits_for_its_node);
+  RUN(a_callback_that_frees_the_last_lock_ends_before_close);
   return REPORT();
 }

@@ -25,7 +25,8 @@ inline std::uint64_t minimum_hold(Millis time) {
 } // namespace detail
 
 /// The lock of a `Cluster::lock` block, or the result of `Cluster::try_lock`. The destructor
-/// releases a lock that was acquired, without waiting.
+/// releases a lock that was acquired. It waits only if the node has outlasted `Cluster::close` for
+/// this lock, until that node has left.
 class Lock : public Run {
 public:
   using Run::Run;

@@ -2,6 +2,7 @@
 //! thread.
 
 use std::any::Any;
+use std::cell::Cell;
 use std::collections::VecDeque;
 use std::fmt;
 use std::panic::{AssertUnwindSafe, catch_unwind};
@@ -136,6 +137,15 @@ pub struct CallbackHandle {
     removes: bool,
 }
 
+thread_local! {
+    static IS_CALLBACK_THREAD: Cell<bool> = const { Cell::new(false) };
+}
+
+/// Returns whether [`spawn_for_callbacks`] has started the current thread.
+pub(crate) fn is_callback_thread() -> bool {
+    IS_CALLBACK_THREAD.get()
+}
+
 /// Starts a thread that calls callbacks of the program.
 ///
 /// The thread keeps the signal mask of the calling thread, because a process that a callback starts
@@ -148,6 +158,10 @@ pub(crate) fn spawn_for_callbacks(name: &str, run: impl FnOnce() + Send + 'stati
     let thread = std::thread::Builder::new()
         .name(name.to_owned())
         .stack_size(seafoam_os::usual_stack_bytes());
+    let run = || {
+        IS_CALLBACK_THREAD.set(true);
+        run();
+    };
     thread.spawn(run).map(drop).map_err(|error| {
         let text = format!("the system refuses a thread for callbacks: {error}");
         Error::busy(text)

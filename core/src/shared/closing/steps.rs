@@ -4,6 +4,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 
 use seafoam_proto::unstable::EngineExt;
 
+use crate::events::callbacks::is_callback_thread;
 use crate::events::hub::closed;
 use crate::log::logged;
 use crate::shared::Shared;
@@ -120,7 +121,8 @@ impl Shared {
         result: Result<T>,
         ended: Pending<T>,
     ) -> Pending<T> {
-        if self.is_finishing() { self.after_end(result) } else { ended }
+        // The node ends after its callbacks, so a callback would wait for itself.
+        if self.is_finishing() && !is_callback_thread() { self.after_end(result) } else { ended }
     }
 
     /// Closes the cluster, and stops its engine. Completes when everything is released.
