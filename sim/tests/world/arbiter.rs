@@ -207,6 +207,32 @@ fn a_node_that_reaches_only_the_store_says_so_and_returns_through_it() {
     assert!(took < LEASE * 2, "{took:?}");
 }
 
+/// A node that the leader has forgotten makes locks decide jobs. Once it is back, the next leader returns to permits.
+#[test]
+fn a_job_that_was_held_by_its_lock_alone_waits_for_its_work_to_stop() {
+    let mut world = World::new(1, config());
+    world.start_many(3);
+    time_until(&mut world, |world| world.is_whole() && has_leader(world));
+    let holder = (leader(&world).unwrap() + 1) % 3;
+    world.network.partition(&[holder], &[0, 1, 2]);
+    world.run(seconds(700));
+    world.command(holder, |engine, _| engine.confirm_lost_jobs());
+    world.want_job(holder, JOB);
+    time_until(&mut world, has_worker);
+    let term = term_of_job(&world, holder, JOB).unwrap();
+    (0..3).for_each(|node| world.want_job(node, JOB));
+    world.run(LEASE);
+    world.network.heal();
+    time_until(&mut world, World::is_whole);
+    world.run(LEASE * 12);
+    assert_eq!(term_of_job(&world, holder, JOB), Some(term));
+    world.command(leader(&world).unwrap(), |engine, now| engine.resign(now, 0));
+    world.run(LEASE * 4);
+    assert_eq!(worker(&world), None);
+    world.command(holder, |engine, now| engine.resign_job(now, JOB, term));
+    assert!(time_until(&mut world, has_worker) < millis(300));
+}
+
 #[test]
 fn frequent_handovers_do_not_let_the_terms_run_ahead_of_the_clocks() {
     let mut world = World::new(1, config());

@@ -91,6 +91,12 @@ fn a_few_deployments_with_an_arbiter_keep_the_guarantees() {
     assert_safe(0..6, ARBITER);
 }
 
+/// After an outage, a job has only its lock. The next leaders return to permits while its holder leaves.
+#[test]
+fn a_job_without_a_permit_moves_only_after_its_work_has_stopped() {
+    run_seeds(577_067..577_068, |options| options.has_arbiter = true);
+}
+
 #[test]
 fn a_few_deployments_with_job_leases_keep_the_guarantees() {
     assert_safe(0..4, JOB_LEASES);

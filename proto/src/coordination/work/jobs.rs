@@ -8,7 +8,7 @@
 
 use std::sync::Arc;
 
-use super::assignment::{Ask, Offer, TOKENS_PER_TERM, token_of};
+use super::assignment::{Ask, KeySet, Offer, TOKENS_PER_TERM, token_of};
 use super::departures::EndedWork;
 use super::handover::name_hash;
 use super::job_lock::JobLock;
@@ -116,6 +116,9 @@ impl Job {
         self.unleased_until = Time::ZERO;
         if let Some((term, _)) = self.tenure.take() {
             self.stopping = self.confirms.then_some(term);
+            // A tenure under the lock alone has no key to give back. Without this report, a leader that returns
+            // to plain permits would not wait for its work.
+            self.permit.worker.stop(KeySet::of_slots(0..1), 0);
             self.report(out);
             self.permit.hurry(ctx, now);
         } else if had_key {
