@@ -157,6 +157,42 @@ fn a_lost_job_waits_for_its_work_to_stop_although_the_leader_changes() {
     assert!(time_to_holder(&mut world, JOB, term) < millis(300));
 }
 
+/// Connections return one after the other, and that of the holder is the last.
+#[test]
+fn a_lost_job_waits_for_its_work_to_stop_after_an_outage_of_all_links() {
+    for (seed, outage) in (0..).zip([2700, 3300, 3300, 5000, 20_000].map(millis)) {
+        let (mut world, follower) = led(seed, true);
+        want(&mut world, follower, JOB);
+        time_to_holder(&mut world, JOB, 0);
+        // A voter would reach the others sooner than any process that is not one.
+        (3..NODES).for_each(|node| want(&mut world, node, JOB));
+        world.run(seconds(2));
+        let (_, term) = holder(&mut world, JOB).expect("a holder");
+        (3..NODES).for_each(|node| world.isolate(node));
+        world.run(outage);
+        world.network.heal();
+        world.isolate(follower);
+        world.run(millis(1500));
+        world.network.heal();
+        world.run(seconds(10));
+        assert_eq!(holder(&mut world, JOB), None, "after {outage:?}");
+        world.command(follower, |engine, now| engine.resign_job(now, JOB, term));
+        assert!(time_to_holder(&mut world, JOB, term) < millis(300));
+    }
+}
+
+#[test]
+fn a_holder_that_does_not_return_from_an_outage_is_awaited_for_one_lease() {
+    let (mut world, follower) = led(11, true);
+    let term = give(&mut world, follower, JOB);
+    (0..NODES).for_each(|node| world.isolate(node));
+    world.run(seconds(4));
+    world.crash(follower);
+    world.network.heal();
+    let moved = time_to_holder(&mut world, JOB, term);
+    assert!((seconds(3)..seconds(5)).contains(&moved), "{moved:?}");
+}
+
 #[test]
 fn a_job_moves_immediately_after_a_leave_or_a_last_will() {
     for has_will in [false, true] {

@@ -14,8 +14,11 @@
 //!
 //! Terms rise, because a nomination expires after 0.8 leases, and a voter rejects a new holder whose
 //! version is below one that it has granted within a lease. The holder keeps its job even if another node
-//! was nominated meanwhile, because the leader renews each permit that has a lease. A candidate that
-//! reaches no majority of the voters reports that to the leader, and is not nominated.
+//! was nominated meanwhile, because the leader renews each permit that has a lease.
+//!
+//! A candidate that reaches no majority of the voters reports that to the leader, and is not nominated. It
+//! continues to do so for one lease after such an outage. The outage may have hit the holder too, which
+//! needs that time to reach the voters again if its work has not stopped.
 //!
 //! # Switching the setting
 //!
@@ -61,7 +64,7 @@ pub(crate) enum LeaseStanding {
     /// It takes no leases.
     #[default]
     Unleased,
-    /// A majority of the voters does not respond to it.
+    /// A majority of the voters does not respond to it, or has only just returned from an outage.
     Unreachable,
     Ready,
     /// It holds the lease.
@@ -112,6 +115,10 @@ pub(crate) struct JobLeaseRequests {
     renewed: Time,
     responses: VoterTimes,
     reachable_until: Time,
+    /// When the first request was sent since which no majority has responded.
+    unanswered_since: Option<Time>,
+    /// Until when this node leaves jobs to their earlier holders, after an outage.
+    yields_until: Time,
     /// Releases, each with the number of times that it is still sent.
     releases: VecDeque<(JobLeaseRow, u8)>,
 }
@@ -120,6 +127,11 @@ impl JobLeaseRequests {
     /// Returns whether a majority of the voters has responded within a lease.
     pub(crate) fn reaches_voters(&self, now: Time) -> bool {
         now < self.reachable_until
+    }
+
+    /// Returns whether the holder of a job may still be returning from an outage that this node has seen.
+    pub(crate) fn follows_outage(&self, now: Time) -> bool {
+        now < self.yields_until
     }
 
     /// Notes a response. Returns whether the voters have become reachable by it.
@@ -133,6 +145,12 @@ impl JobLeaseRequests {
         let was_reachable = self.reaches_voters(now);
         let until = now + ctx.lease();
         self.reachable_until = self.responses.raise(voters, index, until);
+        let answered =
+            self.unanswered_since.take_if(|since| self.reachable_until >= *since + ctx.lease());
+        // A holder's record expires in an outage of 7/8 leases, of which an idle node can miss the first third.
+        if answered.is_some_and(|since| now.since(since) > ctx.lease() / 2) {
+            self.yields_until = until;
+        }
         !was_reachable && self.reaches_voters(now)
     }
 
@@ -160,6 +178,9 @@ impl JobLeaseRequests {
         let is_due = has_jobs && (now >= self.renewed + interval || self.renewed == Time::ZERO);
         if is_due {
             self.renewed = now;
+            self.unanswered_since.get_or_insert(now);
+        } else if !has_jobs {
+            self.unanswered_since = None; // without further requests, silence shows nothing
         }
         // Between two renewals, only the leases are retried that the last renewal has not extended yet.
         let wanted = self.renewed + working_part_of(lease);

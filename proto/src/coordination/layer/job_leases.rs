@@ -13,9 +13,10 @@ use crate::wire::job_leases::{JOB_LEASE_ROWS, JobLeaseMessage};
 impl Coordination {
     /// Returns what to tell the leader about this node's lease for a group or job.
     pub(super) fn job_standing(&self, ctx: &Context, now: Time, name: &str) -> LeaseStanding {
+        let is_holder = job_of(name).is_some_and(|job| self.work.job_term(now, job).is_some());
+        let requests = &self.job_lease_requests;
         // With an arbiter, the job's lock takes the place of the lease.
         if let Some(arbiter) = &self.arbiter {
-            let is_holder = job_of(name).is_some_and(|job| self.work.job_term(now, job).is_some());
             if is_holder || arbiter.can_lock(ctx, now) {
                 LeaseStanding::Ready
             } else {
@@ -25,7 +26,7 @@ impl Coordination {
             LeaseStanding::Unleased
         } else if self.work.jobs.holds_lease(now, name) {
             LeaseStanding::Holder
-        } else if self.job_lease_requests.reaches_voters(now) {
+        } else if requests.reaches_voters(now) && (is_holder || !requests.follows_outage(now)) {
             LeaseStanding::Ready
         } else {
             LeaseStanding::Unreachable
@@ -121,6 +122,10 @@ impl Coordination {
             if self.job_lease_requests.on_response(ctx, now, voters, index) {
                 // The leader nominates this node only after it has learned that the node reaches the voters.
                 self.work.hurry(ctx, now, None);
+            }
+            if self.job_lease_requests.follows_outage(now) {
+                // A nomination from the time of the outage would overtake the returning holder.
+                self.work.jobs.decline_nominations(ctx, &mut self.work.outputs, now);
             }
             for row in rows {
                 self.work.jobs.on_grant(ctx, &mut self.work.outputs, now, row, |lessee| {

@@ -461,6 +461,19 @@ impl Jobs {
         interest
     }
 
+    /// Gives back the nominations whose tenure has not begun.
+    pub(crate) fn decline_nominations(
+        &mut self,
+        ctx: &mut Context,
+        out: &mut WorkOutputs,
+        now: Time,
+    ) {
+        let is_nominated = |job: &&mut Job| job.lease.is_some() && job.tenure.is_none();
+        for job in self.jobs.values_mut().filter(is_nominated) {
+            job.end_tenure(ctx, out, now);
+        }
+    }
+
     /// Counts a voter's grant for the lease that `row` names.
     pub(crate) fn on_grant(
         &mut self,
