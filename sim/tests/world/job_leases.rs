@@ -194,6 +194,24 @@ fn a_holder_that_does_not_return_from_an_outage_is_awaited_for_one_lease() {
 }
 
 #[test]
+fn two_lost_probes_of_the_only_candidate_do_not_delay_a_handover() {
+    let (mut world, follower) = led(12, true);
+    let leader = world.leader();
+    want(&mut world, leader, JOB);
+    time_to_holder(&mut world, JOB, 0);
+    let (_, term) = holder(&mut world, JOB).expect("a holder");
+    want(&mut world, follower, JOB);
+    world.run(millis(1950)); // it probes once per second
+    world.isolate(follower);
+    world.run(millis(1100));
+    world.network.heal();
+    world.run(millis(1500));
+    world.call(leader, |engine, now| engine.want_job(now, JOB, false));
+    let moved = time_to_holder(&mut world, JOB, term);
+    assert!(moved < millis(300), "{moved:?}");
+}
+
+#[test]
 fn a_job_moves_immediately_after_a_leave_or_a_last_will() {
     for has_will in [false, true] {
         let mut world = World::new(5, config(true));

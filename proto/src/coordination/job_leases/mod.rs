@@ -162,6 +162,13 @@ impl JobLeaseRequests {
         self.releases.push_back((row, RELEASE_TRANSMITS));
     }
 
+    /// Returns when the next round is due. A probe without a response is repeated as often as a renewal, so
+    /// that a few lost datagrams do not count as an outage.
+    fn next_due(&self, lease: Duration, leases: &[(JobLeaseRow, Time)]) -> Time {
+        let is_idle = leases.is_empty() && self.unanswered_since.is_none();
+        self.renewed + lease / if is_idle { PROBES_PER_LEASE } else { RENEWALS }
+    }
+
     /// Returns the rows to send to all voters now, or `None` if nothing is due, and sets the timer. `leases`
     /// has a row and the end of each lease that this node holds or wants. Without rows, a request
     /// only tests whether the voters respond.
@@ -173,9 +180,8 @@ impl JobLeaseRequests {
         leases: &[(JobLeaseRow, Time)],
     ) -> Option<Vec<JobLeaseRow>> {
         let lease = ctx.lease();
-        let is_idle = leases.is_empty() && self.reaches_voters(now);
-        let interval = lease / if is_idle { PROBES_PER_LEASE } else { RENEWALS };
-        let is_due = has_jobs && (now >= self.renewed + interval || self.renewed == Time::ZERO);
+        let is_due =
+            has_jobs && (now >= self.next_due(lease, leases) || self.renewed == Time::ZERO);
         if is_due {
             self.renewed = now;
             self.unanswered_since.get_or_insert(now);
@@ -195,7 +201,7 @@ impl JobLeaseRequests {
         if !rows.is_empty() {
             ctx.timers.arm(now + RETRY.min(lease / RENEWALS / 3), CoordinationTimer::JobLeases);
         } else if has_jobs {
-            ctx.timers.arm(self.renewed + interval, CoordinationTimer::JobLeases);
+            ctx.timers.arm(self.next_due(lease, leases), CoordinationTimer::JobLeases);
         }
         (is_due || !rows.is_empty()).then_some(rows)
     }
