@@ -93,8 +93,8 @@ impl Platform {
         }
         let ended = self.claims.ended(self.world.now, ticket, &result, &mut self.report);
         let Some((node, name)) = ended else { return };
-        if result.is_err() && self.is_cut_off_from_voters(node) {
-            self.claims.fails_behind_cut(node, &name);
+        if result != Ok(false) && self.is_cut_off_from_voters(node) {
+            self.claims.ends_behind_cut(node, &name);
         }
         let Some(pod) = self.pods.get_mut(&node) else { return };
         pod.caller.open -= 1;

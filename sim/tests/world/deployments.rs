@@ -109,9 +109,14 @@ fn the_claims_of_commands_are_decided_once_a_replica_runs_again() {
 
 #[test]
 fn only_the_name_of_a_caller_that_exited_behind_a_cut_stays_undecided() {
-    let summary = run_seeds(7..8, |options| options.has_job_leases = true);
-    let excuses = summary.count(Mode::Memory, Check::Progress).excuses;
-    assert!(excuses.keys().any(|reason| reason.contains("behind a cut")), "{summary}");
+    // The first caller has not won, and the second one has.
+    for (seed, mode) in [(22, Mode::Disks), (59, Mode::Memory)] {
+        let summary = run_seeds(seed..seed + 1, |options| {
+            (options.has_job_leases, options.only) = (true, "Outage".into());
+        });
+        let excuses = summary.count(mode, Check::Progress).excuses;
+        assert!(excuses.keys().any(|reason| reason.contains("behind a cut")), "{summary}");
+    }
 }
 
 #[test]

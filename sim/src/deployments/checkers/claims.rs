@@ -37,9 +37,10 @@ struct Name {
     is_taken: bool,
     /// Whether a process has exited during a call.
     is_abandoned: bool,
-    /// The nodes whose calls have failed while they were cut off from voters.
-    failed_behind_cut: BTreeSet<usize>,
-    /// Whether a process has exited behind a cut, with a call that was open or had failed behind it.
+    /// The nodes whose calls have failed or won while they were cut off from voters. Neither a withdrawal nor
+    /// the confirmation of a win has then arrived.
+    ended_behind_cut: BTreeSet<usize>,
+    /// Whether a process has exited behind a cut, with a call that was open or had ended behind it.
     is_stranded: bool,
 }
 
@@ -96,13 +97,13 @@ impl Claims {
         for call in self.calls.values().filter(|call| call.node == node) {
             self.names.entry(call.name.clone()).or_default().is_stranded = true;
         }
-        for name in self.names.values_mut().filter(|name| name.failed_behind_cut.contains(&node)) {
+        for name in self.names.values_mut().filter(|name| name.ended_behind_cut.contains(&node)) {
             name.is_stranded = true;
         }
     }
 
-    pub(crate) fn fails_behind_cut(&mut self, node: usize, name: &str) {
-        self.names.entry(name.to_owned()).or_default().failed_behind_cut.insert(node);
+    pub(crate) fn ends_behind_cut(&mut self, node: usize, name: &str) {
+        self.names.entry(name.to_owned()).or_default().ended_behind_cut.insert(node);
     }
 
     pub(crate) const fn majority_restarts(&mut self) {
@@ -229,7 +230,7 @@ impl Claims {
     pub(crate) fn check_decisions(&self) -> Verdict {
         let only_fails = |it: &Name| it.failure.is_some() && it.win.is_none() && !it.is_taken;
         // Applications retry such a name, so it has open calls too.
-        let is_excused = |it: &Name| it.is_stranded && only_fails(it);
+        let is_excused = |it: &Name| it.is_stranded && it.failure.is_some() && !it.is_taken;
         let failed = self.names.iter().filter(|(_, it)| only_fails(it));
         let open = self.calls.values().map(|call| &call.name);
         let undecided: Vec<_> = open.chain(failed.map(|(name, _)| name)).collect();
