@@ -314,6 +314,9 @@ impl Platform {
 
     /// Removes a pod, and kills its process if that still runs.
     pub(crate) fn remove(&mut self, node: usize) {
+        if self.world.runs(node) && !self.drawn.addresses_refuse && self.has_voters() {
+            self.claims.exits_unseen(node);
+        }
         self.end_process(node);
         if !self.drawn.addresses_refuse {
             self.world.vanish(node);
@@ -333,15 +336,14 @@ impl Platform {
         self.messaging.last_departure = Some(self.world.now);
         self.note_loss_of_memory(node);
         if self.is_cut_off_from_voters(node) {
-            self.claims.exits_behind_cut(node);
+            self.claims.exits_unseen(node);
         }
         self.claims.exited(node);
         let lacks_store =
             self.world.engine(node).is_some_and(|it| it.all_stats().arbiter_failing > 0);
         let has_old_list = self.pods.get(&node).is_some_and(|pod| pod.list != self.list);
-        let has_voters = matches!(self.drawn.mode, Mode::Disks | Mode::Memory);
         let mut voters = self.pods.iter().filter(|(_, pod)| pod.role == Role::Voter);
-        let lacks_voters = has_voters && !voters.any(|(voter, _)| self.world.runs(*voter));
+        let lacks_voters = self.has_voters() && !voters.any(|(voter, _)| self.world.runs(*voter));
         if lacks_store || lacks_voters || has_old_list && !self.drawn.changes_by_call {
             self.claims.exited_unheard(node);
         }
@@ -354,8 +356,11 @@ impl Platform {
 
     pub(super) fn is_cut_off_from_voters(&self, node: usize) -> bool {
         let is_unreachable = |voter: &usize| !self.world.network.reaches(node, *voter);
+        self.has_voters() && self.with_role(Role::Voter).iter().any(is_unreachable)
+    }
+
+    const fn has_voters(&self) -> bool {
         matches!(self.drawn.mode, Mode::Disks | Mode::Memory)
-            && self.with_role(Role::Voter).iter().any(is_unreachable)
     }
 
     /// Informs the checker of claims if a majority of voters without disks is about to be down,

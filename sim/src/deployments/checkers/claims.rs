@@ -13,7 +13,7 @@ const MAJORITY_RESTARTED: &str = "a majority of the voters had lost its memory";
 const MEMBERS_GONE: &str = "all members had left before a new one joined";
 const STALE_SEED: &str = "all addresses of a stale seed refused, so a node began a second cluster";
 const CALLER_KILLED: &str = "a process exited before it could withdraw its call";
-const CALLER_CUT_OFF: &str = "a caller exited behind a cut, so the voters do not know its outcome";
+const EXIT_UNSEEN: &str = "a caller exited behind a cut or vanished, so its outcome is unknown";
 
 /// Time that two clusters get to exchange their claims after they have met.
 const MERGING: Duration = Duration::from_secs(5);
@@ -40,7 +40,7 @@ struct Name {
     /// The nodes whose calls have failed or won while they were cut off from voters. Neither a withdrawal nor
     /// the confirmation of a win has then arrived.
     ended_behind_cut: BTreeSet<usize>,
-    /// Whether a process has exited behind a cut, with a call that was open or had ended behind it.
+    /// Whether a process has exited unseen, with a call that was open or had ended behind a cut.
     is_stranded: bool,
 }
 
@@ -91,9 +91,9 @@ impl Claims {
         }
     }
 
-    /// Records that a process is about to exit while it is cut off from voters. They cannot distinguish that
-    /// from a cut that lasts, so they keep their votes for its calls.
-    pub(crate) fn exits_behind_cut(&mut self, node: usize) {
+    /// Records that a process is about to exit while it is cut off from voters, or to vanish with its address.
+    /// They cannot distinguish that from a cut that lasts, so they keep their votes for its calls.
+    pub(crate) fn exits_unseen(&mut self, node: usize) {
         for call in self.calls.values().filter(|call| call.node == node) {
             self.names.entry(call.name.clone()).or_default().is_stranded = true;
         }
@@ -240,7 +240,7 @@ impl Claims {
                 self.last_error(name)
             )),
             None if undecided.is_empty() => Verdict::Held,
-            None => Verdict::Excused(CALLER_CUT_OFF),
+            None => Verdict::Excused(EXIT_UNSEEN),
         }
     }
 
