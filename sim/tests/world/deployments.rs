@@ -9,6 +9,8 @@ const JOB_LEASES: &[Mode] = &[Mode::Disks, Mode::Memory];
 
 /// For a mode, a checker and a part of a reason, the percentage of the cases that may be excused.
 const CEILINGS: &[(Mode, Check, &str, u64)] = &[
+    // With `job_leases`, a deployment pauses processes for up to three leases, as it does with an arbiter.
+    (Mode::Disks, Check::OneWorker, "was paused", 2),
     (Mode::Disks, Check::OneWinner, "lost its memory", 3),
     (Mode::Disks, Check::NoGap, "got an error", 12),
     (Mode::Memory, Check::TermsRise, "clocks differ", 10),
