@@ -115,7 +115,7 @@ pub(crate) struct JobLeaseRequests {
     renewed: Time,
     responses: VoterTimes,
     reachable_until: Time,
-    /// When the first request was sent since which no majority has responded.
+    /// When this node sent the oldest request that still waits for a majority.
     unanswered_since: Option<Time>,
     /// Until when this node leaves jobs to their earlier holders, after an outage.
     yields_until: Time,
