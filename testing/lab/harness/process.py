@@ -17,7 +17,7 @@ from pathlib import Path
 from subprocess import PIPE
 from typing import Any
 
-from harness.waiting import LONG_S, StuckError
+from harness.waiting import LONG_S, StuckError, until
 
 STOP_S = 15.0
 SHOWN_LINES = 30
@@ -39,6 +39,15 @@ def process_state(pid: int) -> str:
 def is_running(pid: int) -> bool:
     """Return false for a zombie too, which stays one in a container without an init process."""
     return process_state(pid) not in "ZX"
+
+
+def _is_stopped(pid: int) -> bool:
+    """Return whether no thread of a process can run. Without /proc, that is assumed."""
+    try:
+        threads = [int(path.name) for path in Path(f"/proc/{pid}/task").iterdir()]
+    except (FileNotFoundError, ProcessLookupError):
+        return True
+    return all(process_state(thread) in "TtZX" for thread in threads)
 
 
 class Process(subprocess.Popen[str]):
@@ -95,6 +104,15 @@ class Process(subprocess.Popen[str]):
                 pipe.close()
         if self._reader:
             self._reader.join(LONG_S)
+
+    def send_signal(self, sig: int) -> None:
+        """Send a signal. After SIGSTOP, wait until the process has stopped.
+
+        On a busy machine, its other threads keep responding until one has received that signal.
+        """
+        super().send_signal(sig)
+        if sys.platform != "win32" and sig == signal.SIGSTOP and self.returncode is None:
+            until(f"process {self.pid} stops", lambda: _is_stopped(self.pid))
 
     def output(self) -> str:
         """Return the whole log, or without a log the last lines that were read."""

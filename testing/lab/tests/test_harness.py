@@ -1,11 +1,12 @@
 """Ports are exclusive, children do not outlive a test, and failures show the output."""
 
+import signal
 import sys
 from pathlib import Path
 
 import pytest
 
-from harness import Process, StuckError, free_port, is_running, until
+from harness import Process, StuckError, free_port, is_running, process_state, until
 
 PARENT = ["sh", "-c", "sleep 600 & echo $!; wait"]
 
@@ -79,3 +80,18 @@ def test_a_failed_block_shows_the_log(tmp_path: Path, capsys: pytest.CaptureFixt
     with pytest.raises(AssertionError), Process(["ls", "/absent"], log=tmp_path / "log") as process:
         assert process.wait() == 0
     assert "ls: " in capsys.readouterr().err
+
+
+@pytest.mark.skipif(sys.platform != "linux", reason="needs /proc")
+def test_all_threads_have_stopped_when_sigstop_has_been_sent() -> None:
+    source = """import threading, time
+threads = [threading.Thread(target=time.sleep, args=[600]) for _ in range(200)]
+[thread.start() for thread in threads]
+print(*(thread.native_id for thread in threads))
+"""
+    with python(source) as child:
+        threads = [int(word) for word in child.read_line().split()]
+        for _ in range(20):
+            child.send_signal(signal.SIGSTOP)
+            assert {process_state(thread) for thread in reversed(threads)} == {"T"}
+            child.send_signal(signal.SIGCONT)
