@@ -108,6 +108,20 @@ fn the_first_job_begins_a_lease_after_the_start() {
 }
 
 #[test]
+fn a_candidate_that_starts_before_the_voters_does_not_delay_the_first_job() {
+    for seed in 0..8 {
+        let mut world = start(seed, true, false);
+        (0..NODES).for_each(|node| world.crash(node));
+        world.restart(3, &[0]);
+        want(&mut world, 3, JOB);
+        world.run(seconds(5) + millis(seed * 250));
+        (0..3).for_each(|node| world.restart(node, &[0]));
+        let first = time_to_holder(&mut world, JOB, 0);
+        assert!(first < seconds(5), "seed {seed}: {first:?}");
+    }
+}
+
+#[test]
 fn other_jobs_continue_when_the_leader_or_a_voter_crashes() {
     for seed in 0..6 {
         let (mut world, follower) = led(seed, true);

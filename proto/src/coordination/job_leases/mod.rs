@@ -16,9 +16,9 @@
 //! version is below one that it has granted within a lease. The holder keeps its job even if another node
 //! was nominated meanwhile, because the leader renews each permit that has a lease.
 //!
-//! A candidate that reaches no majority of the voters reports that to the leader, and is not nominated. It
-//! continues to do so for one lease after such an outage. The outage may have hit the holder too, which
-//! needs that time to reach the voters again if its work has not stopped.
+//! A candidate that reaches no majority of the voters reports that to the leader, and is not nominated. If it
+//! had reached them before, it continues to do so for one lease after the outage. That outage may have hit
+//! the holder too, which needs the time to reach the voters again if its work has not stopped.
 //!
 //! # Switching the setting
 //!
@@ -184,7 +184,10 @@ impl JobLeaseRequests {
             has_jobs && (now >= self.next_due(lease, leases) || self.renewed == Time::ZERO);
         if is_due {
             self.renewed = now;
-            self.unanswered_since.get_or_insert(now);
+            // Silence before the first contact is no outage: candidates often start before the voters.
+            if self.reachable_until > Time::ZERO {
+                self.unanswered_since.get_or_insert(now);
+            }
         } else if !has_jobs {
             self.unanswered_since = None; // without further requests, silence shows nothing
         }
