@@ -333,7 +333,7 @@ _WITHOUT_NOTES = (
 )
 _NOTES: dict[str, tuple[str, ...]] = {"cli/tests/command/groups.rs": _WITHOUT_NOTES}
 
-# The test server reads today's manifests, which have the service account in a file of its own.
+# Since 0.3.0, the tests use today's test server. Its manifests have the account in a separate file.
 _ACCOUNT = ('apply("deployment.yaml")', 'apply("rbac.yaml")')
 
 # Today's tests of the caches need this helper.
@@ -626,7 +626,6 @@ RELEASES = (
             **_NOTES,
             **_NAMED_CLUSTER,
             **_UNSTABLE,
-            "cli/tests/test_kubernetes.py": _ACCOUNT,
             "cli/tests/test_tutorial.py": ('"make wheels"', '"rm -f dist"', *_TUTORIAL_SHELL),
             "py/tests/support.py": ("def python(", f"{_OUTPUT_OF}\n\ndef python("),
             # The test removes the optional dependencies from its class path. There is a new one.
