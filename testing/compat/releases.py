@@ -336,6 +336,12 @@ _NOTES: dict[str, tuple[str, ...]] = {"cli/tests/command/groups.rs": _WITHOUT_NO
 # Since 0.3.0, the tests use today's test server. Its manifests have the account in a separate file.
 _ACCOUNT = ('apply("deployment.yaml")', 'apply("rbac.yaml")')
 
+# Some tests compare all flags of a table exchange. Released nodes ignore the new one.
+_WITHOUT_NEW_FLAG = ("{ flags, .. } => flags,", "{ flags, .. } => flags & !8,")
+_KNOWN_FLAGS: dict[str, tuple[str, ...]] = dict.fromkeys(
+    ("proto/tests/engine/instances.rs", "proto/tests/engine/joining.rs"), _WITHOUT_NEW_FLAG
+)
+
 # Today's tests of the caches need this helper.
 _OUTPUT_OF = """def output_of(*arguments):
     done = python(*arguments)
@@ -473,6 +479,7 @@ RELEASES = (
         adapted={
             **_LEADERLESS,
             "cli/tests/groups.rs": _WITHOUT_NOTES,
+            "proto/tests/engine/runs.rs": _WITHOUT_NEW_FLAG,
             # An answer of the admin endpoint can gain fields.
             "core/tests/net_admin.rs": ("NODE_FIELDS, &[])", 'NODE_FIELDS, &["about"])'),
             # The sentence for people had wrong grammar. It still begins with the status.
@@ -571,6 +578,7 @@ RELEASES = (
         adapted={
             **_NOTES,
             **_NAMED_CLUSTER,
+            "proto/tests/engine/runs.rs": _WITHOUT_NEW_FLAG,
             # The test that is left out must still compile.
             "go/ending_test.go": (
                 "seafoam.AwaitCondition(",
@@ -626,6 +634,7 @@ RELEASES = (
             **_NOTES,
             **_NAMED_CLUSTER,
             **_UNSTABLE,
+            **_KNOWN_FLAGS,
             "cli/tests/test_tutorial.py": ('"make wheels"', '"rm -f dist"', *_TUTORIAL_SHELL),
             "py/tests/support.py": ("def python(", f"{_OUTPUT_OF}\n\ndef python("),
             # The test removes the optional dependencies from its class path. There is a new one.
@@ -652,6 +661,7 @@ RELEASES = (
         adapted={
             **_LATER_DEFAULTS,
             **_HOLD_CHANGES,
+            **_KNOWN_FLAGS,
             **_NOTES,
             "sim/src/store/rows.rs": _NO_PIPELINING,
             # Two tests need the default log level, which an earlier file has changed.
@@ -686,6 +696,7 @@ RELEASES = (
         adapted={
             **_LATER_DEFAULTS,
             **_HOLD_CHANGES,
+            **_KNOWN_FLAGS,
             **_NOTES,
             "cli/tests/test_kubernetes.py": _ACCOUNT,
             "cli/tests/test_tutorial.py": _TUTORIAL_SHELL,
@@ -712,15 +723,7 @@ RELEASES = (
             "cli/tests/hosts.py": ("LEASE_MILLIS = 1500", "LEASE_MILLIS = 6000"),
             # No version promises that `defaults` rejects the number of a later one.
             "proto/tests/engine/defaults.rs": ('resolve("0.6", "")', 'resolve("9.9", "")'),
-            # These compare all flags of a table exchange. Released nodes ignore the new one.
-            "proto/tests/engine/instances.rs": (
-                "SyncResponse { flags, .. } => flags,",
-                "SyncResponse { flags, .. } => flags & !8,",
-            ),
-            "proto/tests/engine/joining.rs": (
-                "SyncRequest { flags, .. } => flags,",
-                "SyncRequest { flags, .. } => flags & !8,",
-            ),
+            **_KNOWN_FLAGS,
             # The test expects an empty standard error. A collected group that stays for its
             # presence entries now logs a warning.
             "node/test/process.test.mjs": (
