@@ -5,6 +5,7 @@ from __future__ import annotations
 import random
 import signal
 import threading
+import time
 from collections.abc import Callable, Iterator, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager
@@ -25,8 +26,9 @@ def pausing(
     def disturb(position: int) -> None:
         times, send = random.Random(position), signallers[position]
         while not ended.wait(times.uniform(*run_s)):
-            send(signal.SIGSTOP)
-            ended.wait(times.uniform(*pause_s))
+            end = time.monotonic() + times.uniform(*pause_s)
+            send(signal.SIGSTOP)  # this can wait until the process has stopped
+            ended.wait(end - time.monotonic())
             send(signal.SIGCONT)
 
     with ThreadPoolExecutor(len(signallers)) as pool:
