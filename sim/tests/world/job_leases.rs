@@ -122,6 +122,34 @@ fn a_candidate_that_starts_before_the_voters_does_not_delay_the_first_job() {
 }
 
 #[test]
+fn a_process_that_wants_a_free_job_before_it_has_joined_gets_it_within_half_a_second() {
+    let (mut world, follower) = led(1, true);
+    world.crash(follower);
+    world.run(seconds(10));
+    world.restart(follower, &[0]);
+    want(&mut world, follower, JOB);
+    let first = time_to_holder(&mut world, JOB, 0);
+    assert!(first < millis(500), "{first:?}");
+}
+
+#[test]
+fn a_job_continues_within_five_seconds_of_a_restart_of_all_voters() {
+    for (seed, has_disks) in (0..8).flat_map(|seed| [(seed, false), (seed, true)]) {
+        let mut world = start(seed, true, has_disks);
+        want(&mut world, 3, JOB);
+        time_to_holder(&mut world, JOB, 0);
+        let (_, term) = holder(&mut world, JOB).expect("a holder");
+        (0..3).for_each(|node| world.crash(node));
+        world.run(seconds(5) + millis(seed * 1250));
+        world.command(3, |engine, now| engine.resign_job(now, JOB, term));
+        want(&mut world, 3, JOB);
+        (0..3).for_each(|node| world.restart(node, &[0]));
+        let again = time_to_holder(&mut world, JOB, term);
+        assert!(again < seconds(5), "seed {seed}, disks {has_disks}: {again:?}");
+    }
+}
+
+#[test]
 fn other_jobs_continue_when_the_leader_or_a_voter_crashes() {
     for seed in 0..6 {
         let (mut world, follower) = led(seed, true);

@@ -176,6 +176,9 @@ class Story:
             self.successor.start()
         else:
             self.await_line("the holder begins", "begin")
+            if cell.is_job and cell.situation == "lost" and cell.setup == "voter":
+                # After the outage, a candidate yields only if it has reached the voter before.
+                self.setup.await_grants()
             self.successor.start()
             time.sleep(REQUEST_S)
             steps = {"ordinary": self.ordinary_day, "shutdown": self.shutdown}

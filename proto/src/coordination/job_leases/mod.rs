@@ -143,12 +143,14 @@ impl JobLeaseRequests {
         index: u8,
     ) -> bool {
         let was_reachable = self.reaches_voters(now);
+        // Silence before the first contact is no outage: candidates often start before the voters.
+        let had_contact = self.reachable_until > Time::ZERO;
         let until = now + ctx.lease();
         self.reachable_until = self.responses.raise(voters, index, until);
         let answered =
             self.unanswered_since.take_if(|since| self.reachable_until >= *since + ctx.lease());
         // A holder's record expires in an outage of 7/8 leases, of which an idle node can miss the first third.
-        if answered.is_some_and(|since| now.since(since) > ctx.lease() / 2) {
+        if had_contact && answered.is_some_and(|since| now.since(since) > ctx.lease() / 2) {
             self.yields_until = until;
         }
         !was_reachable && self.reaches_voters(now)
@@ -184,10 +186,7 @@ impl JobLeaseRequests {
             has_jobs && (now >= self.next_due(lease, leases) || self.renewed == Time::ZERO);
         if is_due {
             self.renewed = now;
-            // Silence before the first contact is no outage: candidates often start before the voters.
-            if self.reachable_until > Time::ZERO {
-                self.unanswered_since.get_or_insert(now);
-            }
+            self.unanswered_since.get_or_insert(now);
         } else if !has_jobs {
             self.unanswered_since = None; // without further requests, silence shows nothing
         }
