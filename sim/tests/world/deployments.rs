@@ -112,7 +112,8 @@ fn the_claims_of_commands_are_decided_once_a_replica_runs_again() {
 #[test]
 fn only_the_name_of_a_caller_that_exited_unseen_stays_undecided() {
     // Two callers exit behind a cut, of which the second has won. The third is killed, and its address vanishes.
-    let cases = [(22, "Outage", Mode::Disks), (59, "Outage", Mode::Memory), (434, "", Mode::Disks)];
+    let cases =
+        [(22, "Outage", Mode::Disks), (59, "Outage", Mode::Memory), (5, "Kills", Mode::Memory)];
     for (seed, only, mode) in cases {
         let summary = run_seeds(seed..seed + 1, |options| {
             (options.has_job_leases, options.only) = (true, only.into());
