@@ -353,13 +353,6 @@ _OUTPUT_OF = """def output_of(*arguments):
 ADAPTED_IN_ALL: dict[str, tuple[str, ...]] = {
     # The test expects the documented limit that events cannot be pickled. Now they can.
     "py/tests/test_copies.py": ('with pytest.raises(TypeError, match="StatusEvent"):', "if event:"),
-    # No version promises that a dead member returns with a higher incarnation. A node that was cut
-    # off takes it back when it responds. As in today's checker, its process must then be running.
-    "sim/src/checkers/events.rs": (
-        "u32::from(!facts.is_far(by, node.datacenter))",
-        "u32::from(!facts.is_far(by, node.datacenter) "
-        "&& facts.named(name).is_none_or(|(_, life)| life.generation != generation))",
-    ),
 }
 
 RELEASES = (

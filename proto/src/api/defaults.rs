@@ -78,6 +78,8 @@ pub struct Policy {
     pub forward_cancellations: bool,
     /// A cancel scope of `AnyIO` does not interrupt the end of an `async with` block.
     pub shield_exits: bool,
+    /// A node that was cut off takes the members of its datacenter back without a higher incarnation.
+    pub restore_without_refutation: bool,
 }
 
 /// The values of `defaults` that differ from the one before.
@@ -138,6 +140,7 @@ impl Policy {
             count_failures_in_health: since_0_6,
             forward_cancellations: since_0_6,
             shield_exits: since_0_6,
+            restore_without_refutation: since_0_6,
         }
     }
 }
@@ -303,6 +306,7 @@ const CHANGES_OF_0_6: &[&str] = &[
     "`seafoam once` starts a member if no node responds at SEAFOAM_ADMIN_ADDRESS",
     "broadcasts and messages to groups fail with `conflict` while the node waits for its name",
     "new processes with `wait_for_name` look for running members for up to 1 s before they meet each other",
+    "after a partition, a dead member can return with the same `incarnation`",
     "a voter whose exit ends the majority waits until the maps are released",
     "without an arbiter or voters, claims, tasks and locks wait for suspended processes of this machine",
 ];

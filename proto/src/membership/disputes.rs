@@ -10,6 +10,7 @@
 //!
 //! A dead member usually returns by a refutation, which tells all nodes at once. That is wasteful if only a few nodes
 //! list it as dead. These mark it as [`lost`](Member::lost), and each takes it back when it responds.
+//! Without the defaults of 0.6, they still make it refute, but tell no other node of the death.
 //!
 //! When a node's isolation ends, or one of its lost members sends anything, it pings those of its own datacenter.
 

@@ -516,10 +516,10 @@ impl Membership {
         self.send_with(layers, now, probe.address, &message, attached);
     }
 
-    /// Returns whether a member is SUSPECTED or DEAD and must learn of that. A lost member returns
-    /// without a refutation.
+    /// Returns whether a member is SUSPECTED or DEAD and must learn of that, in order to refute.
     fn is_accused(&self, id: MemberId) -> bool {
-        self.ctx.members.get(id).is_some_and(|member| member.status.is_accusation() && !member.lost)
+        self.ctx.members.get(id).is_some_and(|member| member.status.is_accusation())
+            && !self.is_restored_by_response(id)
     }
 
     /// Continues a probe. It repeats the ping after half its timeout and after the whole timeout,

@@ -179,8 +179,7 @@ impl Membership {
         self.ping_disputed(layers, now);
     }
 
-    /// Makes the death of a member private: no other node learns of it, and the member
-    /// returns without a refutation.
+    /// Makes the death of a member private: it is left out of gossip and tables.
     pub(super) fn withhold_death(&mut self, id: MemberId) {
         if self.ctx.members.status_of(id) == Some(Status::Dead) {
             self.ctx.members.update(id, |member| member.lost = true);
@@ -209,10 +208,20 @@ impl Membership {
         }
     }
 
-    /// Ends the dispute about a member that has responded to any ping, and restores it if its death
-    /// was private.
+    /// Returns whether a DEAD member returns as soon as it responds, with the same incarnation.
+    ///
+    /// Applications without the defaults of 0.6 can rely on a higher incarnation within their
+    /// datacenter, so these members must refute even a private death.
+    pub(super) fn is_restored_by_response(&self, id: MemberId) -> bool {
+        self.ctx.members.get(id).is_some_and(|member| {
+            member.lost && (self.ctx.policy.restore_without_refutation || !self.is_near(member))
+        })
+    }
+
+    /// Ends the dispute about a member that has responded to any ping, and restores it if it need
+    /// not refute.
     pub(super) fn settle_by_response(&mut self, layers: &mut impl Layers, now: Time, id: MemberId) {
-        if self.ctx.members.get(id).is_some_and(|member| member.lost) {
+        if self.is_restored_by_response(id) {
             self.exchange_after_return(layers.admission(), now, id, true);
             self.restore(layers, now, id);
         }

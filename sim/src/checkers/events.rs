@@ -18,7 +18,8 @@ type Accept = (NodeStatus, u64, u32, Time);
 /// the last one matches the member table.
 ///
 /// An instance that has LEFT must not come back. One that was DEAD must refute this itself before
-/// it comes back, or have run since then, so that it could respond to a ping.
+/// it comes back. With the defaults of 0.6, it is enough that it has run since then, so that it
+/// could respond to a ping.
 ///
 /// The event LEFT waits for the member's last broadcasts, so the table can contain LEFT earlier.
 #[derive(Default)]
@@ -80,7 +81,8 @@ impl Checker for Order {
         let is_far = facts.is_far(by, node.datacenter);
         let has_run = facts.named(name).is_some_and(|(_, life)| life.generation == generation)
             || self.exits.get(name).is_some_and(|exit| *exit >= since);
-        let least = incarnation + u32::from(!is_far && !has_run);
+        let may_be_restored = is_far || (facts.has_new_defaults && has_run);
+        let least = incarnation + u32::from(!may_be_restored);
         if same_run && returns && node.incarnation < least {
             found.report(at, by, format!("{name} was DEAD and became {status} without its word"));
         }

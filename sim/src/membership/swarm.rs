@@ -131,6 +131,7 @@ impl Swarm {
             if options.nonsense { Checkers::for_nonsense() } else { Checkers::all() };
         checkers.facts.fair = !options.harsh;
         checkers.facts.floods = options.actions.iter().any(|(action, _)| *action == Action::Flood);
+        checkers.facts.has_new_defaults = options.has_new_defaults();
         checkers.facts.datacenters = options.datacenters;
         checkers.facts.datagram_bytes = options.datagram_bytes as usize;
         Self {

@@ -134,6 +134,18 @@ fn the_checkers_detect_false_deaths_and_invalid_events() {
 }
 
 #[test]
+fn a_return_without_a_higher_incarnation_needs_the_new_defaults() {
+    for (has_new_defaults, expected) in [(false, vec!["order"]), (true, vec![])] {
+        let mut made = made();
+        made.checkers.facts.fair = false;
+        made.checkers.facts.has_new_defaults = has_new_defaults;
+        made.status(1, 2, NodeStatus::Alive, NodeStatus::Dead);
+        made.status(1, 2, NodeStatus::Dead, NodeStatus::Alive);
+        assert_eq!(made.found(), expected);
+    }
+}
+
+#[test]
 fn the_identity_checker_detects_invented_records() {
     let mut made = made();
     let node = Node { incarnation: 77, ..made.node(2) };

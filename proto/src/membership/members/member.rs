@@ -58,7 +58,7 @@ pub(crate) struct Member {
     /// Boxed, because few members need it.
     fault: Option<Box<FaultState>>,
     /// DEAD without evidence against the member alone: its whole datacenter is lost, or this node was cut off.
-    /// No other node is told, and the member returns without a refutation.
+    /// No other node is told, and the member may return without a refutation.
     pub(crate) lost: bool,
     /// Whether this process itself has sent anything.
     pub(crate) spoke: bool,
