@@ -115,6 +115,8 @@ pub(crate) struct JobLeaseRequests {
     renewed: Time,
     responses: VoterTimes,
     reachable_until: Time,
+    /// Whether a majority has ever responded. `reachable_until` starts again with each list of voters.
+    had_contact: bool,
     /// When this node sent the oldest request that still waits for a majority.
     unanswered_since: Option<Time>,
     /// Until when this node leaves jobs to their earlier holders, after an outage.
@@ -143,16 +145,17 @@ impl JobLeaseRequests {
         index: u8,
     ) -> bool {
         let was_reachable = self.reaches_voters(now);
-        // Silence before the first contact is no outage: candidates often start before the voters.
-        let had_contact = self.reachable_until > Time::ZERO;
         let until = now + ctx.lease();
         self.reachable_until = self.responses.raise(voters, index, until);
         let answered =
             self.unanswered_since.take_if(|since| self.reachable_until >= *since + ctx.lease());
         // A holder's record expires in an outage of 7/8 leases, of which an idle node can miss the first third.
-        if had_contact && answered.is_some_and(|since| now.since(since) > ctx.lease() / 2) {
+        let ends_long_silence = answered.is_some_and(|since| now.since(since) > ctx.lease() / 2);
+        // Silence before the first contact is no outage: candidates often start before the voters.
+        if ends_long_silence && self.had_contact {
             self.yields_until = until;
         }
+        self.had_contact |= self.reachable_until > Time::ZERO;
         !was_reachable && self.reaches_voters(now)
     }
 
@@ -206,5 +209,25 @@ impl JobLeaseRequests {
             ctx.timers.arm(self.next_due(lease, leases), CoordinationTimer::JobLeases);
         }
         (is_due || !rows.is_empty()).then_some(rows)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_candidate_yields_after_an_outage_in_which_the_voters_have_changed() {
+        let (mut ctx, mut requests) = (Context::for_test(&[]), JobLeaseRequests::default());
+        let lease = ctx.lease();
+        for (leases, configuration, yields) in [(1, 1, false), (3, 2, true)] {
+            let asked = Time::ZERO + lease * leases;
+            assert!(requests.next_round(&mut ctx, asked, true, &[]).is_some());
+            let (now, voters) = (asked + lease, Electorate { configuration, quorum: 2 });
+            requests.on_response(&ctx, now, voters, 0);
+            requests.on_response(&ctx, now, voters, 1);
+            assert!(requests.reaches_voters(now));
+            assert_eq!(requests.follows_outage(now), yields);
+        }
     }
 }
