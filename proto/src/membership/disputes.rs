@@ -1,7 +1,7 @@
 //! The members about which a received table and this node disagree. `reconnect` pings them.
 //!
 //! After a cut, the table of each side lists the other side as dead. If such records became suspicions, the
-//! return of one host would make the whole cluster refute. So a table changes no status by itself:
+//! return of one host would make all members suspected. So a table changes no status by itself:
 //!
 //! | in the table | here | the member responds | it does not |
 //! | --- | --- | --- | --- |
@@ -10,7 +10,7 @@
 //!
 //! A dead member usually returns by a refutation, which tells all nodes at once. That is wasteful if only a few nodes
 //! list it as dead. These mark it as [`lost`](Member::lost), and each takes it back when it responds.
-//! Without the defaults of 0.6, they still make it refute, but tell no other node of the death.
+//! Without the defaults of 0.6, a member of their own datacenter must refute all the same.
 //!
 //! When a node's isolation ends, or one of its lost members sends anything, it pings those of its own datacenter.
 

@@ -121,7 +121,7 @@ impl Membership {
         record: &MemberRecord,
         source: &mut UpdateSource,
     ) {
-        // The record of a lost member is sent to nobody.
+        // The record of a lost member is not gossiped, and no table has it.
         let is_lost = self.ctx.members.get(id).is_some_and(|member| member.lost);
         if is_lost && record.status == Status::Alive {
             self.ctx.members.update(id, |member| member.lost = false);

@@ -55,6 +55,31 @@ fn with_earlier_defaults_each_member_returns_with_a_higher_incarnation() {
 }
 
 #[test]
+fn members_of_a_group_with_mixed_defaults_return() {
+    for (seed, away) in [(0, 1), (1, 2), (2, 5), (3, 10)] {
+        let mut world = World::like_runtime(seed, recommended(seed));
+        for defaults in ["0.5", "0.6"].repeat(10) {
+            world.configure(plain_or_encrypted(seed).defaults(defaults));
+            let node = world.start(&[0]);
+            join(&mut world, node);
+        }
+        world.wait_until_whole(seconds(10));
+        world.run(seconds(10));
+        cut_off(&mut world, away);
+        let pairs = (0..20).step_by(2).flat_map(|by| (0..20).map(move |of| (by, of)));
+        let pairs = pairs.filter(|(by, of)| (*by < away) != (*of < away));
+        let of_death = |by, of| world.view(by, &name_of(of)).unwrap().incarnation;
+        let deaths: Vec<_> = pairs.map(|(by, of)| (by, of, of_death(by, of))).collect();
+        world.network.heal();
+        world.wait_until_whole(seconds(3));
+        for (by, of, of_death) in deaths {
+            let of_return = incarnation_at(&world, by, of, NodeStatus::Alive);
+            assert!(of_return > of_death, "seed {seed}: {of} returns at {by} with {of_return}");
+        }
+    }
+}
+
+#[test]
 fn the_return_of_a_few_members_makes_no_other_one_suspected() {
     for (seed, away) in [(0, 1), (1, 1), (2, 4), (3, 4)] {
         let mut world = whole(seed, recommended(seed), 40);
