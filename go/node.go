@@ -30,8 +30,7 @@ type Node struct {
 	// Generation distinguishes processes that use the same name one after the other. It is the start
 	// time of the process in milliseconds since the epoch, or higher. It is 0 for unknown nodes.
 	Generation uint64
-	// Incarnation is the version of the information that the node publishes about itself, within one
-	// generation.
+	// Incarnation is the version of the node's status, within one generation.
 	Incarnation uint32
 	// PingMillis is the last round-trip time in milliseconds, or PingNoData or PingTimedOut.
 	PingMillis float64

@@ -3460,8 +3460,7 @@ uint8_t seafoam_node_datacenter(const seafoam_node *node);
 uint64_t seafoam_node_generation(const seafoam_node *node);
 
 /**
- * Returns the version of the information that a node publishes about itself, within one
- * generation. Returns 0 for NULL.
+ * Returns the version of a node's status, within one generation. Returns 0 for NULL.
  *
  * Threads: any.
  */

@@ -3434,8 +3434,7 @@ pub unsafe extern "C" fn seafoam_node_generation(
     }) }
 }
 
-/// Returns the version of the information that a node publishes about itself, within one
-/// generation. Returns 0 for NULL.
+/// Returns the version of a node's status, within one generation. Returns 0 for NULL.
 ///
 /// Threads: any.
 #[unsafe(no_mangle)]

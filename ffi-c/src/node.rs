@@ -153,8 +153,7 @@ pub(crate) fn seafoam_node_generation(node: &seafoam_node) -> u64 {
     node.node.generation
 }
 
-/// Returns the version of the information that a node publishes about itself, within one
-/// generation. Returns 0 for NULL.
+/// Returns the version of a node's status, within one generation. Returns 0 for NULL.
 ///
 /// Threads: any.
 pub(crate) fn seafoam_node_incarnation(node: &seafoam_node) -> u32 {

@@ -63,8 +63,7 @@ public:
   /// other. It is the start time of the process in milliseconds since the epoch, or higher, and 0
   /// while it is unknown.
   std::uint64_t generation() const noexcept { return seafoam_node_generation(raw()); }
-  /// Returns the version of the information that the node publishes about itself, within one
-  /// generation.
+  /// Returns the version of the node's status, within one generation.
   std::uint32_t incarnation() const noexcept { return seafoam_node_incarnation(raw()); }
   /// Returns the last round-trip time in milliseconds, or `ping_no_data` or `ping_timed_out`.
   double ping_millis() const noexcept { return seafoam_node_ping_millis(raw()); }

@@ -36,7 +36,7 @@ export interface Node {
    * process in milliseconds since the epoch, or higher. 0 for unknown nodes.
    */
   readonly generation: number
-  /** Version of the information that the node publishes about itself, within one generation. */
+  /** Version of the node's status, within one generation. */
   readonly incarnation: number
   /** Last round-trip time in milliseconds, or `PING_NO_DATA` or `PING_TIMED_OUT`. */
   readonly pingMillis: number

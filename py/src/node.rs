@@ -44,7 +44,7 @@ record! {
         /// Distinguishes processes that use the same name one after the other. It is the start time
         /// of the process in milliseconds since the epoch, or higher. 0 for UNKNOWN nodes.
         generation: u64 = this.generation;
-        /// Version of the information that the node publishes about itself, within one generation.
+        /// Version of the node's status, within one generation.
         incarnation: u32 = this.incarnation;
         /// Last round-trip time in milliseconds, or `PING_NO_DATA` (-1) or `PING_TIMED_OUT` (-2).
         ping_millis: f64 = this.ping_millis;

@@ -68,7 +68,7 @@ pub struct Node {
     /// Distinguishes processes that use the same name one after the other. It is the start time of
     /// the process in milliseconds since the epoch, or higher. 0 for UNKNOWN nodes.
     pub generation: u64,
-    /// Version of the information that the node publishes about itself, within one generation.
+    /// Version of the node's status, within one generation.
     pub incarnation: u32,
     /// Last round-trip time in milliseconds, or [`PING_NO_DATA`] or [`PING_TIMED_OUT`].
     pub ping_millis: f64,

@@ -1090,7 +1090,7 @@ class Node(Record):
         """
     @property
     def incarnation(self) -> int:
-        r"""Version of the information that the node publishes about itself, within one generation."""
+        r"""Version of the node's status, within one generation."""
     @property
     def ping_millis(self) -> float:
         r"""Last round-trip time in milliseconds, or `PING_NO_DATA` (-1) or `PING_TIMED_OUT` (-2)."""
