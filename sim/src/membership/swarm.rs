@@ -23,6 +23,8 @@ const NONSENSE: Duration = Duration::from_secs(10);
 const SETTLING: Duration = Duration::from_secs(15);
 /// Interval between two inspections of the whole world.
 const CHECK_INTERVAL: Duration = Duration::from_secs(1);
+/// More ballots than the election uses in any run.
+const BALLOTS_OF_A_RUN: u32 = 1 << 16;
 /// Number of lines in the timeline of a failure.
 const TIMELINE: usize = 40;
 
@@ -276,13 +278,30 @@ impl Swarm {
             self.pass(self.world.now + Duration::from_millis(300));
         }
         self.pass(self.world.now + SETTLING);
-        self.checkers.inspect(&self.world);
-        // The tables must not change from here on. The checkers compare them with the last
-        // inspection.
-        self.next_look = Time::NEVER;
-        self.pass(self.world.now + Duration::from_secs(10));
+        // A candidate that uses up the ballot counters takes a new generation, so the cluster was not
+        // at rest. Each node can do that once.
+        let is_old = Age::draw(self.options.seed).count > u32::MAX - BALLOTS_OF_A_RUN;
+        for _ in 0..=self.world.nodes() {
+            let generations = self.generations();
+            self.rest();
+            if !is_old || generations == self.generations() {
+                break;
+            }
+        }
         self.checkers.conclude(&self.world);
         self.watch();
+    }
+
+    /// Passes a time in which the tables must not change. The checkers compare them with the
+    /// inspection at its start.
+    fn rest(&mut self) {
+        self.checkers.inspect(&self.world);
+        self.next_look = Time::NEVER;
+        self.pass(self.world.now + Duration::from_secs(10));
+    }
+
+    fn generations(&self) -> Vec<u64> {
+        self.checkers.facts.lives().map(|(_, life)| life.generation).collect()
     }
 }
 

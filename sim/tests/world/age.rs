@@ -6,7 +6,7 @@ use std::time::Duration;
 use seafoam_proto::unstable::age_engine;
 use seafoam_proto::wire::{MemberRecord, Status};
 use seafoam_proto::{Config, EventKind, NodeStatus};
-use seafoam_sim::{Age, World};
+use seafoam_sim::{Age, Delay, World};
 
 use crate::steps::Steps;
 use crate::support::{encrypted, has_leader, heard, listing, millis, plain, seconds};
@@ -69,12 +69,35 @@ fn elections_begin_again_when_the_ballot_counters_are_used_up() {
         world.wait_until(seconds(25), |world| !has_leader(world));
         let gap = world.wait_until(seconds(8), has_leader);
         println!("{voters} voters: no leader for {gap:?}");
-        // A voter that has missed the last ballot passes its counter on, and the next leader uses it up again.
+        // A candidate can still have a high counter, and use it up again.
         world.run(seconds(30));
         let tenures = world.tenures().len();
         world.run(seconds(60));
         assert!(has_leader(&world) && ballot_counter(&mut world, 0) < 1000);
         world.assert_tenures(tenures);
+        world.assert_sound_leaders();
+    }
+}
+
+/// With the third voter gone, one that kept its high promise would pass it on to each new candidate.
+#[test]
+fn one_restart_of_the_ballot_counters_reaches_all_running_voters() {
+    for seed in 0..12 {
+        let age = Age { count: u32::MAX - 30, ..Age::of_days(3650) };
+        let mut world = aged(seed, listing(0..3), age, 4);
+        world.watch_election();
+        let gone = (world.wait_for_leader(seconds(10)) + 1) % 3;
+        world.crash(gone);
+        // Packets overtake each other, and some are lost.
+        world.network.delay = Delay::Uniform(millis(1), millis(20));
+        world.network.loss_permille = 50;
+        world.wait_until(seconds(40), |world| !has_leader(world));
+        world.wait_until(seconds(3), has_leader);
+        for voter in (0..3).filter(|voter| *voter != gone) {
+            assert!(ballot_counter(&mut world, voter) < 1000, "seed {seed}");
+        }
+        world.run(seconds(40));
+        world.assert_tenures(2);
         world.assert_sound_leaders();
     }
 }

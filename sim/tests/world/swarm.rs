@@ -36,12 +36,14 @@ fn seeds_that_revealed_defects_pass() {
     }
 }
 
-/// A survivor had learned of dead members but had not judged them when the cluster should have been
-/// at rest.
+/// When the cluster should have been at rest, a survivor had learned of dead members but had not
+/// judged them (52506), and the election used up its ballot counters again and again (224002).
 #[test]
 fn seeds_with_programs_that_revealed_defects_pass() {
-    let outcome = swarm::run(Options::draw(52_506, None).with_programs());
-    assert!(outcome.violations.is_empty(), "{:?}", outcome.violations);
+    for seed in [52_506, 224_002] {
+        let outcome = swarm::run(Options::draw(seed, None).with_programs());
+        assert!(outcome.violations.is_empty(), "seed {seed}: {:?}", outcome.violations);
+    }
 }
 
 #[test]

@@ -12,7 +12,7 @@ use super::leadership::Leadership;
 use super::owners::own_owner;
 use super::peers::Peers;
 use super::rules::{
-    Accepted, CANDIDATES_PER_LEASE, Candidate, Flaws, LAST_COUNTER, Next, Promise, Timing,
+    Accepted, CANDIDATES_PER_LEASE, Candidate, Flaws, LAST_COUNTER, Next, Owner, Promise, Timing,
     campaign_delay,
 };
 use super::succession::Succession;
@@ -70,6 +70,8 @@ pub(super) struct Campaign {
     durable: u16,
     /// Number of failed rounds since the last success.
     failures: u32,
+    /// The generation of this process that has begun a round with the last ballot counter.
+    exhausted: Option<Owner>,
     succession: Succession,
     pub(super) leadership: Leadership,
 }
@@ -89,6 +91,7 @@ impl Campaign {
             renew_at: Time::NEVER,
             durable: 0,
             failures: 0,
+            exhausted: None,
             succession: Succession::default(),
             leadership: Leadership::new(lease),
         }
@@ -172,6 +175,10 @@ impl Campaign {
             if self.resend.is_due(io.now) {
                 self.send_round(io);
             }
+        } else if self.exhausted.is_some_and(|owner| owner == own_owner(io.ctx)) {
+            // Under a new generation, the counter starts at 0 again. Voters ignore the earlier generation, so
+            // the change waits until the round has ended: a voter that misses it would keep its high promise.
+            io.effects.needs_generation = true;
         } else if self.leadership.is_leading() {
             if io.now >= self.renew_at {
                 self.renew_or_transfer(io, peers);
@@ -282,6 +289,10 @@ impl Campaign {
     /// Starts a pre-vote or a round with a new ballot, and sends its Prepare.
     fn begin_round(&mut self, io: &mut ElectionIo<'_>, pre_vote: bool) {
         let me = own_owner(io.ctx);
+        // A further round would repeat the last ballot.
+        if self.exhausted == Some(me) {
+            return;
+        }
         let voters = u8::try_from(io.voters.len()).unwrap_or(u8::MAX);
         // Promises and leases name a process, so they do not pass to another generation.
         self.candidate.take_if(|candidate| candidate.owner() != me);
@@ -293,8 +304,7 @@ impl Campaign {
             candidate.pre_vote(io.now, &io.voters.timing);
         } else {
             let prepare = candidate.prepare(io.now, &io.voters.timing);
-            // No voter promises the last counter. Under a new generation, the counter starts at 0 again.
-            io.effects.needs_generation |= prepare.ballot.counter == LAST_COUNTER;
+            self.exhausted = (prepare.ballot.counter == LAST_COUNTER).then_some(me);
             // A fresher lease outlasts a longer pause, but delays the failover after a crash.
             let was_paused = !io.ctx.paused_since(io.now, io.now - PAUSE_MEMORY).is_zero();
             let renewals = if was_paused { RENEWALS_AFTER_PAUSE } else { RENEWALS };
