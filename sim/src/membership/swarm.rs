@@ -278,15 +278,13 @@ impl Swarm {
             self.pass(self.world.now + Duration::from_millis(300));
         }
         self.pass(self.world.now + SETTLING);
+        let generations = self.generations();
+        self.rest();
         // A candidate that uses up the ballot counters takes a new generation, so the cluster was not
-        // at rest. Each node can do that once.
+        // at rest. It gets one more attempt.
         let is_old = Age::draw(self.options.seed).count > u32::MAX - BALLOTS_OF_A_RUN;
-        for _ in 0..=self.world.nodes() {
-            let generations = self.generations();
+        if is_old && generations != self.generations() {
             self.rest();
-            if !is_old || generations == self.generations() {
-                break;
-            }
         }
         self.checkers.conclude(&self.world);
         self.watch();

@@ -9,7 +9,7 @@ use seafoam_proto::{Config, EventKind, NodeStatus};
 use seafoam_sim::{Age, Delay, World};
 
 use crate::steps::Steps;
-use crate::support::{encrypted, has_leader, heard, listing, millis, plain, seconds};
+use crate::support::{encrypted, has_leader, heard, listing, millis, name_of, plain, seconds};
 
 fn aged(seed: u64, config: Config, age: Age, count: usize) -> World {
     let mut world = World::new(seed, config);
@@ -100,6 +100,25 @@ fn one_restart_of_the_ballot_counters_reaches_all_running_voters() {
         world.assert_tenures(2);
         world.assert_sound_leaders();
     }
+}
+
+#[test]
+fn a_leader_that_leaves_during_its_last_ballot_keeps_its_generation() {
+    let age = Age { count: u32::MAX - 20, ..Age::of_days(3650) };
+    let mut world = aged(0, listing(0..3), age, 4);
+    let leader = world.wait_for_leader(seconds(10));
+    let other = (leader + 1) % 3;
+    let generation = |world: &World| world.view(leader, &name_of(leader)).unwrap().generation;
+    let before = generation(&world);
+    while ballot_counter(&mut world, other) < u32::MAX - 1 {
+        world.run(millis(10));
+    }
+    // The next renewal has the last ballot.
+    world.run(millis(1200));
+    assert!(world.leads(leader).is_some());
+    world.leave(leader);
+    world.run(seconds(2));
+    assert_eq!(generation(&world), before);
 }
 
 /// Fills the table but for a few entries. Further deaths would replace earlier ones.

@@ -175,9 +175,10 @@ impl Campaign {
             if self.resend.is_due(io.now) {
                 self.send_round(io);
             }
-        } else if self.exhausted.is_some_and(|owner| owner == own_owner(io.ctx)) {
+        } else if io.may_lead() && self.exhausted.is_some_and(|owner| owner == own_owner(io.ctx)) {
             // Under a new generation, the counter starts at 0 again. Voters ignore the earlier generation, so
-            // the change waits until the round has ended: a voter that misses it would keep its high promise.
+            // the change waits while the round is open: a voter that misses it would keep its high promise.
+            // A node that leaves must keep its generation, or the members would report it twice.
             io.effects.needs_generation = true;
         } else if self.leadership.is_leading() {
             if io.now >= self.renew_at {

@@ -63,7 +63,7 @@ pub(crate) struct ElectionEffects {
     pub(crate) ended: bool,
     /// A conflict of lists has stopped the election, or has ended. The engine must call `on_candidacy_changed`.
     pub(crate) stop_changed: bool,
-    /// The round with this node's last ballot counter has ended.
+    /// This node has used its last ballot counter, and that round is no longer open.
     pub(crate) needs_generation: bool,
 }
 

@@ -421,7 +421,8 @@ impl Voter {
         ballot: Ballot,
         successor: u32,
     ) {
-        if !self.is_active(io.local) {
+        // A release raises the promise, and no ballot could exceed the last one. Such a lease expires instead.
+        if !self.is_active(io.local) || ballot.counter == LAST_COUNTER {
             return;
         }
         let place = self.index;

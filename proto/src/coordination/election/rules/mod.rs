@@ -26,7 +26,7 @@ pub use timing::Timing;
 /// The ballot counter that no voter promises. The default lease reaches it after 136 years, the shortest one
 /// after 8 or more, and a bad packet at any time. The voters then restart their silence, and the candidate takes a
 /// new generation. Both begin at 0 again, as safely as after a restart. Counters that wrap could repeat a ballot.
-/// A voter that has missed that whole round, or another candidate with a high counter, causes one more restart.
+/// The restart repeats if a voter has missed that whole round, or if another candidate still has a high counter.
 pub(crate) const LAST_COUNTER: u32 = u32::MAX;
 
 /// Returns the size of a majority of `count` voters. Every election needs this quorum,
