@@ -556,6 +556,13 @@ fn no_fault_gives_a_name_a_second_winner() {
     }
 }
 
+/// After a change of the list, all voters have the votes of an exited caller and of one that has lost.
+#[test]
+fn a_copied_vote_does_not_hide_one_that_is_abandoned() {
+    let outcome = swarm_claims::run(224_018);
+    assert!(outcome.violations.is_empty(), "{outcome:?}");
+}
+
 #[test]
 fn a_restarted_member_wins_nothing_while_all_its_seeds_are_slow() {
     let outcome = swarm_claims::run_with(367, Keepers::Members);

@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use super::caller::running_caller;
 use super::catch_up::CatchUp;
 use super::copying::{CopyEnd, Pulls};
 use super::first_copy::FirstCopy;
@@ -82,7 +83,8 @@ impl Keeper {
         if !is_ready || self.kept.returned.contains(id, bid.attempt) {
             return AfterWrite::immediate(ClaimAnswer::Copying);
         }
-        self.kept.table.vote(io.now, key, bid, remember)
+        let may_run = |rival| running_caller(io.ctx, rival).is_some();
+        self.kept.table.vote(io.now, key, bid, remember, may_run)
     }
 
     /// Returns the response to a proposer whose voters have the digest `voters`.

@@ -220,14 +220,17 @@ impl ClaimTable {
         key: ClaimKey,
         bid: Bid,
         remember: Duration,
+        may_run: impl Fn(Bid) -> bool,
     ) -> AfterWrite<ClaimAnswer> {
         let all = RowId { key, caller: 0 }..RowId { key, caller: RowId::TAKEN };
-        let mut votes = self.rows.range(all).filter(|(_, row)| row.until > now);
-        if let Some((id, row)) = votes.find(|(id, _)| id.caller != bid.caller) {
-            return AfterWrite::immediate(ClaimAnswer::Held(Bid {
-                caller: id.caller,
-                attempt: row.attempt,
-            }));
+        let votes = self.rows.range(all).filter(|(_, row)| row.until > now);
+        let rivals = votes
+            .map(|(id, row)| Bid { caller: id.caller, attempt: row.attempt })
+            .filter(|rival| rival.caller != bid.caller);
+        // Copies can add further votes. One whose caller has exited comes first: nobody returns it, so
+        // it is useless to wait for the others.
+        if let Some(rival) = rivals.min_by_key(|rival| may_run(*rival)) {
+            return AfterWrite::immediate(ClaimAnswer::Held(rival));
         }
         let id = RowId { key, caller: bid.caller };
         let own = self.rows.get(&id).filter(|row| row.until > now);
@@ -380,7 +383,7 @@ mod tests {
     }
 
     fn ask(table: &mut ClaimTable, now: Time, bid: Bid) -> ClaimAnswer {
-        table.vote(now, KEY, bid, MINUTE).response
+        table.vote(now, KEY, bid, MINUTE, |_| true).response
     }
 
     fn key(number: usize) -> ClaimKey {
@@ -391,6 +394,20 @@ mod tests {
         let mut table = ClaimTable::default();
         table.restore(Time::ZERO, &StoredClaims { memory: Memory::New, rows: Vec::new() });
         table
+    }
+
+    #[test]
+    fn of_several_copied_votes_the_response_names_one_whose_caller_has_exited() {
+        let mut table = ClaimTable::default();
+        for caller in 1..=3 {
+            let row = ClaimRow { id: RowId { key: KEY, caller }, attempt: 1, remaining: MINUTE };
+            table.merge(Time::ZERO, &row);
+        }
+        let mut respond = |exited| {
+            table.vote(Time::ZERO, KEY, bid(9, 1), MINUTE, |rival| rival.caller != exited).response
+        };
+        assert_eq!(respond(2), ClaimAnswer::Held(bid(2, 1)));
+        assert_eq!(respond(0), ClaimAnswer::Held(bid(1, 1)));
     }
 
     #[test]
@@ -412,7 +429,7 @@ mod tests {
         let mut table = ClaimTable::default();
         let mut vote = |now, number| {
             table.sweep(now);
-            table.vote(now, key(number), bid(1, 1), MINUTE).response
+            table.vote(now, key(number), bid(1, 1), MINUTE, |_| true).response
         };
         assert!((0..limits::CLAIMS).all(|number| vote(Time::ZERO, number) == ClaimAnswer::Granted));
         assert_eq!(vote(Time::ZERO, limits::CLAIMS), ClaimAnswer::Full);
@@ -424,9 +441,9 @@ mod tests {
     #[test]
     fn a_failed_write_is_repeated_as_a_whole_file() {
         let mut table = on_disk();
-        table.vote(Time::ZERO, key(1), bid(1, 1), MINUTE);
+        table.vote(Time::ZERO, key(1), bid(1, 1), MINUTE, |_| true);
         assert!(table.begin_write(Time::ZERO).expect("a change").replaces);
-        let revision = table.vote(Time::ZERO, key(2), bid(1, 1), MINUTE).revision;
+        let revision = table.vote(Time::ZERO, key(2), bid(1, 1), MINUTE, |_| true).revision;
         assert_eq!(table.begin_write(Time::ZERO), None);
         table.end_write(true);
         assert!(!table.is_written(revision));
@@ -444,7 +461,7 @@ mod tests {
     fn the_file_does_not_grow_without_limit() {
         let (mut table, mut lines) = (on_disk(), 0);
         for number in 0..3 * SPARE_LINES {
-            table.vote(Time::ZERO, key(number), bid(1, 1), MINUTE);
+            table.vote(Time::ZERO, key(number), bid(1, 1), MINUTE, |_| true);
             table.release(key(number), bid(1, 1));
             let write = table.begin_write(Time::ZERO).expect("a change");
             lines = write.claims.rows.len() + if write.replaces { 0 } else { lines };
