@@ -214,6 +214,7 @@ impl ClaimTable {
     }
 
     /// Gives the vote for a claim that is not taken to a caller, unless another caller has it.
+    /// `may_run` tells whether the caller of a bid is a known member that has not exited.
     pub(super) fn vote(
         &mut self,
         now: Time,
@@ -228,7 +229,7 @@ impl ClaimTable {
             .map(|(id, row)| Bid { caller: id.caller, attempt: row.attempt })
             .filter(|rival| rival.caller != bid.caller);
         // Copies can add further votes. One whose caller has exited comes first: nobody returns it, so
-        // it is useless to wait for the others.
+        // it is useless to wait for the others. Otherwise the lowest caller does, so that the others yield.
         if let Some(rival) = rivals.min_by_key(|rival| may_run(*rival)) {
             return AfterWrite::immediate(ClaimAnswer::Held(rival));
         }
