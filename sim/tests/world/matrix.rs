@@ -43,6 +43,15 @@ fn all_cells_keep_the_rules_with_many_seeds() {
     assert_all_cells_pass(20);
 }
 
+/// A candidate leaves the queue of the job's lock first, and so writes the expired lease again.
+#[test]
+fn a_holder_goes_first_after_an_outage_although_a_waiter_has_written_its_lock() {
+    for cell in Cell::matching("job/postgres/outage/alone") {
+        let outcome = matrix::run(cell, 223_957, None);
+        assert!(outcome.violations.is_empty(), "{:#?}", outcome.story);
+    }
+}
+
 #[test]
 fn each_rule_finds_its_defect() {
     for (rule, control, filter) in CONTROLS {

@@ -18,6 +18,7 @@ use crate::coordination::tasks::entry::LockEntry;
 use crate::coordination::tasks::lock_rules::awaits_holder;
 use crate::coordination::tasks::operation::{Found, Operation, StoreState, Verdict};
 use crate::coordination::tasks::registers::{Usage, full};
+use crate::coordination::tasks::summary::Summary;
 use crate::support::paged::{PagedMap, PagedSet};
 use crate::time::Time;
 use crate::wire::ClaimKey;
@@ -133,6 +134,7 @@ impl Shelf {
         let content = &row.map(|row| row.content(time.earliest)).unwrap_or_default();
         let held_until = row.map_or(Duration::MAX, |row| Duration::from_millis(row.held_until));
         let expired_for = time.earliest.saturating_sub(held_until);
+        let expired_at = row.filter(|_| content.held.is_zero()).map(|row| row.held_until);
         let found = Found {
             content,
             basis,
@@ -180,7 +182,11 @@ impl Shelf {
             _ => time.end_millis(span),
         };
         // A grant or renewal always starts a new span, even if its length equals what remains.
-        let held_until = until(new.held, if is_holder { Duration::ZERO } else { content.held });
+        let held_until = match expired_at {
+            // The age of an expired lease decides about its reprieve, so the write of a waiter must keep it.
+            Some(end) if new.held.is_zero() && Summary::of(&new.value).has_lease => end,
+            _ => until(new.held, if is_holder { Duration::ZERO } else { content.held }),
+        };
         let kept_until = until(new.kept, content.kept).max(held_until);
         self.token = self.token.max(token_of(&new.value).unwrap_or(0));
         self.rows.insert(key, ShelfRow { held_until, kept_until, value: new.value });
