@@ -132,9 +132,10 @@ impl Membership {
             || layers.backlog().has_announcement
     }
 
-    /// Returns the other members of this datacenter in random order.
-    pub(super) fn new_round(&mut self) -> Turns {
-        let mut order = Turns::default();
+    /// Fills the empty `order` of an ended round with the other members of this datacenter, in random
+    /// order. Reusing it keeps a node at rest from allocating.
+    pub(super) fn new_round(&mut self, mut order: Turns) -> Turns {
+        debug_assert_eq!(order.len(), 0);
         order.extend(self.near_others().map(|(id, _)| id));
         order.shuffle(&mut self.ctx);
         order
@@ -152,7 +153,8 @@ impl Membership {
                     break;
                 }
                 refilled = true;
-                self.gossip.order = self.new_round();
+                let ended = std::mem::take(&mut self.gossip.order);
+                self.gossip.order = self.new_round(ended);
                 continue;
             };
             // The order is from the start of the pass, and the table may have changed since.

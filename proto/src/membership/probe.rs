@@ -339,7 +339,8 @@ impl Membership {
                     return Some(id);
                 }
             }
-            self.probing.order = self.new_round();
+            let ended = std::mem::take(&mut self.probing.order);
+            self.probing.order = self.new_round(ended);
         }
         None
     }
