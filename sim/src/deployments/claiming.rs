@@ -132,6 +132,8 @@ impl Platform {
                 self.await_ready(&[node]);
             }
             if let Some(node) = self.long_lived().first() {
+                // A paused process would make no calls.
+                self.wait_until(Duration::from_secs(40), |it| !it.world.is_held_up(*node));
                 self.claims.without_winner().iter().for_each(|name| self.claim(*node, name));
             }
             self.await_claims(Duration::from_secs(40));

@@ -233,14 +233,19 @@ impl Platform {
                 // An arbiter always connects the processes, unless its record is lost.
                 let may_be_hidden =
                     self.drawn.mode != Mode::Arbiter || self.report.deployment == Kind::LostRecord;
-                let verdict =
-                    if is_stranger && may_be_hidden && !self.report.deployment.has_faults() {
-                        Verdict::Excused("the sender exited before discovery had connected the two")
-                    } else {
-                        Verdict::Violated(format!(
-                            "node {node} lacks message {number} of node {sender}"
-                        ))
-                    };
+                // After a kill of the leader, the record can list only dead processes for a lease.
+                let was_alone = self.drawn.mode == Mode::Arbiter
+                    && self.report.deployment == Kind::Kills
+                    && receiver.found.iter().all(|found| *found == node);
+                let is_hidden =
+                    was_alone || (may_be_hidden && !self.report.deployment.has_faults());
+                let verdict = if is_stranger && is_hidden {
+                    Verdict::Excused("the sender exited before discovery had connected the two")
+                } else {
+                    Verdict::Violated(format!(
+                        "node {node} lacks message {number} of node {sender}"
+                    ))
+                };
                 self.report.judge(self.world.now, Check::NoSilentLoss, verdict);
             }
             receiver.met_late.clear();

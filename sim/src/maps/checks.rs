@@ -30,6 +30,8 @@ pub(super) struct Observations {
     restarts: u64,
     /// The copies that a proposal may have removed before any process has learned that.
     outgoing: BTreeSet<usize>,
+    /// The processes that knew another listed copy at the last observation.
+    acquainted: BTreeSet<usize>,
     /// The side of each generation: the number of splits when it began.
     sides: BTreeMap<u64, usize>,
     /// How often the map has started empty beside running copies, because the voters had lost the record and
@@ -114,7 +116,13 @@ impl Platform {
                 seen.outgoing.extend(outgoing.into_iter().filter_map(World::node_at));
             }
         }
+        self.maps.seen.acquainted =
+            self.pods.keys().copied().filter(|node| self.knows_a_copy(*node)).collect();
         self.maps.seen.at = now;
+    }
+
+    fn knows_a_copy(&self, node: usize) -> bool {
+        self.maps.seen.listed.iter().any(|copy| *copy != node && self.knows_all(node, &[*copy]))
     }
 
     /// Returns the side of the generation that has just answered a call of this process.
@@ -138,13 +146,10 @@ impl Platform {
                 && user.absence < LEASE / 2
         });
         let absence = |node: &usize| self.maps.users[node].absence;
+        // The reset was decided between two observations, so a meeting in that time may have come too late.
+        let had_found_copy = |node| seen.acquainted.contains(&node) && self.knows_a_copy(node);
         let is_first_start = seen.restarts != self.claims.restarts()
-            && primary.is_some_and(|primary| {
-                !seen
-                    .listed
-                    .iter()
-                    .any(|copy| *copy != primary && self.knows_all(primary, &[*copy]))
-            });
+            && primary.is_some_and(|primary| !had_found_copy(primary));
         let survivor = survivors.min_by_key(absence);
         let verdict = match survivor {
             Some(_) if is_first_start => {

@@ -104,6 +104,15 @@ fn a_few_deployments_with_job_leases_keep_the_guarantees() {
     assert_safe(0..4, JOB_LEASES);
 }
 
+/// The last claims fall to a paused process (223967), a voter meets the copies of a map just after it has reset the
+/// map (223984), and a sender is killed before a new process has found any member (224099).
+#[test]
+fn the_checkers_accept_what_the_guarantees_allow() {
+    run_seeds(223_967..223_968, |options| options.has_job_leases = true);
+    run_seeds(223_984..223_985, |options| options.has_maps = true);
+    run_seeds(224_099..224_100, |options| options.has_messages = true);
+}
+
 #[test]
 fn the_claims_of_commands_are_decided_once_a_replica_runs_again() {
     run_seeds(95..96, |_| {});
