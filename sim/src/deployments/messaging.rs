@@ -40,6 +40,8 @@ struct Messenger {
     last: BTreeMap<usize, usize>,
     /// The messages that have neither arrived nor been followed by `lagged`.
     owed: BTreeSet<usize>,
+    /// The number of messages that had been posted when it met its first member.
+    posted_while_alone: Option<usize>,
     /// The senders that had posted before they met it.
     met_late: BTreeSet<usize>,
 }
@@ -162,7 +164,9 @@ impl Platform {
 
     fn on_meeting(&mut self, node: usize, other: usize) {
         let has_posted = self.messaging.senders.contains(&node);
+        let posted = self.messaging.senders.len();
         self.messaging.messengers.entry(node).and_modify(|own| {
+            own.posted_while_alone.get_or_insert(posted);
             own.met.insert(other);
         });
         self.messaging.messengers.entry(other).and_modify(|it| {
@@ -233,10 +237,11 @@ impl Platform {
                 // An arbiter always connects the processes, unless its record is lost.
                 let may_be_hidden =
                     self.drawn.mode != Mode::Arbiter || self.report.deployment == Kind::LostRecord;
-                // After a kill of the leader, the record can list only dead processes for a lease.
+                // After a kill of the leader, the record can list only dead processes for a lease. The simulator
+                // does not model the runtime's end of that search, which can also give `lagged`.
                 let was_alone = self.drawn.mode == Mode::Arbiter
                     && self.report.deployment == Kind::Kills
-                    && receiver.found.iter().all(|found| *found == node);
+                    && receiver.posted_while_alone.is_none_or(|posted| number < posted);
                 let is_hidden =
                     was_alone || (may_be_hidden && !self.report.deployment.has_faults());
                 let verdict = if is_stranger && is_hidden {
