@@ -17,8 +17,8 @@ const SETTLE: Duration = Duration::from_secs(5);
 const SPAN: usize = 10;
 /// Number of seconds that are observed.
 const MOST_SECONDS: usize = 90;
-/// Each node looks up its seed once in that time, with eight allocations. A tree allocates a leaf now and then.
-const MOST: u64 = 8 * NODES as u64 + 1;
+/// Each node but the first looks up its seed once in that time, with ten allocations. A tree allocates a leaf now and then.
+const MOST: u64 = 10 * (NODES as u64 - 1) + 1;
 
 fn start(seed: Option<&str>) -> Cluster {
     let key = "mK2sVw0t8Jb3uXo5bRk1cVn7yQe4hZg6fTd9aLp0xSI=";
