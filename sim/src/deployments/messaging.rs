@@ -241,6 +241,7 @@ impl Platform {
                 // does not model the runtime's end of that search, which can also give `lagged`.
                 let was_alone = self.drawn.mode == Mode::Arbiter
                     && self.report.deployment == Kind::Kills
+                    && receiver.found.iter().all(|found| *found == node)
                     && receiver.posted_while_alone.is_none_or(|posted| number < posted);
                 let is_hidden =
                     was_alone || (may_be_hidden && !self.report.deployment.has_faults());
