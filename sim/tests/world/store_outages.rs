@@ -385,3 +385,24 @@ fn without_peers_callers_that_give_up_do_not_keep_the_lock_of_a_dead_holder() {
         assert!(run_script() || run_script());
     }
 }
+
+/// Records lack this guarantee, which `docs/status.md` lists as a defect.
+#[test]
+fn without_peers_a_process_that_missed_the_outage_does_not_cancel_the_reprieve_of_a_row() {
+    let [_, with_rows] = &mut worlds();
+    Call::lock(with_rows, 0, "report", leased()).held(with_rows);
+    with_rows.store().unreachable_from.extend([0, 1]);
+    let rival = Call::waiter(with_rows, 1, "report", None);
+    with_rows.run(seconds(20));
+    let bystander = with_rows.start(&[]);
+    for number in 0..200 {
+        let name = format!("other-{number}");
+        Call::lock(with_rows, bystander, &name, leased()).run(with_rows).unwrap();
+    }
+    let began = with_rows.now;
+    with_rows.store().unreachable_from.remove(&1);
+    rival.held(with_rows);
+    // Without a reprieve, the rival waits only for its lost request, which takes up to 10 s.
+    let waited = with_rows.now.since(began);
+    assert!(waited >= LEASE + seconds(10), "{waited:?}");
+}
