@@ -35,7 +35,7 @@ pub async fn run(
 
 /// Removes everything that belongs to the configured node: its name, port, tags, files, endpoint and roles.
 fn configure(command: &str, config: Config) -> Outcome<Config> {
-    let (settings, has_arbiter) = (config.resolve()?, config.resolve_all()?.arbiter.is_some());
+    let (settings, has_arbiter) = (config.resolve()?, config.resolve()?.arbiter.is_some());
     let mut config = member::with_any_port(command, config, &settings)?;
     // `with_any_port` has added the configured node as a seed, but the arbiter lists the members.
     if has_arbiter {

@@ -5,7 +5,7 @@ use std::fmt;
 use std::sync::Arc;
 use std::time::Duration;
 
-use seafoam_proto::unstable::{EngineExt, MapCall, MapId, MapOperation, MapPage};
+use seafoam_proto::unstable::{MapCall, MapId, MapOperation, MapPage};
 
 use crate::cluster::Cluster;
 use crate::cluster::handle::Handle;

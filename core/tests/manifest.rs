@@ -10,12 +10,12 @@ use std::path::Path;
 use seafoam::api::calls::MAP_CALLS;
 use seafoam::api::value::Accepts;
 use seafoam::{
-    ALL_CONFIG_KEYS, AllStats, AnyEventKind, CLUSTER_CALLS, Call, ConfigKey, DATACENTER_NONE,
-    EVENT_FIELDS, ErrorCode, GROUP_CALLS, Hint, JOB_CALLS, JOIN_FAILURE_FIELDS, JOINED_FIELDS,
-    JoinReason, KEY_INFO_FIELDS, KEYRING_CALLS, LeaderScope, LinkDirection, LogLevel,
-    MEMBER_KEYS_FIELDS, MapEventKind, NODE_FIELDS, NodeRank, NodeStatus, PING_NO_DATA,
-    PING_TIMED_OUT, PROCESS_CALLS, Profile, TermQuality, VALIDITY_FIELDS, VERSION, ValidityBasis,
-    ValidityState, WHY_FIELDS, limits,
+    AnyEventKind, CLUSTER_CALLS, CONFIG_KEYS, Call, ConfigKey, DATACENTER_NONE, EVENT_FIELDS,
+    ErrorCode, GROUP_CALLS, Hint, JOB_CALLS, JOIN_FAILURE_FIELDS, JOINED_FIELDS, JoinReason,
+    KEY_INFO_FIELDS, KEYRING_CALLS, LeaderScope, LinkDirection, LogLevel, MEMBER_KEYS_FIELDS,
+    MapEventKind, NODE_FIELDS, NodeRank, NodeStatus, PING_NO_DATA, PING_TIMED_OUT, PROCESS_CALLS,
+    Profile, Stats, TermQuality, VALIDITY_FIELDS, VERSION, ValidityBasis, ValidityState,
+    WHY_FIELDS, limits,
 };
 use serde_json::{Value, json};
 
@@ -113,7 +113,7 @@ fn calls(calls: &[Call]) -> Value {
 
 /// Lists `set_<key>` for each key that can be changed at run time.
 fn setters() -> Value {
-    let live = ALL_CONFIG_KEYS.iter().filter(|key| key.live);
+    let live = CONFIG_KEYS.iter().filter(|key| key.live);
     let row = |key: &ConfigKey| {
         json!({
             "name": format!("set_{}", key.name),
@@ -152,7 +152,7 @@ fn manifest() -> Value {
     };
     json!({
         "version": VERSION,
-        "config_keys": ALL_CONFIG_KEYS.iter().map(config_key).collect::<Value>(),
+        "config_keys": CONFIG_KEYS.iter().map(config_key).collect::<Value>(),
         "error_codes": vocabulary!(ErrorCode),
         "event_kinds": event_kinds(),
         "node_statuses": vocabulary!(NodeStatus),
@@ -178,7 +178,7 @@ fn manifest() -> Value {
         ]),
         "joined_fields": fields(JOINED_FIELDS),
         "join_failure_fields": fields(JOIN_FAILURE_FIELDS),
-        "stats": AllStats::ROWS.iter().map(stat).collect::<Value>(),
+        "stats": Stats::ROWS.iter().map(stat).collect::<Value>(),
         "constants": {
             "PING_NO_DATA": PING_NO_DATA,
             "PING_TIMED_OUT": PING_TIMED_OUT,
@@ -250,14 +250,11 @@ fn the_tables_list_every_public_method() {
         .split_once("impl Cluster {")
         .and_then(|(_, methods)| methods.split_once("    #[doc(hidden)]"))
         .expect("the methods for locks that all languages have");
-    // Only Rust has `settings` and `all_settings`, which return structs, `group_with`, `claim_with`, `map_with` and `on_event_with`, which take options, and
+    // Only Rust has `all_settings`, which returns a struct, `group_with`, `claim_with`, `map_with` and `on_event_with`, which take options, and
     // `log_lines`, `settled_with` and `insert_initial`, for the bindings. `generate_key` belongs to the process.
-    // `all_stats` is what the other languages return from `stats`.
     // Each language has its own form of `prepare` and of those after it.
     let beside = [
-        "settings",
         "all_settings",
-        "all_stats",
         "settled_with",
         "group_with",
         "claim_with",

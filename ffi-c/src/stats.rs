@@ -2,7 +2,7 @@
 
 use std::ffi::CStr;
 
-use seafoam_core::{AllStats, Cluster, Error, Result};
+use seafoam_core::{Cluster, Error, Result, Stats};
 
 use crate::abi::Out;
 use crate::words::static_text;
@@ -25,7 +25,7 @@ pub(crate) fn seafoam_cluster_stats(
     cluster: &Cluster,
     stats: Out<*mut seafoam_stats>,
 ) -> Result<()> {
-    stats.give(seafoam_stats { values: cluster.all_stats()?.values() });
+    stats.give(seafoam_stats { values: cluster.stats()?.values() });
     Ok(())
 }
 
@@ -34,7 +34,7 @@ pub(crate) fn seafoam_cluster_stats(
 /// Threads: any.
 /// Errors: `SEAFOAM_INVALID_CONFIG` if the name does not exist. The message lists all names.
 pub(crate) fn seafoam_stats_get(stats: &seafoam_stats, name: &str, value: Out<u64>) -> Result<()> {
-    let place = AllStats::ROWS.iter().position(|(row, ..)| *row == name);
+    let place = Stats::ROWS.iter().position(|(row, ..)| *row == name);
     let found = place.and_then(|place| stats.values.get(place));
     value.put(*found.ok_or_else(|| unknown_statistic(name))?);
     Ok(())
@@ -42,7 +42,7 @@ pub(crate) fn seafoam_stats_get(stats: &seafoam_stats, name: &str, value: Out<u6
 
 fn unknown_statistic(name: &str) -> Error {
     let short: String = name.chars().take(80).collect();
-    let rows: Vec<_> = AllStats::ROWS.iter().map(|(row, ..)| *row).collect();
+    let rows: Vec<_> = Stats::ROWS.iter().map(|(row, ..)| *row).collect();
     let rows = rows.join(", ");
     Error::invalid(format!("{short:?} is not a row of the statistics; the rows are {rows}"))
 }
@@ -60,7 +60,7 @@ pub(crate) fn seafoam_stats_length(stats: &seafoam_stats) -> usize {
 /// Ownership: static, never freed.
 /// Threads: any.
 pub(crate) fn seafoam_stats_name(stats: Option<&seafoam_stats>, index: usize) -> Option<&CStr> {
-    stats.and(AllStats::ROWS.get(index)).map(|(name, ..)| static_text(name))
+    stats.and(Stats::ROWS.get(index)).map(|(name, ..)| static_text(name))
 }
 
 /// Returns the description of a counter or gauge by its index, which starts at 0. Returns NULL
@@ -69,7 +69,7 @@ pub(crate) fn seafoam_stats_name(stats: Option<&seafoam_stats>, index: usize) ->
 /// Ownership: static, never freed.
 /// Threads: any.
 pub(crate) fn seafoam_stats_doc(stats: Option<&seafoam_stats>, index: usize) -> Option<&CStr> {
-    stats.and(AllStats::ROWS.get(index)).map(|(.., doc)| static_text(doc))
+    stats.and(Stats::ROWS.get(index)).map(|(.., doc)| static_text(doc))
 }
 
 /// Returns true for a counter and false for a gauge, by its index, which starts at 0. Returns false
@@ -77,7 +77,7 @@ pub(crate) fn seafoam_stats_doc(stats: Option<&seafoam_stats>, index: usize) -> 
 ///
 /// Threads: any.
 pub(crate) fn seafoam_stats_is_counter(stats: Option<&seafoam_stats>, index: usize) -> bool {
-    stats.and(AllStats::ROWS.get(index)).is_some_and(|(_, kind, _)| *kind == "counter")
+    stats.and(Stats::ROWS.get(index)).is_some_and(|(_, kind, _)| *kind == "counter")
 }
 
 /// Returns the value of a counter or gauge by its index, which starts at 0. Returns 0 after the

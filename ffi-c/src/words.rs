@@ -5,8 +5,8 @@ use std::ffi::{CStr, CString, c_int};
 use std::sync::LazyLock;
 
 use seafoam_core::{
-    AllStats, AnyEventKind, ErrorCode, Hint, JoinReason, LinkDirection, LogLevel, MapEventKind,
-    NodeRank, NodeStatus, TermQuality, ValidityBasis, ValidityState,
+    AnyEventKind, ErrorCode, Hint, JoinReason, LinkDirection, LogLevel, MapEventKind, NodeRank,
+    NodeStatus, Stats, TermQuality, ValidityBasis, ValidityState,
 };
 
 use crate::abi::c_string;
@@ -53,7 +53,7 @@ static WORDS: LazyLock<BTreeMap<&'static str, CString>> = LazyLock::new(|| {
     all.extend(JoinReason::ALL.iter().map(|value| value.word()));
     all.extend(MapEventKind::ALL.iter().map(|value| value.word()));
     all.extend(Hint::ALL.iter().map(|value| value.word()));
-    all.extend(AllStats::ROWS.iter().flat_map(|(name, _, doc)| [*name, *doc]));
+    all.extend(Stats::ROWS.iter().flat_map(|(name, _, doc)| [*name, *doc]));
     all.into_iter().map(|word| (word, c_string(word))).collect()
 });
 

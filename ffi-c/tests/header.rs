@@ -9,7 +9,7 @@ mod support;
 use std::fmt::Write as _;
 use std::path::Path;
 
-use seafoam_core::{ALL_CONFIG_KEYS, DATACENTER_NONE, PING_NO_DATA, PING_TIMED_OUT, VERSION};
+use seafoam_core::{CONFIG_KEYS, DATACENTER_NONE, PING_NO_DATA, PING_TIMED_OUT, VERSION};
 use support::{WORDS, header_path, manifest};
 
 fn words() -> String {
@@ -83,7 +83,7 @@ fn numbers() -> String {
 
 fn keys() -> String {
     let mut text = String::new();
-    for key in ALL_CONFIG_KEYS {
+    for key in CONFIG_KEYS {
         let (name, upper) = (key.name, key.name.to_uppercase());
         let live =
             if key.live { "can be changed while the cluster runs" } else { "fixed at start" };

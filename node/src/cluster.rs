@@ -453,7 +453,7 @@ impl NativeCluster {
     #[napi]
     pub fn stats(&self) -> Result<Vec<f64>> {
         guard(|| {
-            let values = self.cluster.all_stats()?.values();
+            let values = self.cluster.stats()?.values();
             Ok(values.into_iter().map(|value| value as f64).collect())
         })
     }

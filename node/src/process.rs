@@ -1,7 +1,7 @@
 //! Functions that need no cluster, and tables that must match this build of the library.
 
 use napi_derive::napi;
-use seafoam::{AllStats, EventKind, batch};
+use seafoam::{EventKind, Stats, batch};
 
 use crate::error::{Result, guard};
 
@@ -27,7 +27,7 @@ pub fn cluster_kinds() -> Vec<&'static str> {
 /// Returns the names of the statistics, in the order of `Cluster.stats()`.
 #[napi]
 pub fn stat_names() -> Vec<&'static str> {
-    AllStats::ROWS.iter().map(|(name, ..)| *name).collect()
+    Stats::ROWS.iter().map(|(name, ..)| *name).collect()
 }
 
 /// Returns the advice for an unknown setting: the one that was probably meant, or a list of all.

@@ -636,7 +636,7 @@ impl ClusterBase {
     ///
     /// Note: The result is a dict of str to int.
     fn stats<'py>(&self, py: Python<'py>) -> PyResult<Stats<'py>> {
-        stats(py, &self.call(Cluster::all_stats)?)
+        stats(py, &self.call(Cluster::stats)?)
     }
 
     /// Replace the tags of this node, which all members see.

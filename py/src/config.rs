@@ -11,7 +11,7 @@ use pyo3::types::{
 };
 use seafoam::api::config::find;
 use seafoam::api::value::{Accepts, Setting};
-use seafoam::{ALL_CONFIG_KEYS, AllSettings, Config, limits};
+use seafoam::{CONFIG_KEYS, Config, Settings, limits};
 
 use crate::arguments::{Payload, TagValue, TagsArgument};
 use crate::error::{raise, refused};
@@ -37,8 +37,6 @@ record! {
         shape: &'static str = shape(&this.accepts);
         /// Whether the key can be changed while the cluster runs.
         live: bool = this.live;
-        /// Deprecated: always true.
-        available: bool = this.available;
         /// Whether the value is secret and never shown.
         secret: bool = this.secret;
         /// Description of the key.
@@ -71,12 +69,12 @@ const fn shape(accepts: &Accepts) -> &'static str {
 /// Return all configuration keys, in the order of the documentation.
 #[pyfunction]
 pub(crate) fn config_keys(py: Python<'_>) -> PyResult<Bound<'_, PyTuple>> {
-    PyTuple::new(py, ALL_CONFIG_KEYS.iter().map(ConfigKey))
+    PyTuple::new(py, CONFIG_KEYS.iter().map(ConfigKey))
 }
 
 /// Returns the value of every key as text.
-pub(crate) fn texts(settings: &AllSettings) -> seafoam::Result<BTreeMap<&'static str, String>> {
-    ALL_CONFIG_KEYS.iter().map(|key| Ok((key.name, settings.get(key.name)?))).collect()
+pub(crate) fn texts(settings: &Settings) -> seafoam::Result<BTreeMap<&'static str, String>> {
+    CONFIG_KEYS.iter().map(|key| Ok((key.name, settings.get(key.name)?))).collect()
 }
 
 /// Creates a configuration from keyword arguments. None means that an argument is not given.

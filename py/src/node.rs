@@ -8,9 +8,7 @@ use base64ct::{Base64, Encoding};
 use pyo3::exceptions::PyTypeError;
 use pyo3::prelude::*;
 use pyo3::types::{IntoPyDict, PyDict, PyString};
-use seafoam::{
-    AllStats, Hint, JoinReason, NodeRank, NodeStatus, TermQuality, ValidityBasis, ValidityState,
-};
+use seafoam::{Hint, JoinReason, NodeRank, NodeStatus, TermQuality, ValidityBasis, ValidityState};
 
 use crate::arguments::{NodeArgument, NodeArguments};
 use crate::config::Tags;
@@ -222,8 +220,8 @@ record! {
 /// A dict of str to int.
 pub(crate) type Stats<'py> = Bound<'py, PyDict>;
 
-pub(crate) fn stats<'py>(py: Python<'py>, stats: &AllStats) -> PyResult<Stats<'py>> {
-    AllStats::ROWS.iter().map(|(name, ..)| name).zip(stats.values()).into_py_dict(py)
+pub(crate) fn stats<'py>(py: Python<'py>, stats: &seafoam::Stats) -> PyResult<Stats<'py>> {
+    seafoam::Stats::ROWS.iter().map(|(name, ..)| name).zip(stats.values()).into_py_dict(py)
 }
 
 pub(crate) fn nodes(nodes: Vec<Arc<seafoam::Node>>) -> Vec<Node> {

@@ -10,7 +10,7 @@ use pyo3::exceptions::{PyKeyError, PyValueError};
 use pyo3::prelude::*;
 use pyo3::types::{PyBytes, PyDict, PyTuple};
 use seafoam::api::node::with_meta;
-use seafoam::{ALL_CONFIG_KEYS, AnyEvent, Error, ErrorCode, Event, GroupEvent, Label};
+use seafoam::{AnyEvent, CONFIG_KEYS, Error, ErrorCode, Event, GroupEvent, Label};
 
 use crate::config::ConfigKey;
 use crate::event::to_python;
@@ -153,7 +153,7 @@ fn node(node: &Bound<'_, PyAny>) -> PyResult<Arc<seafoam::Node>> {
 
 fn config_key(fields: &Fields<'_, '_>) -> PyResult<ConfigKey> {
     let name = fields.text("name")?;
-    let key = ALL_CONFIG_KEYS.iter().find(|key| key.name == &*name);
+    let key = CONFIG_KEYS.iter().find(|key| key.name == &*name);
     key.map(ConfigKey).ok_or_else(|| unknown("setting", &name))
 }
 

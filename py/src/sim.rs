@@ -364,7 +364,7 @@ impl SimCluster {
     }
 
     fn stats<'py>(&self, py: Python<'py>, node: &str) -> PyResult<Stats<'py>> {
-        stats(py, &self.call(|cluster| cluster.all_stats(node))?)
+        stats(py, &self.call(|cluster| cluster.stats(node))?)
     }
 
     fn settings(&self, node: &str) -> PyResult<BTreeMap<&'static str, String>> {

@@ -5,7 +5,6 @@ use std::collections::VecDeque;
 use std::time::Duration;
 
 use seafoam_proto::election::StoredTerm;
-use seafoam_proto::unstable::EngineExt;
 use seafoam_proto::{Change, Notice, StreamFailure, StreamKind, Time, Transmit, WorkNotice};
 use seafoam_proto::{Event, GroupEvent, limits};
 

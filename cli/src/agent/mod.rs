@@ -53,7 +53,7 @@ impl Agent {
         let mut signals = Signals::open(&[INT, TERM])?;
         let mut reloads = Signals::open(&[HUP])?;
         let mut reactions = Reactions::new(self.reactions(reactions)?, self.on_timeout)?;
-        let settings = config.resolve_all()?;
+        let settings = config.resolve()?;
         let mut applied = Applied::new(&settings);
         // All kinds, because a reload can add reactions. A whole table can arrive at once.
         let capacity = Some(reactions::MAX_WAITING.max(settings.event_capacity as usize));
@@ -95,7 +95,7 @@ impl Agent {
         service::reloading();
         let reloaded = self.load().and_then(|loaded| {
             let changed = self.reactions(loaded.reactions)?;
-            applied.update(cluster, &loaded.config.resolve_all()?);
+            applied.update(cluster, &loaded.config.resolve()?);
             reactions.replace(changed);
             Ok(())
         });

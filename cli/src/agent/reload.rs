@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use seafoam::api::lighthouses::LighthouseEntry;
-use seafoam::{ALL_CONFIG_KEYS, AllSettings, Cluster, ConfigKey, ErrorCode, LogLevel, log};
+use seafoam::{CONFIG_KEYS, Cluster, ConfigKey, ErrorCode, LogLevel, Settings, log};
 
 /// The configuration that took effect last.
 pub struct Applied {
@@ -12,16 +12,16 @@ pub struct Applied {
 }
 
 impl Applied {
-    pub fn new(settings: &AllSettings) -> Self {
-        let values = ALL_CONFIG_KEYS.iter().map(|key| (key.name, value(settings, key))).collect();
+    pub fn new(settings: &Settings) -> Self {
+        let values = CONFIG_KEYS.iter().map(|key| (key.name, value(settings, key))).collect();
         Self { values, tags: settings.tags.clone() }
     }
 
     /// Applies the keys that have changed in the configuration. Values that were changed at run
     /// time stay, unless the configuration has changed too. A value that is rejected or needs a
     /// restart is logged, and the next reload tries it again.
-    pub fn update(&mut self, cluster: &Cluster, settings: &AllSettings) {
-        for key in ALL_CONFIG_KEYS {
+    pub fn update(&mut self, cluster: &Cluster, settings: &Settings) {
+        for key in CONFIG_KEYS {
             let text = value(settings, key);
             if self.values.get(key.name) == Some(&text) {
                 continue;
@@ -40,7 +40,7 @@ impl Applied {
     }
 
     /// Returns the running tags with the changes of the configuration, as the value of the key.
-    fn merge_tags(&self, cluster: &Cluster, settings: &AllSettings, key: &ConfigKey) -> String {
+    fn merge_tags(&self, cluster: &Cluster, settings: &Settings, key: &ConfigKey) -> String {
         let is_changed = |name: &String| self.tags.get(name) != settings.tags.get(name);
         let mut merged = cluster.all_settings().unwrap_or_else(|_| settings.clone());
         merged.tags.retain(|name, _| !is_changed(name));
@@ -50,7 +50,7 @@ impl Applied {
 }
 
 /// Returns the value of a key. The voter list is sorted, because its order has no meaning.
-fn value(settings: &AllSettings, key: &ConfigKey) -> String {
+fn value(settings: &Settings, key: &ConfigKey) -> String {
     if key.name == "lighthouses" {
         let entries = settings.lighthouse_entries();
         return entries.iter().map(LighthouseEntry::render).collect::<Vec<_>>().join(",");

@@ -2,7 +2,7 @@
 
 use clap::{Arg, ArgAction, ArgMatches, Args, Command, FromArgMatches};
 use seafoam::api::value::Accepts;
-use seafoam::{ALL_CONFIG_KEYS, Config, ConfigKey};
+use seafoam::{CONFIG_KEYS, Config, ConfigKey};
 
 use crate::outcome::{Failure, Outcome};
 
@@ -66,7 +66,7 @@ fn argument(key: &'static ConfigKey) -> Arg {
 
 impl FromArgMatches for Flags {
     fn from_arg_matches(matches: &ArgMatches) -> Result<Self, clap::Error> {
-        let given = ALL_CONFIG_KEYS.iter().filter_map(|key| {
+        let given = CONFIG_KEYS.iter().filter_map(|key| {
             let texts: Vec<&str> =
                 matches.get_many::<String>(key.name)?.map(String::as_str).collect();
             Some((key, texts.join(",")))
@@ -82,7 +82,7 @@ impl FromArgMatches for Flags {
 
 impl Args for Flags {
     fn augment_args(command: Command) -> Command {
-        command.args(ALL_CONFIG_KEYS.iter().map(argument))
+        command.args(CONFIG_KEYS.iter().map(argument))
     }
 
     fn augment_args_for_update(command: Command) -> Command {

@@ -113,7 +113,7 @@ mod tests {
 
     #[test]
     fn every_key_has_an_option() {
-        for key in seafoam::ALL_CONFIG_KEYS {
+        for key in seafoam::CONFIG_KEYS {
             let option = format!("--{}", key.name.replace('_', "-"));
             let value = if key.default.is_empty() { "" } else { key.default };
             let given = source(&[&format!("{option}={value}")]).expect(&option);

@@ -1,7 +1,7 @@
 //! Names the usual mistakes in TOML. The parser reports them as malformed numbers or missing quotes.
 
 use seafoam::api::value::Accepts;
-use seafoam::{ALL_CONFIG_KEYS, Config};
+use seafoam::{CONFIG_KEYS, Config};
 use toml::de::DeTable;
 
 /// A longer word before `=` can be a secret in base64, which no message may repeat.
@@ -66,7 +66,7 @@ fn lookalike(each: char) -> Option<String> {
 
 /// Returns the message for a value without quotes.
 fn unquoted(name: &str, value: &str) -> String {
-    let key = ALL_CONFIG_KEYS.iter().find(|key| key.name == name);
+    let key = CONFIG_KEYS.iter().find(|key| key.name == name);
     if key.is_some_and(|key| key.accepts == Accepts::Bool) {
         return format!("{name} = {value} is refused: write true or false, in lower case");
     }

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::net::{IpAddr, Ipv4Addr, SocketAddr, UdpSocket};
 
 use seafoam::api::lighthouses::LighthouseEntry;
-use seafoam::{ALL_CONFIG_KEYS, AllSettings, Config};
+use seafoam::{CONFIG_KEYS, Config, Settings};
 
 use crate::client::{Client, Members};
 use crate::outcome::Outcome;
@@ -17,9 +17,9 @@ const DEFAULT_PORT: u16 = 9999;
 pub struct Subject(BTreeMap<String, String>);
 
 impl Subject {
-    pub fn of(settings: &AllSettings) -> Self {
+    pub fn of(settings: &Settings) -> Self {
         let value = |name: &str| (name.to_owned(), settings.get(name).unwrap_or_default());
-        Self(ALL_CONFIG_KEYS.iter().map(|key| value(key.name)).collect())
+        Self(CONFIG_KEYS.iter().map(|key| value(key.name)).collect())
     }
 
     pub fn get(&self, key: &str) -> &str {
@@ -79,7 +79,7 @@ impl Running {
     }
 
     /// Returns whether a configuration can be that of this node. An empty one can be that of any.
-    pub fn is_described_by(&self, config: &Config, settings: &AllSettings) -> bool {
+    pub fn is_described_by(&self, config: &Config, settings: &Settings) -> bool {
         let given = Subject::of(settings);
         let agrees = |key| !config.is_given(key) || given.get(key) == self.subject.get(key);
         // Port 0 matches no node by itself, so another setting must identify the node.

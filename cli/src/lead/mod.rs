@@ -102,7 +102,7 @@ impl Lead {
         // The guard and the command outlive a member that is killed, so its exit alone must not let
         // a successor start.
         let config = config.last_will_awaits_children(true);
-        let settings = config.resolve_all()?;
+        let settings = config.resolve()?;
         let lease = settings.leader_lease();
         let mut times = Times::of(lease, self.grace)?;
         let has_job_lease = settings.arbiter.is_some() || settings.job_leases;

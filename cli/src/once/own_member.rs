@@ -92,7 +92,7 @@ pub async fn claim(
 /// Returns whether the configuration alone determines where claims are stored. With the default
 /// `cluster_name`, a node that is down could have used another part of the same arbiter.
 pub fn names_decider(config: &Config) -> bool {
-    config.resolve_all().is_ok_and(|settings| match settings.arbiter {
+    config.resolve().is_ok_and(|settings| match settings.arbiter {
         Some(_) => config.is_given("cluster_name"),
         None => has_voters(&settings),
     })
@@ -220,12 +220,12 @@ impl OwnMember {
     }
 
     pub fn lease(&self) -> Outcome<Duration> {
-        Ok(self.cluster.settings()?.leader_lease())
+        Ok(self.cluster.all_settings()?.leader_lease())
     }
 
     pub fn is_voter(&self) -> bool {
         let is_listed = self.cluster.local_node().is_ok_and(|node| node.is_lighthouse);
-        is_listed && self.cluster.settings().is_ok_and(|settings| has_voters(&settings))
+        is_listed && self.cluster.all_settings().is_ok_and(|settings| has_voters(&settings))
     }
 
     /// Returns a future that completes when no caller needs this voter any more: all voters have
@@ -256,7 +256,7 @@ impl OwnMember {
 
 /// Waits until each voter has been a member that waits for no decision.
 async fn all_voters_decided(cluster: Cluster) {
-    let entries = cluster.settings().map(|settings| settings.lighthouse_entries());
+    let entries = cluster.all_settings().map(|settings| settings.lighthouse_entries());
     let mut missing: BTreeSet<_> = entries.into_iter().flatten().map(|entry| entry.name).collect();
     while let Ok(nodes) = cluster.all_nodes() {
         for node in nodes.iter().filter(|node| node.is_lighthouse && !has_state(node, WAITING)) {

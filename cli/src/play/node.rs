@@ -6,8 +6,8 @@ use std::task::{Context, Poll};
 
 use seafoam::play::{Feed, Leader, Links, Member};
 use seafoam::{
-    AllSettings, Cluster, Error, Event, EventKind, EventKinds, EventOptions, Node, NodeStatus,
-    Result, Validity, Why,
+    Cluster, Error, Event, EventKind, EventKinds, EventOptions, Node, NodeStatus, Result, Settings,
+    Validity, Why,
 };
 use tokio::sync::mpsc::Receiver;
 
@@ -108,7 +108,7 @@ impl Member for Simulated {
         self.ask_game(|game, name| Ok((game.cluster.validity(name)?, game.cluster.is_valid(name)?)))
     }
 
-    fn settings(&self) -> Result<AllSettings> {
+    fn settings(&self) -> Result<Settings> {
         self.ask_game(|game, name| game.cluster.all_settings(name).cloned())
     }
 

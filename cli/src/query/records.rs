@@ -59,7 +59,7 @@ impl Records {
             return self.ask_store(request).await;
         }
         if let Ok(config) = self.store_config()
-            && let Ok(settings) = config.resolve_all()
+            && let Ok(settings) = config.resolve()
         {
             let cluster_name = config.is_given("cluster_name").then_some(&*settings.cluster_name);
             if self.target.is_absent(cluster_name).await {
@@ -108,7 +108,7 @@ impl Records {
         if !config.is_given("arbiter") {
             return Err(Failure::usage("--cluster-name needs --arbiter or SEAFOAM_ARBITER"));
         }
-        let settings = config.resolve_all()?;
+        let settings = config.resolve()?;
         let asking = async {
             // A node would create the table, perhaps in the wrong database or with the wrong owner.
             if let Ok(Readiness::LacksTable(table)) = check_arbiter(&settings).await {

@@ -3,7 +3,7 @@
 //! A client cannot subscribe, watch or announce here, because that would change the events and the entries of the
 //! application.
 
-use seafoam_proto::unstable::{EngineExt, SubjectCall, SubjectMessage};
+use seafoam_proto::unstable::{SubjectCall, SubjectMessage};
 
 use super::answer::{Outcome, respond};
 use super::asked::Asked;

@@ -3,12 +3,12 @@
 use std::fmt::Display;
 
 use seafoam_proto::SortedMap;
-use seafoam_proto::unstable::{CompactSort, EngineExt, FailureReport, Severity, VoterReport};
+use seafoam_proto::unstable::{CompactSort, FailureReport, Severity, VoterReport};
 
 use super::tasks::Records;
 use super::{failures, problems, voters};
 use crate::cluster::{Cluster, now_millis};
-use crate::{AllStats, LockRecord, MapInfo, Result, TaskRecord, ValidityState};
+use crate::{LockRecord, MapInfo, Result, Stats, TaskRecord, ValidityState};
 
 /// Media type of the format.
 pub(super) const KIND: &str = "text/plain; version=0.0.4; charset=utf-8";
@@ -19,9 +19,9 @@ const NAMED_LOCK_AGE_MILLIS: u64 = 10_000;
 
 /// Renders all statistics of a node. Names of counters end in `_total`, as Prometheus recommends.
 pub(super) fn render(cluster: &Cluster, records: &Records) -> Result<String> {
-    let stats = cluster.all_stats()?;
+    let stats = cluster.stats()?;
     let node = cluster.local_node()?;
-    let settings = cluster.settings()?;
+    let settings = cluster.all_settings()?;
     let mut text = String::with_capacity(16 << 10);
     let labels = [
         ("cluster", settings.cluster_name.as_str()),
@@ -37,7 +37,7 @@ pub(super) fn render(cluster: &Cluster, records: &Records) -> Result<String> {
         put(&mut text, "leader", "gauge", "Whether this node leads.", &format!(" {leads}"));
         put(&mut text, "valid", "gauge", "Whether this node has a quorum.", &format!(" {valid}"));
     }
-    for ((name, kind, about), value) in AllStats::ROWS.iter().zip(stats.values()) {
+    for ((name, kind, about), value) in Stats::ROWS.iter().zip(stats.values()) {
         let ending = if *kind == "counter" { "_total" } else { "" };
         put(&mut text, &format!("{name}{ending}"), kind, about, &format!(" {value}"));
     }

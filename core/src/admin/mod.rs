@@ -41,7 +41,7 @@ use tokio::sync::oneshot;
 
 use crate::cluster::handle::Handle;
 use crate::log::logged;
-use crate::{AllSettings, Error, Event, Result};
+use crate::{Error, Event, Result, Settings};
 use connection::State;
 use guard::Guard;
 use key_access::Realm;
@@ -69,7 +69,7 @@ impl Prepared {
     /// # Errors
     /// `address_in_use`, `invalid_address`, `invalid_config` if the token cannot be read or a required
     /// key is missing, or `busy` if the system has no resources left.
-    pub(crate) fn new(settings: &AllSettings) -> Result<Option<Self>> {
+    pub(crate) fn new(settings: &Settings) -> Result<Option<Self>> {
         let Some(address) = &settings.admin_address else { return Ok(None) };
         let mut guard = Guard::new(settings)?;
         let has_keys = !settings.keys.0.is_empty() || settings.keys_file.is_some();

@@ -11,7 +11,7 @@ use crate::api::node::NODE_FIELDS;
 use crate::api::validity::{VALIDITY_FIELDS, WHY_FIELDS};
 use crate::api::work::{IdleReason, WORK_RECORDS, WorkerState};
 use crate::{
-    AllStats, EventKind, Hint, LinkDirection, NodeRank, NodeStatus, RunOutcome, TermQuality,
+    EventKind, Hint, LinkDirection, NodeRank, NodeStatus, RunOutcome, Stats, TermQuality,
     ValidityBasis, ValidityState,
 };
 
@@ -239,7 +239,7 @@ fn schemas() -> Object {
         ("MemberKeys", MEMBER_KEYS_FIELDS),
     ];
     let extended = |fields: Fields, more: Fields| record(&[fields, more].concat());
-    let stats = AllStats::ROWS
+    let stats = Stats::ROWS
         .iter()
         .map(|(name, _, about)| (name, object!({"type": "integer", "description": about})));
     let of_cluster = |kind: AnyEventKind| EventKind::from_number(kind.number()).is_some();

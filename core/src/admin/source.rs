@@ -11,7 +11,7 @@ use crate::cluster::Cluster;
 use crate::cluster::handle::Handle;
 use crate::events::{EventOptions, Events};
 use crate::membership::links::Links;
-use crate::{AllSettings, Error, Event, Lease, Node, Result, Validity, Why};
+use crate::{Error, Event, Lease, Node, Result, Settings, Validity, Why};
 
 /// The leader that a member knows.
 pub struct Leader {
@@ -51,7 +51,7 @@ pub trait Member: Send + Sync {
     fn leader(&self) -> Result<Leader>;
     /// Returns the quorum, and whether it is valid at this instant.
     fn quorum(&self) -> Result<(Arc<Validity>, bool)>;
-    fn settings(&self) -> Result<AllSettings>;
+    fn settings(&self) -> Result<Settings>;
     fn events(&self, options: EventOptions) -> Result<Box<dyn Feed>>;
     /// Returns the running node, for requests that a simulated one does not answer.
     fn cluster(&self) -> Result<&Cluster>;
@@ -95,7 +95,7 @@ impl Member for Cluster {
         Ok((self.validity()?, self.is_valid()))
     }
 
-    fn settings(&self) -> Result<AllSettings> {
+    fn settings(&self) -> Result<Settings> {
         self.all_settings()
     }
 

@@ -4,7 +4,6 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use seafoam_proto::Engine;
-use seafoam_proto::unstable::EngineExt;
 use tokio::sync::Mutex;
 use tokio::time::{Instant, timeout_at};
 

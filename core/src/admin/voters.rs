@@ -2,7 +2,7 @@
 
 use std::time::{Duration, Instant};
 
-use seafoam_proto::unstable::{EngineExt, VoterChange, VoterReport, VoterStatus};
+use seafoam_proto::unstable::{VoterChange, VoterReport, VoterStatus};
 use tokio::time::sleep;
 
 use super::answer::{Failure, Outcome, respond};

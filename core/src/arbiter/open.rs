@@ -7,7 +7,7 @@ use seafoam_stores::unstable::{Clients, Host, Readiness, StoreFactory};
 use super::in_process::InProcess;
 use super::{ArbiterAddress, ArbiterKind, Store};
 use crate::system::executor::{waiting_for_disk, waiting_for_names};
-use crate::{AllSettings, Error, Result, log};
+use crate::{Error, Result, Settings, log};
 
 pub(crate) fn clients() -> Clients {
     Clients::new(Host {
@@ -26,7 +26,7 @@ pub(crate) fn clients() -> Clients {
 /// # Errors
 /// `invalid_config`. The message has no credentials.
 pub fn open_store(
-    settings: &AllSettings,
+    settings: &Settings,
     factory: Option<StoreFactory>,
 ) -> Result<Option<Arc<dyn Store>>> {
     let Some(address) = &settings.arbiter else { return Ok(None) };
@@ -37,7 +37,7 @@ pub fn open_store(
     store.map(Some).map_err(|why| Error::invalid(format!("arbiter: {why}")))
 }
 
-fn built_in(settings: &AllSettings, address: &ArbiterAddress) -> Result<Arc<dyn Store>, String> {
+fn built_in(settings: &Settings, address: &ArbiterAddress) -> Result<Arc<dyn Store>, String> {
     let cluster = &settings.cluster_name;
     match address.kind() {
         ArbiterKind::InProcess => Ok(Arc::new(InProcess::of(cluster))),
@@ -53,6 +53,6 @@ fn built_in(settings: &AllSettings, address: &ArbiterAddress) -> Result<Arc<dyn 
 ///
 /// # Errors
 /// The reason why it could not, without credentials.
-pub async fn check_arbiter(settings: &AllSettings) -> Result<Readiness, String> {
+pub async fn check_arbiter(settings: &Settings) -> Result<Readiness, String> {
     clients().check(settings).await
 }

@@ -5,7 +5,7 @@ use std::sync::mpsc;
 use seafoam_stores::unstable::{DriverCommand, StoreFormat, StoreSurvey};
 
 use super::open::clients;
-use crate::AllSettings;
+use crate::Settings;
 use crate::cluster::prepared::Prepared;
 
 /// Makes a cluster reach PostgreSQL through a driver. The URL in `arbiter` then only names the schema, and the
@@ -28,7 +28,7 @@ pub fn with_driver(
 /// # Errors
 /// The reason, without credentials. The cluster keeps working, and another call continues.
 pub async fn convert_store(
-    settings: &AllSettings,
+    settings: &Settings,
     target: Option<StoreFormat>,
     force: bool,
     report: fn(usize),

@@ -14,8 +14,6 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
-use seafoam_proto::unstable::EngineExt;
-
 use crate::api::node::META_TAG;
 use crate::api::value::Arg;
 use crate::cluster::handle::Handle;
@@ -25,8 +23,8 @@ use crate::log::{ClusterLogger, LogLines};
 use crate::shared::pending::Pending;
 use crate::shared::waiters::Wanted;
 use crate::{
-    AllSettings, AllStats, Error, EventKinds, Joined, Node, NodeRank, NodeStatus, Receipt, Result,
-    Settings, Stats, Validity, Why,
+    Error, EventKinds, Joined, Node, NodeRank, NodeStatus, Receipt, Result, Settings, Stats,
+    Validity, Why,
 };
 
 /// This node's membership in a cluster.
@@ -784,19 +782,11 @@ impl Cluster {
         self.all_settings()?.get(key)
     }
 
-    /// Returns the current values of the configuration keys of version 0.1.0.
-    ///
-    /// # Errors
-    /// `closed`, `forked`.
-    pub fn settings(&self) -> Result<Settings> {
-        self.all_settings().map(|settings| settings.base)
-    }
-
     /// Returns the current value of every configuration key.
     ///
     /// # Errors
     /// `closed`, `forked`.
-    pub fn all_settings(&self) -> Result<AllSettings> {
+    pub fn all_settings(&self) -> Result<Settings> {
         self.shared.all_settings()
     }
 
@@ -819,18 +809,6 @@ impl Cluster {
     pub fn stats(&self) -> Result<Stats> {
         self.shared.check()?;
         Ok(self.shared.stats())
-    }
-
-    /// Returns [`stats`](Self::stats) together with the statistics that were added after version
-    /// 0.1.0, such as the number of claims.
-    ///
-    /// # Errors
-    /// `closed`, `forked`.
-    pub fn all_stats(&self) -> Result<AllStats> {
-        let base = self.stats()?;
-        let mut all = self.shared.engine.lock().all_stats();
-        all.base = base;
-        Ok(all)
     }
 }
 
@@ -896,12 +874,11 @@ pub fn now_millis() -> u64 {
 #[cfg(test)]
 mod tests {
     use super::LIVE_SETTERS;
-    use crate::api::config::ALL_CONFIG_KEYS;
+    use crate::api::config::CONFIG_KEYS;
 
     #[test]
     fn every_live_key_has_a_setter() {
-        let live: Vec<_> =
-            ALL_CONFIG_KEYS.iter().filter(|key| key.live).map(|key| key.name).collect();
+        let live: Vec<_> = CONFIG_KEYS.iter().filter(|key| key.live).map(|key| key.name).collect();
         let mut setters = LIVE_SETTERS.to_vec();
         setters.push("tags"); // `set_tags` takes a map and is not generated
         setters.sort_unstable();

@@ -15,7 +15,7 @@ use crate::events::{EventOptions, Events};
 use crate::log::{ClusterLogger, LogLines};
 use crate::shared::Outlets;
 use crate::shared::pending::Pending;
-use crate::{AllSettings, Config, EventKinds, Node, NodeStatus, Result};
+use crate::{Config, EventKinds, Node, NodeStatus, Result, Settings};
 
 /// A cluster that has not started yet, as [`Cluster::prepare`] returns it.
 ///
@@ -73,7 +73,7 @@ impl Prepared {
     pub fn with_store(self, store: impl Store) -> Self {
         let config = self.config.arbiter(ArbiterKind::Custom.word());
         let store: Arc<dyn Store> = Arc::new(store);
-        let factory = move |_: &AllSettings, _: &str| Ok(Arc::clone(&store));
+        let factory = move |_: &Settings, _: &str| Ok(Arc::clone(&store));
         Self { config, ..self }.with_store_factory(Arc::new(factory))
     }
 

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use seafoam_stores::unstable::StoreFactory;
 
-use crate::api::config::ALL_CONFIG_KEYS;
+use crate::api::config::CONFIG_KEYS;
 use crate::arbiter::Store;
 use crate::arbiter::open::open_store;
 use crate::cluster::Cluster;
@@ -17,7 +17,7 @@ use crate::shared::pending::{Pending, pending};
 use crate::shared::{Outlets, Shared};
 use crate::system::executor::{EngineThread, Tasks};
 use crate::system::fork::Home;
-use crate::{AllSettings, Config, Result, admin};
+use crate::{Config, Result, Settings, admin};
 
 /// The outlets of a cluster that has not started yet.
 pub(crate) struct Listeners {
@@ -65,22 +65,21 @@ pub(crate) fn start(
         return Pending::ready(Err(error));
     }
     let attempt = Attempt(Arc::clone(listeners));
-    let prepare = |mut settings: AllSettings| {
+    let prepare = |mut settings: Settings| {
         log.set_cluster(&settings.cluster_name);
         let origins = prepare_settings(config, &mut settings);
         let store = open_store(&settings, store)?;
         Ok((settings, origins, store, EngineThread::acquire()?))
     };
-    let (settings, origins, store, thread) =
-        match log.mark(|| config.resolve_all().and_then(prepare)) {
-            Ok(prepared) => prepared,
-            Err(error) => return Pending::ready(Err(error)),
-        };
+    let (settings, origins, store, thread) = match log.mark(|| config.resolve().and_then(prepare)) {
+        Ok(prepared) => prepared,
+        Err(error) => return Pending::ready(Err(error)),
+    };
     let (promise, pending) = pending();
     let engine_thread = thread.handle().clone();
     let stand_ins = StandIns::of(config, &settings);
     // Only the shared cluster of a process keeps its first values, for `check_shared`.
-    let keys = ALL_CONFIG_KEYS.iter().filter(|_| config.is_for_workers());
+    let keys = CONFIG_KEYS.iter().filter(|_| config.is_for_workers());
     let values = keys.filter_map(|key| Some((key.name, config.value(key.name).ok()?))).collect();
     engine_thread.spawn(log.mark_task(async move {
         let started = bring_up(settings, values, origins, store, thread, attempt).await;
@@ -100,7 +99,7 @@ fn start_stand_in(config: &Config) -> impl Future<Output = Result<(Arc<Shared>, 
 
 /// Binds the sockets and starts all tasks of a cluster. If this fails, nothing is left running.
 async fn bring_up(
-    settings: AllSettings,
+    settings: Settings,
     values: Values,
     origins: Origins,
     store: Option<Arc<dyn Store>>,

@@ -3,7 +3,6 @@
 use std::time::Duration;
 
 use seafoam_proto::secure::{Key, KeyId, KeyList};
-use seafoam_proto::unstable::EngineExt;
 use seafoam_proto::{Engine, Goal};
 
 use crate::cluster::Cluster;
@@ -117,7 +116,7 @@ impl Keyring {
     /// `key_required` if the file has no key; `closed`, `forked`. On failure, the keyring is
     /// unchanged.
     pub fn reload(&self) -> Result<Vec<KeyInfo>> {
-        let Some(path) = self.cluster.settings()?.keys_file else {
+        let Some(path) = self.cluster.all_settings()?.keys_file else {
             return Err(Error::invalid("keys_file is not set: there is no file to read again"));
         };
         let keys: KeyList = crate::runtime::read_keys(&path)?;

@@ -5,7 +5,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, OnceLock, Weak};
 use std::time::Duration;
 
-use seafoam_proto::unstable::{EngineExt, SubjectCall};
+use seafoam_proto::unstable::SubjectCall;
 use seafoam_proto::{Engine, Time};
 
 use crate::cluster::Cluster;

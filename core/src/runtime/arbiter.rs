@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use seafoam_proto::unstable::{EngineExt, StoreRequest, StoreResponse};
+use seafoam_proto::unstable::{StoreRequest, StoreResponse};
 use seafoam_stores::unstable::while_responding;
 use tokio::time::{Instant, timeout};
 

@@ -20,7 +20,7 @@ use std::time::Duration;
 use base64ct::{Base64Unpadded, Encoding};
 use seafoam_proto::claims::{ClaimWrite, Memory, StoredClaims};
 use seafoam_proto::hash::checksum;
-use seafoam_proto::unstable::{EngineExt, RegisterRow};
+use seafoam_proto::unstable::RegisterRow;
 use seafoam_proto::wire::{ClaimRow, RowId};
 
 use super::state::StateDir;

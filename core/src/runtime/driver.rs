@@ -13,7 +13,6 @@ use std::time::Duration;
 
 use seafoam_os::{Alarm, Datagrams, Inbox, NamedSocket, TIMER_DELAY, is_truncated};
 use seafoam_proto::election::{ListFile, TermFile};
-use seafoam_proto::unstable::EngineExt;
 use seafoam_proto::will::WillAction;
 use seafoam_proto::{Engine, StreamKind, Time, Transmit, WatchAction};
 use tokio::sync::futures::Notified;

@@ -2,7 +2,6 @@
 //! (docs/internals/protocol.md, "Exit marks").
 
 use seafoam_os::NamedSocket;
-use seafoam_proto::unstable::EngineExt;
 
 use crate::shared::Shared;
 

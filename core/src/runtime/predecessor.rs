@@ -5,7 +5,6 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
-use seafoam_proto::unstable::EngineExt;
 use tokio::time::{Instant, sleep};
 
 use super::ports::{exchange_with, is_own};

@@ -8,8 +8,6 @@ use std::net::{SocketAddr, TcpListener};
 use std::sync::Arc;
 use std::time::Duration;
 
-use seafoam_proto::unstable::EngineExt;
-
 use crate::log::logged;
 use crate::shared::Shared;
 use crate::{Config, Result, Settings};

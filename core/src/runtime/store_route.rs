@@ -4,13 +4,13 @@ use std::net::{IpAddr, Ipv6Addr};
 
 use super::resolve::Target;
 use super::seeds;
-use crate::AllSettings;
+use crate::Settings;
 use crate::system::address::Host;
 use crate::system::{container, host};
 
 /// Changes the arbiter's default for `listen_ip` to `::` on a host that has only IPv6. A host with both
 /// families keeps IPv4, which its running peers use.
-pub async fn choose_family(settings: &mut AllSettings) {
+pub async fn choose_family(settings: &mut Settings) {
     const FIX_THE_FAMILY: [&str; 3] = ["listen_ip", "advertise_address", "multicast_address"];
     if settings.listen_ip.is_loopback() || FIX_THE_FAMILY.iter().any(|key| settings.is_given(key)) {
         return;
@@ -29,7 +29,7 @@ pub async fn choose_family(settings: &mut AllSettings) {
 
 /// Returns the source address of the route to the store, if other machines can probably reach it. That
 /// excludes a store or a proxy on loopback, and one behind a bridge to containers.
-pub(super) async fn source(settings: &AllSettings, ipv4: bool) -> Option<IpAddr> {
+pub(super) async fn source(settings: &Settings, ipv4: bool) -> Option<IpAddr> {
     let servers = crate::arbiter::open::clients().servers(settings).into_iter();
     let servers: Vec<_> = servers.map(|(host, port)| Target { host, port }.text()).collect();
     let addresses = seeds::at_start(servers.iter().map(String::as_str), 1, ipv4, true).await;

@@ -13,11 +13,8 @@ macro_rules! counters {
         }
 
         impl Counters {
-            pub(crate) fn stats(&self) -> Stats {
-                Stats {
-                    $($field: self.$field.get(),)*
-                    ..Stats::default()
-                }
+            pub(crate) fn add_to(&self, stats: &mut Stats) {
+                $(stats.$field += self.$field.get();)*
             }
         }
     };

@@ -32,7 +32,7 @@ use std::sync::{Arc, OnceLock, Weak};
 use std::time::Duration;
 
 use seafoam_proto::secure::KeyList;
-use seafoam_proto::unstable::{EngineExt, FramePath, HoldKey};
+use seafoam_proto::unstable::{FramePath, HoldKey};
 use seafoam_proto::{Engine, LocalNode, Time};
 use tokio::sync::{Notify, Semaphore};
 
@@ -47,7 +47,7 @@ use crate::sync::{Mutex, RwLock};
 use crate::system::clock::Clock;
 use crate::system::executor::Tasks;
 use crate::system::fork::Home;
-use crate::{AllSettings, Error, EventKinds, Node, Receipt, Result, Stats, limits};
+use crate::{Error, EventKinds, Node, Receipt, Result, Settings, Stats, limits};
 use batching::Batching;
 use calls::{Call, Calls, Reply};
 use closing::Closing;
@@ -86,7 +86,7 @@ pub(crate) struct Shared {
     pub(crate) default_port: u16,
     pub(crate) engine: Mutex<Engine>,
     /// Without `keys` and `advertise_address`, see `settings.rs`.
-    pub(crate) settings: RwLock<AllSettings>,
+    pub(crate) settings: RwLock<Settings>,
     pub(crate) view: RwLock<View>,
     pub(crate) hub: Arc<Hub>,
     pub(crate) callbacks: Arc<Callbacks>,
@@ -136,7 +136,7 @@ impl Shared {
     /// `engine` was created from `settings` and `me` at [`Time::ZERO`], which is now.
     pub(crate) fn new(
         engine: Engine,
-        mut settings: AllSettings,
+        mut settings: Settings,
         me: LocalNode,
         default_port: u16,
         tasks: Tasks,
@@ -469,14 +469,12 @@ impl Shared {
         if self.outbox.is_open() {
             self.feed(|_, _| ()); // the engine counts the messages when it takes them
         }
-        let engine = self.engine.lock().stats();
-        let own = Stats {
-            events_lost: self.hub.lost(),
-            log_lines_lost: crate::log::lost(),
-            subscriptions: self.hub.count() as u64,
-            ..Stats::default()
-        };
-        engine.plus(&own).plus(&self.counters.stats())
+        let mut stats = self.engine.lock().stats();
+        stats.events_lost = self.hub.lost();
+        stats.log_lines_lost = crate::log::lost();
+        stats.subscriptions = self.hub.count() as u64;
+        self.counters.add_to(&mut stats);
+        stats
     }
 
     /// Returns what `ready` compares with its conditions.

@@ -5,7 +5,7 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
-use seafoam_proto::unstable::{EngineExt, name_wait, take_keeper_change};
+use seafoam_proto::unstable::{name_wait, take_keeper_change};
 use seafoam_proto::{Engine, GroupAction, Notice, Time, WorkNotice};
 
 use super::batching::DIRECT_WRITES;

@@ -11,11 +11,11 @@ use seafoam_proto::secure::KeyList;
 
 use super::Shared;
 use crate::api::rules::{check_meta, tags_text};
-use crate::{AllSettings, Result};
+use crate::{Result, Settings};
 
 impl Shared {
     /// Returns the current value of every configuration key.
-    pub(crate) fn all_settings(&self) -> Result<AllSettings> {
+    pub(crate) fn all_settings(&self) -> Result<Settings> {
         self.check()?;
         let mut settings = self.settings.read().clone();
         settings.keys = self.engine.lock().ring().list();
@@ -73,7 +73,7 @@ impl Shared {
     }
 
     /// Changes the settings and passes them to the engine. Nothing changes if `change` fails.
-    fn change_settings<T>(&self, change: impl FnOnce(&mut AllSettings) -> Result<T>) -> Result<T> {
+    fn change_settings<T>(&self, change: impl FnOnce(&mut Settings) -> Result<T>) -> Result<T> {
         self.with_engine(|engine, now| {
             let mut settings = self.settings.write();
             let mut changed = draft(&settings, engine);
@@ -100,7 +100,7 @@ impl Shared {
 
 /// Returns a copy of the settings that passes the checks of a configuration: an encrypted cluster
 /// has either `keys` or `keys_file`.
-fn draft(settings: &AllSettings, engine: &Engine) -> AllSettings {
+fn draft(settings: &Settings, engine: &Engine) -> Settings {
     let mut draft = settings.clone();
     if draft.keys_file.is_none() {
         draft.keys = engine.ring().list();

@@ -3,7 +3,7 @@
 
 use std::process::{Command, Output};
 
-use seafoam::{ALL_CONFIG_KEYS, Cluster, Config, flush_log};
+use seafoam::{CONFIG_KEYS, Cluster, Config, flush_log};
 
 use crate::net_support::free_ports;
 
@@ -12,7 +12,7 @@ const ROLE: &str = "ENVIRONMENT_TEST_ROLE";
 
 fn child(role: &str, variables: &[(&str, &str)]) -> Output {
     let mut command = Command::new(std::env::current_exe().unwrap());
-    for key in ALL_CONFIG_KEYS {
+    for key in CONFIG_KEYS {
         command.env_remove(key.environment);
     }
     command

@@ -79,7 +79,7 @@ fn nodes_fall_back_to_tcp_and_report_it() {
     let received = events(&first);
     second.broadcast(b"x").unwrap();
     wait_for(&received, "broadcast", |event| matches!(event, Event::Broadcast { .. }));
-    eventually("the report", || first.all_stats().unwrap().links_without_udp == 1);
+    eventually("the report", || first.stats().unwrap().links_without_udp == 1);
 }
 
 #[test]

@@ -14,8 +14,6 @@ pub struct Call {
     /// elsewhere.
     pub waits: bool,
     /// Deprecated: always true.
-    pub available: bool,
-    /// Deprecated: always true.
     pub callable: bool,
     /// One sentence that says what the call does.
     pub doc: &'static str,
@@ -28,7 +26,6 @@ macro_rules! calls {
             arguments: &[$((stringify!($argument), $shape)),*],
             returns: $returns,
             waits: calls!(@waits $how),
-            available: true,
             callable: true,
             doc: $doc,
         },)*]

@@ -32,11 +32,9 @@ pub(super) fn label(key: &ConfigKey, variable: &str) -> String {
 #[doc(hidden)]
 #[derive(Clone, Default)]
 pub struct Environment {
-    /// The variables that have another value in the copy, or `None` if the copy lacks them.
+    /// The variables that have another value in the copy, or `None` if the copy lacks them. A variable
+    /// that the copy lacks stays set, because a worker thread with an empty copy would otherwise lose its arbiter.
     differences: BTreeMap<String, Option<Zeroizing<String>>>,
-    /// Whether the values of the copy take precedence. A variable that the copy lacks stays set,
-    /// because a worker thread with an empty copy would otherwise lose its arbiter.
-    pub(super) prefers_copy: bool,
 }
 
 /// Prefixes of the variables that a node or its arbiter can read.
@@ -54,7 +52,7 @@ impl Environment {
             PREFIXES.iter().any(|prefix| without_bom.starts_with(prefix))
                 && std::env::var(name).ok().map(Zeroizing::new) != *text
         });
-        Self { differences, prefers_copy: true }
+        Self { differences }
     }
 
     /// Returns the variables that differ in the copy, with their values there.
@@ -64,15 +62,10 @@ impl Environment {
             .map(|(name, text)| (name.as_str(), text.as_deref().map(String::as_str)))
     }
 
-    /// Returns whether the values of the copy are in effect.
-    pub const fn prefers_copy(&self) -> bool {
-        self.prefers_copy
-    }
-
     /// Returns the value that is in effect.
     pub fn get(&self, name: &str) -> Option<OsString> {
         match self.differences.get(name) {
-            Some(Some(text)) if self.prefers_copy => Some(text.as_str().into()),
+            Some(Some(text)) => Some(text.as_str().into()),
             _ => std::env::var_os(name),
         }
     }

@@ -4,7 +4,7 @@ use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 use std::time::Duration;
 
 use super::arbiter::ArbiterKind;
-use super::config::{AllSettings, Settings};
+use super::config::Settings;
 use super::endpoint::Address;
 use super::error::{Error, ErrorCode, Result, invalid};
 use super::lighthouses::{LighthouseEntry, ValidityRule};
@@ -82,7 +82,7 @@ fn check_datagram_size(settings: &Settings) -> Result<()> {
 }
 
 /// Rejects settings with which something else than the arbiter could decide too.
-pub(super) fn check_arbiter(settings: &AllSettings) -> Result<()> {
+pub(super) fn check_arbiter(settings: &Settings) -> Result<()> {
     let Some(arbiter) = &settings.arbiter else { return Ok(()) };
     let other = if !settings.lighthouses.is_empty() {
         "lighthouses"
@@ -104,8 +104,22 @@ pub(super) fn check_arbiter(settings: &AllSettings) -> Result<()> {
     Err(invalid(format!("arbiter and {other} are both set: use one of them")))
 }
 
+/// Rejects a node that would join every other application on its network that has no settings either.
+pub(super) fn check_cluster_name(settings: &Settings) -> Result<()> {
+    let is_announced = settings.multicast_enabled && !settings.listen_ip.is_loopback();
+    let is_open = settings.insecure && !has_keys(settings);
+    if is_announced && is_open && !settings.is_given("cluster_name") {
+        return Err(invalid(
+            "cluster_name is not set and there is no key, so multicast merges unrelated \
+             applications on this network: choose a name for a new cluster, or set \
+             cluster_name = \"seafoam\" to stay in a running one",
+        ));
+    }
+    Ok(())
+}
+
 /// Overrides the network settings of a node without peers.
-pub(super) fn disconnect(settings: &mut AllSettings) -> Result<()> {
+pub(super) fn disconnect(settings: &mut Settings) -> Result<()> {
     if settings.arbiter.is_none() {
         let text = "peers_enabled = false needs an arbiter, or each replica would decide alone: set arbiter \
                     (SEAFOAM_ARBITER) to the URL of a PostgreSQL database, or to kubernetes";

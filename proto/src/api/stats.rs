@@ -1,15 +1,13 @@
 //! Counters and gauges of a cluster.
 
 macro_rules! stats {
-    (
-        $($field:ident: $kind:ident, $doc:literal;)*
-        [later] $($later:ident: $later_kind:ident, $later_doc:literal;)*
-    ) => {
-        /// Snapshot of the counters and gauges of version 0.1.0. [`AllStats`] also has the later ones.
+    ($($field:ident: $kind:ident, $doc:literal;)*) => {
+        /// Snapshot of the counters and gauges of a node.
         ///
         /// A counter starts at 0 when the cluster starts, and only rises. A gauge is a current
         /// value.
         #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+        #[non_exhaustive]
         pub struct Stats {
             $(#[doc = $doc] pub $field: u64,)*
         }
@@ -29,31 +27,6 @@ macro_rules! stats {
             #[must_use]
             pub fn plus(&self, other: &Self) -> Self {
                 Self { $($field: self.$field.saturating_add(other.$field),)* }
-            }
-        }
-
-        /// Snapshot of all counters and gauges. Unlike [`Stats`], it can gain fields.
-        #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
-        #[non_exhaustive]
-        pub struct AllStats {
-            /// The counters and gauges of version 0.1.0.
-            pub base: Stats,
-            $(#[doc = $later_doc] pub $later: u64,)*
-        }
-
-        impl AllStats {
-            /// Name, kind and description of each value. It begins with [`Stats::ROWS`].
-            pub const ROWS: &'static [(&'static str, &'static str, &'static str)] = &[
-                $((stringify!($field), stringify!($kind), $doc),)*
-                $((stringify!($later), stringify!($later_kind), $later_doc),)*
-            ];
-
-            /// Returns the values, in the order of [`AllStats::ROWS`].
-            #[must_use]
-            pub fn values(&self) -> Vec<u64> {
-                let mut values = self.base.values();
-                values.extend([$(self.$later,)*]);
-                values
             }
         }
     };
@@ -77,7 +50,6 @@ stats! {
     dropped_sessions_full: counter, "Packets dropped because the table of sessions was full.";
     dropped_oversized: counter, "Packets or frames dropped because they exceed their size limit.";
     dropped_rate_limited: counter, "Requests ignored because of a rate limit.";
-    dropped_inbound: counter, "Deprecated: always 0. The engine has no inbound queue.";
     challenges_sent: counter, "Challenges sent in response to packets of unknown sessions.";
     challenges_answered: counter, "Challenges of other nodes to which this node responded.";
     streams_opened: counter, "TCP exchanges that this node started.";
@@ -148,8 +120,6 @@ stats! {
     will_deposited: gauge, "1 while another member on this host keeps the last will of this node, otherwise 0.";
     wills_executed: counter, "Last wills that this node sent, because a process on its host had ended.";
     wills_refused: counter, "Last wills ignored: malformed, not authentic, or too many.";
-    // Applications construct and destructure `Stats`, so new rows belong below this marker.
-    [later]
     claims: gauge, "Claims that this node stores. With an arbiter, an estimate of the claims that it stores.";
     claims_limit: gauge, "Number of stored claims from which this node rejects new ones.";
     arbiter_requests: counter, "Requests of this node to the arbiter.";

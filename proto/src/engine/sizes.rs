@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use super::Engine;
 use crate::api::fill::{Fill, FilledTable};
-use crate::api::stats::AllStats;
+use crate::api::stats::Stats;
 use crate::coordination::Coordination;
 use crate::coordination::arbiter::Arbiter;
 use crate::limits;
@@ -49,15 +49,19 @@ fn stored_claims(coordination: &Coordination) -> usize {
 }
 
 impl Engine {
-    /// Returns [`stats`](Self::stats) and the later gauges.
+    /// Returns the counters and gauges of the engine. Those of the runtime are 0.
     #[must_use]
-    pub(crate) fn all_stats(&self) -> AllStats {
+    pub fn stats(&self) -> Stats {
         let arbiter = self.coordination.arbiter.as_deref();
         let (arbiter_requests, arbiter_failures) = arbiter.map_or((0, 0), |arbiter| arbiter.counts);
         let faults = self.link_faults();
         let without_udp = faults.iter().filter(|(_, fault)| !fault.is_severe()).count();
-        AllStats {
-            base: self.stats(),
+        let wills = self.coordination.wills.as_ref();
+        Stats {
+            messages_waiting: self.messaging.unicast.waiting() as u64,
+            broadcast_queue: self.messaging.broadcasts.queue.len() as u64,
+            group_members_stuck: self.messaging.groups.stuck().count() as u64,
+            will_deposited: wills.is_some_and(|wills| wills.own.has_custodian()).into(),
             links_broken: (faults.len() - without_udp) as u64,
             links_without_udp: without_udp as u64,
             claims: stored_claims(&self.coordination) as u64,
@@ -66,11 +70,12 @@ impl Engine {
             arbiter_requests,
             arbiter_failures,
             arbiter_failing: arbiter.is_some_and(Arbiter::is_failing).into(),
+            ..self.membership.stats()
         }
     }
 
     /// Returns the tables that the application fills.
-    pub(crate) fn fills(&self) -> Vec<Fill> {
+    pub fn fills(&self) -> Vec<Fill> {
         self.iter_fills().collect()
     }
 
@@ -166,7 +171,7 @@ impl Engine {
     }
 
     /// Returns the members that are ALIVE although the link to them has a fault, each with the worst one.
-    pub(crate) fn link_faults(&self) -> Vec<(Arc<str>, LinkFault)> {
+    pub fn link_faults(&self) -> Vec<(Arc<str>, LinkFault)> {
         let members = &self.membership.ctx.members;
         let blocked =
             self.membership.tunnels.blocked().filter_map(|address| members.by_address(address));

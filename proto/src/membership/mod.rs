@@ -65,7 +65,7 @@ mod why;
 
 use std::time::Duration;
 
-use crate::api::config::{AllSettings, Settings};
+use crate::api::config::Settings;
 use crate::api::node::with_meta;
 use crate::context::{Context, LocalNode};
 use crate::hash;
@@ -261,7 +261,7 @@ impl Membership {
     }
 
     /// Applies the settings that the released type `Settings` lacks. Call it before any input.
-    pub(crate) const fn use_later_settings(&mut self, settings: &AllSettings) {
+    pub(crate) const fn use_later_settings(&mut self, settings: &Settings) {
         self.tunnels.is_udp_off = !settings.udp;
         self.own_name.waits = settings.wait_for_name;
     }

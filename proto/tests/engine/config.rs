@@ -1,14 +1,14 @@
 //! The configuration table: each key by itself, and the rules between keys.
 
 use seafoam_proto::api::value::{Accepts, is_node_name, split_host};
-use seafoam_proto::{ALL_CONFIG_KEYS, Config, ConfigKey, ErrorCode};
+use seafoam_proto::{CONFIG_KEYS, Config, ConfigKey, ErrorCode};
 
 fn config() -> Config {
     Config::new().without_env()
 }
 
 fn key_named(name: &str) -> &'static ConfigKey {
-    ALL_CONFIG_KEYS.iter().find(|key| key.name == name).unwrap()
+    CONFIG_KEYS.iter().find(|key| key.name == name).unwrap()
 }
 
 fn assert_accepted(key: &ConfigKey, value: &str) {
@@ -23,8 +23,8 @@ fn refused(key: &ConfigKey, value: &str) -> String {
 
 #[test]
 fn every_default_is_accepted_and_returned() {
-    let settings = config().resolve_all().unwrap();
-    for key in ALL_CONFIG_KEYS {
+    let settings = config().resolve().unwrap();
+    for key in CONFIG_KEYS {
         assert!(
             config().set(key.name, key.default).is_ok() || key.default.is_empty(),
             "{}",
@@ -37,10 +37,10 @@ fn every_default_is_accepted_and_returned() {
 
 #[test]
 fn every_key_is_documented_and_unique() {
-    for (index, key) in ALL_CONFIG_KEYS.iter().enumerate() {
+    for (index, key) in CONFIG_KEYS.iter().enumerate() {
         assert!(key.doc.ends_with('.') && key.doc.len() > 10, "{}: {:?}", key.name, key.doc);
         assert!(key.environment.starts_with("SEAFOAM_"), "{}", key.environment);
-        let later = ALL_CONFIG_KEYS.iter().skip(index + 1);
+        let later = CONFIG_KEYS.iter().skip(index + 1);
         let twice =
             |other: &ConfigKey| other.name == key.name || other.environment == key.environment;
         assert!(!later.clone().any(twice), "{} exists twice", key.name);
@@ -49,7 +49,7 @@ fn every_key_is_documented_and_unique() {
 
 #[test]
 fn numbers_outside_their_range_are_rejected() {
-    for key in ALL_CONFIG_KEYS {
+    for key in CONFIG_KEYS {
         let Accepts::Range(low, high) = key.accepts else { continue };
         for value in [low, high] {
             assert_accepted(key, &value.to_string());
@@ -70,7 +70,7 @@ fn numbers_outside_their_range_are_rejected() {
 
 #[test]
 fn quotes_and_white_space_around_a_value_are_ignored() {
-    for key in ALL_CONFIG_KEYS.iter().filter(|key| !key.default.is_empty()) {
+    for key in CONFIG_KEYS.iter().filter(|key| !key.default.is_empty()) {
         for value in [format!(" {}\r\n", key.default), format!("\"{}\"", key.default)] {
             assert_accepted(key, &value);
         }
@@ -137,19 +137,6 @@ fn the_error_names_the_largest_broadcast_with_keys() {
 }
 
 #[test]
-fn only_all_settings_has_the_keys_that_are_newer_than_the_release() {
-    let settings = config().wait_for_name(true).resolve_all().unwrap();
-    assert!(settings.wait_for_name);
-    assert_eq!(settings.get("wait_for_name").unwrap(), "true");
-    let error = settings.base.get("wait_for_name").unwrap_err();
-    assert!(error.message().contains("`Config::resolve_all`"), "{error}");
-    #[allow(deprecated)]
-    for key in seafoam_proto::CONFIG_KEYS {
-        assert_eq!(settings.base.get(key.name).unwrap(), settings.get(key.name).unwrap());
-    }
-}
-
-#[test]
 fn a_port_is_one_number_or_a_bounded_range() {
     let text = |value| config().listen_port(value).resolve().unwrap().get("listen_port").unwrap();
     assert_eq!(text("9999-10030"), "9999-10030");
@@ -182,14 +169,14 @@ fn an_advertised_port_is_rejected_with_a_port_range() {
 
 #[test]
 fn words_are_case_insensitive_and_errors_list_the_choices() {
-    for key in ALL_CONFIG_KEYS {
+    for key in CONFIG_KEYS {
         let Accepts::OneOf(words) = key.accepts else { continue };
         for word in words {
             assert_accepted(key, &word.to_uppercase());
         }
         assert!(refused(key, "neither").ends_with(&format!("one of {}", words.join(", "))));
     }
-    for key in ALL_CONFIG_KEYS.iter().filter(|key| key.accepts == Accepts::Bool) {
+    for key in CONFIG_KEYS.iter().filter(|key| key.accepts == Accepts::Bool) {
         for word in ["true", "FALSE", "1", "0", "yes", "no", "on", "off"] {
             assert_accepted(key, word);
         }

@@ -3,7 +3,7 @@
 use crate::groups::{accept, chat_at, chat_with, deliver, frame, open_chat};
 use crate::support::{Bench, member, millis};
 use seafoam_proto::GroupFrameKind::{Ack, Keys, Message, Want};
-use seafoam_proto::unstable::{EngineExt, SubjectCall, SubjectMessage};
+use seafoam_proto::unstable::{SubjectCall, SubjectMessage};
 use seafoam_proto::wire::{self};
 use seafoam_proto::{GroupAction, GroupFrame, GroupFrameKind, Transmit};
 

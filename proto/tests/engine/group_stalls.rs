@@ -5,7 +5,6 @@ use std::net::SocketAddr;
 use crate::groups::{accept, chat_with, deliver, frame, ids, open_chat};
 use crate::support::{Bench, PEER, decode, millis, peer_id, seconds};
 use seafoam_proto::GroupFrameKind::{Ack, Full};
-use seafoam_proto::unstable::EngineExt;
 use seafoam_proto::wire::{MemberRecord, Message, Record, Status};
 use seafoam_proto::{GroupAction, GroupFrameKind};
 

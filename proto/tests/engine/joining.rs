@@ -1,6 +1,5 @@
 //! Joining: seeds, added nodes and announcements.
 
-use seafoam_proto::unstable::EngineExt;
 use seafoam_proto::wire::{Identity, MemberRecord, Message, Record, Status};
 use seafoam_proto::{Config, Engine, LocalNode, NodeStatus, StreamFailure, Time, Transmit};
 

@@ -1,7 +1,6 @@
 //! Watch connections: which ones a node accepts, and what it does when one ends.
 
 use crate::support::{Bench, decode, member_at, millis, own_identity, seconds, stream};
-use seafoam_proto::unstable::EngineExt;
 use seafoam_proto::wire::{Identity, MemberRecord, Message, Record, Status};
 use seafoam_proto::{NodeStatus, WatchAction, WatchEnd, hash};
 

@@ -7,10 +7,9 @@ use std::sync::Arc;
 use seafoam_proto::Engine;
 use seafoam_proto::Time;
 use seafoam_proto::hash::owners;
-use seafoam_proto::unstable::EngineExt;
 use seafoam_proto::{
-    AllSettings, Error, ErrorCode, GroupEvent, Label, Lease, Node, NodeStatus, Result, Settings,
-    Stats, Validity, Why, WorkReport,
+    Error, ErrorCode, GroupEvent, Label, Lease, Node, NodeStatus, Result, Settings, Stats,
+    Validity, Why, WorkReport,
 };
 
 use super::Cluster;
@@ -276,27 +275,11 @@ impl Cluster {
         Ok(self.engine(node)?.stats())
     }
 
-    /// Returns [`stats`](Self::stats) together with the later statistics.
-    ///
-    /// # Errors
-    /// `unknown_node`, `closed`.
-    pub fn all_stats(&self, node: &str) -> Result<seafoam_proto::AllStats> {
-        Ok(self.engine(node)?.all_stats())
-    }
-
-    /// Returns the settings of `node` that version 0.1.0 has.
-    ///
-    /// # Errors
-    /// The same as those of [`all_settings`](Self::all_settings).
-    pub fn settings(&self, node: &str) -> Result<&Settings> {
-        self.all_settings(node).map(|settings| &settings.base)
-    }
-
     /// Returns all settings of `node`.
     ///
     /// # Errors
     /// `unknown_node`.
-    pub fn all_settings(&self, node: &str) -> Result<&AllSettings> {
+    pub fn all_settings(&self, node: &str) -> Result<&Settings> {
         let number = self.number(node)?;
         let process = self.processes.get(number);
         process.map(|process| &process.settings).ok_or_else(|| self.not_running(node))

@@ -18,8 +18,7 @@ use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 use std::time::Duration;
 
-use seafoam_proto::unstable::EngineExt;
-use seafoam_proto::{AllSettings, Config, Error, ErrorCode, Event, EventKinds, NodeStatus, Result};
+use seafoam_proto::{Config, Error, ErrorCode, Event, EventKinds, NodeStatus, Result, Settings};
 use seafoam_proto::{LogLevel, Notice, Time};
 
 pub use calls::Ticket;
@@ -52,7 +51,7 @@ const LAST_EVENTS: usize = 12;
 /// A node name, with the settings and the state of the process that runs under it.
 struct Process {
     name: Arc<str>,
-    settings: AllSettings,
+    settings: Settings,
     /// Time and reason of the end of the process.
     ended: Option<(Time, &'static str)>,
     /// Time at which a leaving process ends, even if not enough members have acknowledged it.

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use seafoam_proto::{AllSettings, Config, Error, ErrorCode, Result};
+use seafoam_proto::{Config, Error, ErrorCode, Result, Settings};
 
 use crate::world::World;
 
@@ -179,7 +179,7 @@ pub(super) fn check_name(name: &str) -> Result<()> {
 ///
 /// # Errors
 /// `invalid_config`.
-pub(super) fn settings(config: &Config, lighthouses: &[String]) -> Result<AllSettings> {
+pub(super) fn settings(config: &Config, lighthouses: &[String]) -> Result<Settings> {
     let mut sealed = false;
     for key in config.given() {
         if let Some((_, why)) = DECIDED.iter().find(|(decided, _)| *decided == key) {
@@ -194,5 +194,5 @@ pub(super) fn settings(config: &Config, lighthouses: &[String]) -> Result<AllSet
     if !lighthouses.is_empty() {
         config = config.lighthouses(lighthouses.to_vec());
     }
-    config.resolve_all()
+    config.resolve()
 }

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use seafoam_proto::Result;
-use seafoam_proto::unstable::{EngineExt, SubjectCall, SubjectMessage};
+use seafoam_proto::unstable::{SubjectCall, SubjectMessage};
 
 use super::Cluster;
 use super::calls::Ticket;

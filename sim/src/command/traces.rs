@@ -12,7 +12,6 @@ use seafoam_proto::Config;
 use seafoam_proto::Goal;
 use seafoam_proto::api::task::LockOptions;
 use seafoam_proto::secure::{Key, KeyList, Seeded};
-use seafoam_proto::unstable::EngineExt;
 use seafoam_sim::matrix::{self, Cell};
 use seafoam_sim::trace::{RECORDED_OUTPUTS, Recording, record};
 use seafoam_sim::{World, parallel};

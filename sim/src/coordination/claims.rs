@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use seafoam_proto::Time;
 use seafoam_proto::claims::{ClaimWrite, Memory, StoredClaims};
-use seafoam_proto::unstable::{EngineExt, RegisterRow};
+use seafoam_proto::unstable::RegisterRow;
 use seafoam_proto::wire::{ClaimKey, ClaimRow, RowId};
 
 use crate::host::Arrival;

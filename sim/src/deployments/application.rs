@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 use std::time::Duration;
 
-use seafoam_proto::unstable::{EngineExt, HoldKey, WorkState};
+use seafoam_proto::unstable::{HoldKey, WorkState};
 use seafoam_proto::{GroupEvent, Time};
 
 use super::checkers::{Report, Work};

@@ -3,7 +3,6 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use seafoam_proto::unstable::EngineExt;
 use seafoam_proto::{GroupEvent, Time, limits};
 
 use super::checkers::{Check, Verdict};

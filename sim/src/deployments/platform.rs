@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, VecDeque};
 use std::net::SocketAddr;
 use std::time::Duration;
 
-use seafoam_proto::unstable::{EngineExt, HoldKey};
+use seafoam_proto::unstable::HoldKey;
 use seafoam_proto::{Config, GroupEvent, Notice, Time};
 
 use super::application::Application;
@@ -339,8 +339,7 @@ impl Platform {
             self.claims.exits_unseen(node);
         }
         self.claims.exited(node);
-        let lacks_store =
-            self.world.engine(node).is_some_and(|it| it.all_stats().arbiter_failing > 0);
+        let lacks_store = self.world.engine(node).is_some_and(|it| it.stats().arbiter_failing > 0);
         let has_old_list = self.pods.get(&node).is_some_and(|pod| pod.list != self.list);
         let mut voters = self.pods.iter().filter(|(_, pod)| pod.role == Role::Voter);
         let lacks_voters = self.has_voters() && !voters.any(|(voter, _)| self.world.runs(*voter));

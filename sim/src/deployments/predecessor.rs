@@ -4,7 +4,6 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use seafoam_proto::Time;
-use seafoam_proto::unstable::EngineExt;
 
 use super::dns::Dns;
 use crate::world::{FIRST_PAUSE, World};

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use seafoam_proto::Time;
 use seafoam_proto::api::task::{Overlap, TaskOptions};
-use seafoam_proto::unstable::{EngineExt, Finding, Grant, RunId, RunStatus};
+use seafoam_proto::unstable::{Finding, Grant, RunId, RunStatus};
 
 use super::checkers::{Check, Claims, Verdict, Work};
 use super::drawn::Control;

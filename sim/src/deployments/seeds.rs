@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use seafoam_proto::Time;
-use seafoam_proto::unstable::{EngineExt, SeedEvidence};
+use seafoam_proto::unstable::SeedEvidence;
 
 use super::dns::Dns;
 use crate::run::LONGEST_PAUSE;

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use seafoam_proto::unstable::{EngineExt, ListedCopies, MapReply};
+use seafoam_proto::unstable::{ListedCopies, MapReply};
 use seafoam_proto::{Result, Time};
 
 use super::history::{self, Call};

@@ -22,7 +22,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use seafoam_proto::api::map::{MapChanges, MapEventKind, MapOptions};
-use seafoam_proto::unstable::{EngineExt, MapCall, MapId, MapReply};
+use seafoam_proto::unstable::{MapCall, MapId, MapReply};
 use seafoam_proto::{Result, Time};
 
 use crate::deployments::platform::{Platform, Role};

@@ -3,7 +3,6 @@
 use std::time::Duration;
 
 use seafoam_proto::Time;
-use seafoam_proto::unstable::EngineExt;
 
 use super::cell::{Decider, Ending, Kind};
 use super::handle::{GRACE, NAME};

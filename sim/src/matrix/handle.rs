@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use seafoam_proto::api::task::{LockOptions, TaskOptions};
-use seafoam_proto::unstable::{EngineExt, HoldKey, RunId, RunStatus, WorkState};
+use seafoam_proto::unstable::{HoldKey, RunId, RunStatus, WorkState};
 use seafoam_proto::{Error, GroupEvent, Time};
 
 use super::cell::{Kind, Setup};

@@ -4,7 +4,6 @@ use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
 
 use seafoam_proto::Config;
-use seafoam_proto::unstable::EngineExt;
 
 use super::cell::{Cell, Control, Decider, Ending, Setup};
 use super::judge::{Judge, Rule};

@@ -1,6 +1,5 @@
 //! Clusters whose members know each other from the start.
 
-use seafoam_proto::unstable::EngineExt;
 use seafoam_proto::wire::MemberRecord;
 
 use crate::world::World;

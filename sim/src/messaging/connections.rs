@@ -4,7 +4,6 @@ use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 use std::time::Duration;
 
-use seafoam_proto::unstable::EngineExt;
 use seafoam_proto::{
     GroupAction, GroupFlow, GroupFrame, GroupFrameHead, GroupFrameKind, GroupRun, Notice,
     StreamFailure, Time, limits,

@@ -2,7 +2,6 @@
 
 use std::time::Duration;
 
-use seafoam_proto::unstable::EngineExt;
 use seafoam_proto::{Config, Time, ValidityState};
 use seafoam_sim::World;
 

@@ -9,7 +9,6 @@ use std::time::Duration;
 
 use crate::steps::Steps;
 use crate::support::{millis, seconds};
-use seafoam_proto::unstable::EngineExt;
 use seafoam_proto::{Event, Time, limits};
 use seafoam_sim::World;
 
@@ -116,7 +115,7 @@ impl Checked {
     /// Ends a process as `close` does. Without an earlier leave, that is a crash.
     pub fn close(&mut self, node: usize) {
         let deadline = self.world.now + limits::FAREWELL;
-        while self.world.command(node, EngineExt::finish_leave).unwrap()
+        while self.world.command(node, seafoam_proto::Engine::finish_leave).unwrap()
             && self.world.now < deadline
         {
             self.run(millis(5));

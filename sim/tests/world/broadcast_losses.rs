@@ -7,7 +7,6 @@ use std::time::Duration;
 use crate::broadcast_checker::{Checked, Verdict};
 use crate::steps::Steps;
 use crate::support::{millis, plain, seconds};
-use seafoam_proto::unstable::EngineExt;
 use seafoam_proto::{Notice, Time};
 use seafoam_sim::{Age, Delay, Random, World, parallel};
 

@@ -6,7 +6,6 @@ use crate::arbiter::leave;
 use crate::steps::Steps;
 use crate::support::{listing, millis, seconds, started, wait_for_leader};
 use crate::task_calls::{Call, timed};
-use seafoam_proto::unstable::EngineExt;
 use seafoam_proto::{Config, ErrorCode, LogLevel, Result, limits};
 use seafoam_sim::cluster::Ticket;
 use seafoam_sim::swarm_claims::{self, Keepers};

@@ -4,7 +4,6 @@ use std::time::Duration;
 
 use crate::steps::Steps;
 use crate::support::{deaths, in_some_phase, millis, plain, seconds, split, status_events, whole};
-use seafoam_proto::unstable::EngineExt;
 use seafoam_proto::{Event, NodeStatus, TcpProbeResult};
 use seafoam_sim::{Delay, World};
 

@@ -1,6 +1,6 @@
 //! Voters whose disks are full, or hang.
 
-use seafoam_proto::unstable::{EngineExt, VoteState};
+use seafoam_proto::unstable::VoteState;
 use seafoam_sim::World;
 
 use crate::steps::Steps;

@@ -8,7 +8,6 @@ use std::time::Duration;
 
 use crate::steps::Steps;
 use crate::support::{listing, millis, name_of, seconds, started, with_disks};
-use seafoam_proto::unstable::EngineExt;
 use seafoam_proto::{Config, ErrorCode, GroupEvent, Time};
 use seafoam_sim::World;
 use seafoam_sim::swarm_work::{self, JOBS, Workers};

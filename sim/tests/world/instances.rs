@@ -7,7 +7,7 @@ use crate::steps::Steps;
 use crate::support::{
     cluster, millis, name_of, plain, plain_or_encrypted, seconds, started, whole,
 };
-use seafoam_proto::unstable::{EngineExt, name_wait};
+use seafoam_proto::unstable::name_wait;
 use seafoam_proto::{Config, ErrorCode, Event, NodeStatus, Notice};
 use seafoam_sim::World;
 

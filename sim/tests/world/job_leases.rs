@@ -6,7 +6,6 @@ use std::time::Duration;
 
 use crate::steps::Steps;
 use crate::support::{has_leader, listing, millis, seconds};
-use seafoam_proto::unstable::EngineExt;
 use seafoam_proto::{Config, Notice, limits};
 use seafoam_sim::{Happening, World};
 

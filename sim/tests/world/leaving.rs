@@ -4,7 +4,7 @@
 use std::time::Duration;
 
 use seafoam_proto::api::task::{LockOptions, TaskOptions};
-use seafoam_proto::unstable::{EngineExt, HoldKey, RunStatus, WorkState};
+use seafoam_proto::unstable::{HoldKey, RunStatus, WorkState};
 use seafoam_proto::{NodeStatus, Notice};
 use seafoam_sim::{Happening, World};
 

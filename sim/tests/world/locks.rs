@@ -3,7 +3,7 @@
 
 use seafoam_proto::ErrorCode;
 use seafoam_proto::api::task::{LockRecord, TaskOptions};
-use seafoam_proto::unstable::{EngineExt, Finding, RunStatus};
+use seafoam_proto::unstable::{Finding, RunStatus};
 use seafoam_sim::World;
 
 use crate::steps::Steps;

@@ -6,7 +6,6 @@ use std::sync::Arc;
 use crate::groups::{chat, join};
 use crate::steps::Steps;
 use crate::support::{millis, plain, seconds};
-use seafoam_proto::unstable::EngineExt;
 use seafoam_proto::{EventKind, GroupEvent};
 use seafoam_sim::{Random, World};
 

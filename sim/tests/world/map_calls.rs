@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use seafoam_proto::api::map::{MapChanges, MapEntry, MapInfo, MapOptions};
-use seafoam_proto::unstable::{EngineExt, MapCall, MapId, MapOperation, MapReply};
+use seafoam_proto::unstable::{MapCall, MapId, MapOperation, MapReply};
 use seafoam_proto::{Config, Result};
 use seafoam_sim::World;
 

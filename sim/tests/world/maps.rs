@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use seafoam_proto::ErrorCode;
 use seafoam_proto::api::map::{MapEventKind, MapOptions};
-use seafoam_proto::unstable::{EngineExt, MapOperation, MapReply};
+use seafoam_proto::unstable::{MapOperation, MapReply};
 
 use crate::map_calls::{INCREMENT, Shared, expiring, set};
 use crate::steps::Steps;
@@ -118,7 +118,7 @@ fn only_a_cache_keeps_the_entries_that_are_in_use() {
             map.get(1, if key == "b" { "b" } else { "a" });
         }
         assert_eq!(map.scan(0).unwrap().keys().collect::<Vec<_>>(), kept);
-        assert_eq!(map.world.command(0, |engine, _| engine.all_stats().map_evictions), Some(3));
+        assert_eq!(map.world.command(0, |engine, _| engine.stats().map_evictions), Some(3));
     }
 }
 

@@ -4,7 +4,7 @@ use crate::steps::Steps;
 use crate::support::{listing, millis, name_of, seconds, started, with_disks};
 use seafoam_proto::api::lighthouses::LighthouseEntry;
 use seafoam_proto::secure::{Key, KeyList, Seeded};
-use seafoam_proto::unstable::{EngineExt, VoterChange};
+use seafoam_proto::unstable::VoterChange;
 use seafoam_proto::{Config, ErrorCode, Result, limits};
 use seafoam_sim::World;
 

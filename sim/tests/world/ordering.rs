@@ -1,6 +1,5 @@
 //! The order in which members learn of a node's broadcasts and of its leave.
 
-use seafoam_proto::unstable::EngineExt;
 use seafoam_proto::{Event, NodeStatus};
 use seafoam_sim::World;
 

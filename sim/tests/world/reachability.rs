@@ -5,7 +5,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use seafoam_proto::unstable::{EngineExt, LinkFault, SubjectCall, SubjectMessage};
+use seafoam_proto::unstable::{LinkFault, SubjectCall, SubjectMessage};
 use seafoam_proto::{Config, Engine, Event, GroupEvent, NodeStatus, Notice, Result, Time};
 use seafoam_sim::{Network, World};
 
@@ -294,7 +294,7 @@ fn a_node_that_receives_no_udp_reports_it() {
     for is_closed in [true, false] {
         world.network.close_udp(NEAR, is_closed);
         world.run(seconds(4));
-        let stats = world.engine(NEAR).expect("it runs").all_stats();
+        let stats = world.engine(NEAR).expect("it runs").stats();
         assert_eq!((stats.links_without_udp > 0, stats.links_broken), (is_closed, 0));
     }
 }

@@ -4,7 +4,6 @@
 
 use std::time::Duration;
 
-use seafoam_proto::unstable::EngineExt;
 use seafoam_proto::{ErrorCode, GroupEvent, Notice, limits};
 
 use crate::steps::Steps;

@@ -4,7 +4,6 @@
 
 use std::time::Duration;
 
-use seafoam_proto::unstable::EngineExt;
 use seafoam_proto::{Engine, Event, EventKind, LogLevel, NodeStatus, Notice, Result, Time};
 use seafoam_sim::{Happened, Happening, Seen, World};
 

@@ -3,7 +3,7 @@
 use std::ops::Range;
 
 use seafoam_proto::api::task::LockOptions;
-use seafoam_proto::unstable::{EngineExt, RunStatus};
+use seafoam_proto::unstable::RunStatus;
 use seafoam_proto::{ErrorCode, Result, Time};
 use seafoam_sim::{Delay, World};
 
@@ -239,7 +239,7 @@ fn a_failure_counts_until_the_node_finds_that_the_store_works() {
         }
         // The withdrawal of a lock is retried for an hour.
         world.run(seconds(if reads_work && !is_claim { 3610 } else { 30 }));
-        let requests = |world: &World| world.engine(node).unwrap().all_stats().arbiter_requests;
+        let requests = |world: &World| world.engine(node).unwrap().stats().arbiter_requests;
         let before = requests(world);
         assert!(!world.run_until(seconds(60), |world| !has_trouble(world, node)));
         let most = if reads_work && is_claim { 122 } else { 12 };

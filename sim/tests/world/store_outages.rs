@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use seafoam_proto::api::map::MapOptions;
 use seafoam_proto::api::task::TaskOptions;
-use seafoam_proto::unstable::{EngineExt, HoldKey, RunStatus, WorkState};
+use seafoam_proto::unstable::{HoldKey, RunStatus, WorkState};
 use seafoam_proto::{Config, Result};
 use seafoam_sim::World;
 

@@ -5,7 +5,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use seafoam_proto::unstable::{EngineExt, SubjectCall, SubjectMessage};
+use seafoam_proto::unstable::{SubjectCall, SubjectMessage};
 use seafoam_proto::{GroupEvent, Notice, limits};
 use seafoam_sim::{Delay, Random, World};
 

@@ -4,7 +4,7 @@
 
 use std::time::Duration;
 
-use seafoam_proto::unstable::{EngineExt, SubjectCall, SubjectMessage};
+use seafoam_proto::unstable::{SubjectCall, SubjectMessage};
 use seafoam_proto::{ErrorCode, GroupEvent, Notice, limits};
 use seafoam_sim::World;
 

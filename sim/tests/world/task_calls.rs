@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use seafoam_proto::api::task::{LockOptions, TaskOptions};
-use seafoam_proto::unstable::{EngineExt, Finding, RunId, RunStatus};
+use seafoam_proto::unstable::{Finding, RunId, RunStatus};
 use seafoam_proto::{Config, Result};
 use seafoam_sim::World;
 

@@ -2,7 +2,7 @@
 // Safety tests: never retried.
 
 use seafoam_proto::api::task::{Overlap, TaskOptions};
-use seafoam_proto::unstable::{EngineExt, Finding, RunStatus};
+use seafoam_proto::unstable::{Finding, RunStatus};
 use seafoam_proto::{ErrorCode, Result, Time};
 use seafoam_sim::World;
 

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use seafoam_proto::Time;
 use seafoam_proto::api::task::TaskOptions;
-use seafoam_proto::unstable::{EngineExt, RunStatus};
+use seafoam_proto::unstable::RunStatus;
 use seafoam_sim::{Delay, World};
 
 use crate::steps::Steps;

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use seafoam_proto::About;
 use seafoam_proto::api::task::{LockOptions, TaskOptions};
-use seafoam_proto::unstable::{EngineExt, RunId};
+use seafoam_proto::unstable::RunId;
 use seafoam_proto::wire::{MemberRecord, Message, Record, Status};
 
 use crate::packets::{SPEAKERS, encode, home, speaker};

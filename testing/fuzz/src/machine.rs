@@ -4,7 +4,7 @@
 use std::rc::Rc;
 use std::time::Duration;
 
-use seafoam_proto::unstable::{EngineExt, LockSockets};
+use seafoam_proto::unstable::LockSockets;
 use seafoam_proto::wire::{MemberRecord, Message, Record, Status};
 use seafoam_proto::{Config, Time};
 

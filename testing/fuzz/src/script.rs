@@ -3,7 +3,6 @@
 
 use std::time::Duration;
 
-use seafoam_proto::unstable::EngineExt;
 use seafoam_proto::{Config, NodeStatus};
 use seafoam_proto::{StreamFailure, TcpProbeResult, Time};
 

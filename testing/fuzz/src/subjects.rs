@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use seafoam_proto::unstable::{EngineExt, SubjectCall, SubjectMessage};
+use seafoam_proto::unstable::{SubjectCall, SubjectMessage};
 
 use crate::packets;
 use crate::source::Source;

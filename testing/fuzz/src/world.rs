@@ -6,12 +6,12 @@ use std::net::SocketAddr;
 use std::time::Duration;
 
 use seafoam_proto::election::{ListFile, StoredTerm, TermFile};
-use seafoam_proto::unstable::{EngineExt, configure_engine};
+use seafoam_proto::unstable::configure_engine;
 use seafoam_proto::wire::{Carrier, Message, Packet};
-use seafoam_proto::{AllSettings, Config, GroupAction, GroupRun, Node};
 use seafoam_proto::{
     Change, Engine, LocalNode, Notice, StreamFailure, TcpProbeResult, Time, Transmit,
 };
+use seafoam_proto::{Config, GroupAction, GroupRun, Node, Settings};
 
 use crate::packets::{self, ME, Overheard, SPEAKERS};
 use crate::tag;
@@ -29,8 +29,8 @@ pub fn own_address() -> SocketAddr {
     SocketAddr::from(([127, 0, 0, 1], 1000))
 }
 
-fn resolved(config: &Config) -> AllSettings {
-    match config.resolve_all() {
+fn resolved(config: &Config) -> Settings {
+    match config.resolve() {
         Ok(settings) => settings,
         Err(error) => panic!("{error}"),
     }

@@ -13,7 +13,7 @@ use std::sync::Arc;
 use std::task::Poll;
 use std::time::Duration;
 
-use seafoam_proto::unstable::{EngineExt, HoldKey};
+use seafoam_proto::unstable::HoldKey;
 
 use crate::cluster::Cluster;
 use crate::shared::Shared;

@@ -3,8 +3,6 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use seafoam_proto::unstable::EngineExt;
-
 use super::{CloseOnDrop, Run, Runner, Source, while_held};
 use crate::cluster::Cluster;
 use crate::shared::pending::{Pending, pending};

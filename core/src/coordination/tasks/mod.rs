@@ -22,7 +22,6 @@ use crate::{Error, Result, TaskOptions, TaskRecord};
 pub use lock::{Lock, TryLock};
 use runner::Source;
 pub use runner::{Run, Runner};
-use seafoam_proto::unstable::EngineExt;
 use supervisor::Supervisor;
 
 /// Closes a runner when a future is dropped or its function panics.

@@ -4,7 +4,7 @@ use std::io;
 use std::sync::Arc;
 
 use seafoam_os::NamedSocket;
-use seafoam_proto::unstable::{EngineExt, LockHost};
+use seafoam_proto::unstable::LockHost;
 use seafoam_proto::{Engine, Time};
 
 use crate::runtime::state::{StateDir, Stored};

@@ -12,7 +12,7 @@ use std::task::Poll;
 use std::time::Duration;
 
 use seafoam_os::NamedSocket;
-use seafoam_proto::unstable::{EngineExt, LockSockets};
+use seafoam_proto::unstable::LockSockets;
 
 use super::state::StateDir;
 use crate::log::{LogLimiter, logged};

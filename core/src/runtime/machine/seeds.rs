@@ -7,7 +7,6 @@ use std::sync::Arc;
 use crate::runtime::resolve::Target;
 use crate::shared::Shared;
 use crate::system::host::is_elsewhere;
-use seafoam_proto::unstable::EngineExt;
 
 impl Shared {
     /// Announces a seed or an added node. Until a name has resolved, this node does not begin to use the

@@ -24,7 +24,7 @@ use crate::runtime::channel::Channel;
 use crate::shared::Shared;
 use crate::sync::Mutex;
 use seafoam_proto::secure::{Key, KeyId, StreamError};
-use seafoam_proto::unstable::{EngineExt, LocalEnd};
+use seafoam_proto::unstable::LocalEnd;
 
 /// The first bytes of a shared connection. No greeting and no sequence of frames begins with them.
 pub(crate) const MAGIC: [u8; 4] = *b"SFC2";

@@ -14,8 +14,8 @@ use crate::limits;
 use crate::shared::Shared;
 use crate::shared::buffers::{BUFFER_BYTES, Lent, Pool};
 use crate::shared::room::Share;
+use seafoam_proto::unstable::FramePath;
 use seafoam_proto::unstable::pair_limits::BLOCKED_BYTES;
-use seafoam_proto::unstable::{EngineExt, FramePath};
 use seafoam_proto::{Engine, GroupFlow, GroupFrame, GroupFrameHead, GroupRun, Time};
 
 /// Interval of [`Inflow::tick`].

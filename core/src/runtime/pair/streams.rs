@@ -12,7 +12,7 @@ use super::segment::{Hello, Segment, violation};
 use crate::limits;
 use crate::shared::buffers::Pool;
 use crate::shared::connections::{Connect, Mailbox};
-use seafoam_proto::unstable::{EngineExt, FramePath, Route};
+use seafoam_proto::unstable::{FramePath, Route};
 use seafoam_proto::{Engine, SortedMap, StreamFailure};
 
 pub(super) struct Streams<'a> {

@@ -14,7 +14,6 @@ use std::time::Duration;
 
 use seafoam_os::descriptor_limit;
 use seafoam_proto::SortedMap;
-use seafoam_proto::unstable::EngineExt;
 use seafoam_proto::unstable::pair_limits::{TUNNEL_QUEUE_BYTES, TUNNELS};
 use tokio::time::{Instant, sleep, timeout};
 

@@ -23,7 +23,6 @@ use crate::shared::room::Share;
 use incoming::{Incoming, LARGE_BYTES};
 use outgoing::Outgoing;
 use seafoam_proto::secure::{Greeting, StreamSealer};
-use seafoam_proto::unstable::EngineExt;
 use seafoam_proto::{Engine, GroupFlow, GroupFrame, GroupFrameHead, GroupRun, StreamFailure, Time};
 
 /// Idle time after which the kernel probes a connection. The probes keep the state of firewalls

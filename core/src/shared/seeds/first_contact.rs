@@ -11,7 +11,7 @@ use std::time::Duration;
 use super::{Finding, SeedAddress};
 use crate::log::{flush_log, logged};
 use crate::shared::Shared;
-use seafoam_proto::unstable::{EngineExt, SeedEvidence};
+use seafoam_proto::unstable::SeedEvidence;
 
 /// Maximum time that a call waits until the logger has the warning about a lost message. A
 /// short-lived sender may exit immediately afterwards.
@@ -95,7 +95,7 @@ impl Shared {
             let was_in_doubt = state.is_in_doubt.swap(false, Ordering::AcqRel);
             // With seeds, `set_unreached_seeds` has told the engine that the search is over.
             if was_in_doubt && evidence.is_empty() {
-                self.feed(EngineExt::end_arbiter_search);
+                self.feed(seafoam_proto::Engine::end_arbiter_search);
             }
         }
         // A message to a group without members is lost, even though the node has joined since.

@@ -24,7 +24,7 @@ mod url;
 use std::sync::{Arc, mpsc};
 use std::time::Duration;
 
-use seafoam_proto::api::config::AllSettings;
+use seafoam_proto::api::config::Settings;
 use seafoam_proto::unstable::{Access, StoreResponse};
 use tokio::time::Instant;
 
@@ -60,7 +60,7 @@ impl Clients {
     pub fn with_driver(self, is_borrowing: bool) -> (StoreFactory, mpsc::Receiver<DriverCommand>) {
         let (commands, receiver) = mpsc::channel();
         let driver = Arc::new(Driver::new(commands, is_borrowing));
-        let open = move |settings: &AllSettings, url: &str| -> Result<Arc<dyn Store>, String> {
+        let open = move |settings: &Settings, url: &str| -> Result<Arc<dyn Store>, String> {
             let mut store = Postgres::new(settings, url)?;
             store.records.pool.connector.driver = Some(Arc::clone(&driver));
             Ok(Arc::new(store))
@@ -70,7 +70,7 @@ impl Clients {
 }
 
 impl Postgres {
-    pub(super) fn new(settings: &AllSettings, url: &str) -> Result<Self, String> {
+    pub(super) fn new(settings: &Settings, url: &str) -> Result<Self, String> {
         let records = Records::new(settings, url)?;
         Ok(Self { records, rows: Rows::default(), stalled: StalledSessions::default() })
     }

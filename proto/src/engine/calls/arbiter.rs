@@ -11,27 +11,28 @@ use crate::time::Time;
 impl Engine {
     /// Lets a store decide who leads and who wins a claim. The driver calls this once, before any other
     /// input, and only without lighthouses.
-    pub(crate) fn use_arbiter(&mut self, now: Time) {
+    pub fn use_arbiter(&mut self, now: Time) {
         self.coordination.use_arbiter(&mut self.membership.ctx, now);
     }
 
-    pub(crate) const fn has_arbiter(&self) -> bool {
+    /// Returns whether an arbiter decides.
+    pub const fn has_arbiter(&self) -> bool {
         self.coordination.arbiter.is_some()
     }
 
     /// Returns whether [`poll_store`](Self::poll_store) has an output.
     #[must_use]
-    pub(crate) fn has_store_request(&self) -> bool {
+    pub fn has_store_request(&self) -> bool {
         self.coordination.arbiter.as_deref().is_some_and(Arbiter::has_request)
     }
 
     /// Returns the next request to the store. Several are in flight, one for each purpose.
-    pub(crate) fn poll_store(&mut self) -> Option<StoreRequest> {
+    pub fn poll_store(&mut self) -> Option<StoreRequest> {
         self.coordination.arbiter.as_mut()?.poll_request()
     }
 
     /// Handles the result of a request.
-    pub(crate) fn handle_store(&mut self, now: Time, token: u64, response: StoreResponse) {
+    pub fn handle_store(&mut self, now: Time, token: u64, response: StoreResponse) {
         if let Some(arbiter) = &mut self.coordination.arbiter {
             arbiter.on_response(&mut self.membership.ctx, now, token, response);
             self.coordination.update_arbiter(&mut self.membership, now);
@@ -42,7 +43,7 @@ impl Engine {
     }
 
     /// Notes whether the server is known to be up, although a request has just failed.
-    pub(crate) fn set_store_up(&mut self, now: Time, is_up: bool) {
+    pub fn set_store_up(&mut self, now: Time, is_up: bool) {
         if let Some(arbiter) = &mut self.coordination.arbiter {
             arbiter.up_since = is_up.then_some(arbiter.up_since.unwrap_or(now));
         }
@@ -50,7 +51,7 @@ impl Engine {
 
     /// Returns whether the driver should keep its idle connection to the store.
     #[must_use]
-    pub(crate) fn keeps_store_connection(&self) -> bool {
+    pub fn keeps_store_connection(&self) -> bool {
         self.coordination.arbiter.as_deref().is_some_and(Arbiter::keeps_connection)
             || self.coordination.tasks.holds_any()
             || self.maps.as_ref().is_some_and(|maps| maps.has_primary())
@@ -58,7 +59,7 @@ impl Engine {
 
     /// Returns whether the driver should check that a new connection leads to the same store as its open ones.
     #[must_use]
-    pub(crate) fn store_may_have_moved(&self, now: Time) -> bool {
+    pub fn store_may_have_moved(&self, now: Time) -> bool {
         self.coordination
             .arbiter
             .as_ref()
@@ -67,12 +68,12 @@ impl Engine {
 
     /// Returns what is wrong with the arbiter, if anything.
     #[must_use]
-    pub(crate) fn arbiter_trouble(&self) -> Option<ArbiterTrouble> {
+    pub fn arbiter_trouble(&self) -> Option<ArbiterTrouble> {
         self.coordination.arbiter.as_ref()?.trouble(&self.membership.ctx)
     }
 
     /// Returns the addresses that the arbiter offers as seeds, or why they are unknown.
-    pub(crate) fn listed_members(&self) -> std::result::Result<Vec<SocketAddr>, String> {
+    pub fn listed_members(&self) -> std::result::Result<Vec<SocketAddr>, String> {
         self.coordination
             .arbiter
             .as_ref()

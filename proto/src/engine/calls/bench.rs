@@ -15,12 +15,12 @@ impl Engine {
     }
 
     /// Returns the entry that another engine with the same clocks would create for this node.
-    pub(crate) fn bench_entry(&self, now: Time) -> TableEntry {
+    pub fn bench_entry(&self, now: Time) -> TableEntry {
         TableEntry::new(&self.bench_record(), now, self.membership.ctx.wall_millis(now))
     }
 
     /// Like [`bench_fill`](Self::bench_fill), with entries that other engines have too.
-    pub(crate) fn bench_fill_shared(&mut self, entries: impl Iterator<Item = TableEntry>) {
+    pub fn bench_fill_shared(&mut self, entries: impl Iterator<Item = TableEntry>) {
         self.membership.fill(entries);
     }
 

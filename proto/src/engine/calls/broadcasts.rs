@@ -35,12 +35,12 @@ impl Engine {
 
     /// Returns whether the application has sent a message to a group or to all members since the
     /// last call. The driver warns if it has not reached a seed.
-    pub(crate) fn take_has_sent(&mut self) -> bool {
+    pub fn take_has_sent(&mut self) -> bool {
         std::mem::take(&mut self.messaging.has_sent)
     }
 
     /// Returns whether the application has ever sent a message that reaches only the known members.
-    pub(crate) const fn has_sent_to_group(&self) -> bool {
+    pub const fn has_sent_to_group(&self) -> bool {
         self.messaging.has_sent_to_group
     }
 }

@@ -8,7 +8,7 @@ impl Engine {
     /// Frees what the call with this ticket counts against a limit. Its outcome may still be reported.
     ///
     /// An undecided claim is withdrawn. Messages are delivered, and a subscription, a write to a map or a key rotation continues.
-    pub(crate) fn cancel_call(&mut self, now: Time, ticket: u64) {
+    pub fn cancel_call(&mut self, now: Time, ticket: u64) {
         if let Some(maps) = &mut self.maps {
             maps.cancel_waits(now, ticket);
         }

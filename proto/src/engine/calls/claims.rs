@@ -50,12 +50,12 @@ impl Engine {
 
     /// Takes the registers that the disk holds, right before [`restore_claims`](Self::restore_claims). A later
     /// row replaces an earlier one with the same key.
-    pub(crate) fn restore_registers(&mut self, now: Time, rows: &[RegisterRow]) {
+    pub fn restore_registers(&mut self, now: Time, rows: &[RegisterRow]) {
         self.coordination.claims.table_mut().restore_registers(now, rows);
     }
 
     /// Returns the registers that belong to the last result of [`poll_claim_write`](Self::poll_claim_write).
-    pub(crate) fn take_register_write(&mut self) -> Vec<RegisterRow> {
+    pub fn take_register_write(&mut self) -> Vec<RegisterRow> {
         self.coordination.claims.table_mut().take_register_write()
     }
 

@@ -10,26 +10,29 @@ use crate::time::Time;
 use crate::wire::Message;
 
 impl Engine {
-    pub(crate) fn is_overloaded(&self, now: Time) -> bool {
+    /// Returns whether this process has recently run too late to judge other members.
+    pub fn is_overloaded(&self, now: Time) -> bool {
         self.membership.ctx.is_overloaded(now)
     }
 
     /// Lets datagrams travel over TCP. The driver must then call [`poll_tunneled`](Self::poll_tunneled) after
     /// [`poll_transmit`](Self::poll_transmit).
-    pub(crate) const fn enable_tunnels(&mut self) {
+    pub const fn enable_tunnels(&mut self) {
         self.membership.tunnels.is_enabled = true;
     }
 
     /// Returns the next packet for the tunnel to an address. It is not encrypted yet.
-    pub(crate) fn poll_tunneled(&mut self) -> Option<(SocketAddr, Vec<u8>)> {
+    pub fn poll_tunneled(&mut self) -> Option<(SocketAddr, Vec<u8>)> {
         self.membership.tunnels.poll_tunneled()
     }
 
-    pub(crate) fn poll_exit_mark(&mut self) -> Option<ExitMark> {
+    /// Returns the next mark that the driver must look for.
+    pub fn poll_exit_mark(&mut self) -> Option<ExitMark> {
         self.membership.poll_exit_mark()
     }
 
-    pub(crate) fn handle_exit_mark(&mut self, now: Time, mark: ExitMark, exists: bool) {
+    /// Handles whether a mark exists. The driver reports nothing if the kernel has returned an error.
+    pub fn handle_exit_mark(&mut self, now: Time, mark: ExitMark, exists: bool) {
         self.with_layers(|membership, layers| {
             membership.handle_exit_mark(layers, now, mark, exists);
         });
@@ -74,7 +77,8 @@ impl Engine {
         self.with_layers(|membership, layers| membership.handle_datagram(layers, now, from, bytes));
     }
 
-    pub(crate) fn handle_tunneled(&mut self, now: Time, from: SocketAddr, packet: &[u8]) {
+    /// Handles a packet from the tunnel with the node at `from`. With keys, the driver has authenticated it.
+    pub fn handle_tunneled(&mut self, now: Time, from: SocketAddr, packet: &[u8]) {
         self.with_layers(|membership, layers| {
             membership.handle_tunneled(layers, now, from, packet);
         });
@@ -123,7 +127,8 @@ impl Engine {
         self.with_layers(|membership, layers| membership.handle_watch_end(layers, now, token, end));
     }
 
-    pub(crate) fn enable_exit_marks(&mut self) -> ExitMark {
+    /// Returns the mark of this node. The driver takes it before the first packet, and keeps it until after the last one.
+    pub fn enable_exit_marks(&mut self) -> ExitMark {
         self.membership.enable_exit_marks()
     }
 }

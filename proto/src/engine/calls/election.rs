@@ -31,14 +31,14 @@ impl Engine {
 
     /// Returns why this node must not decide with its voter list now, if there is a reason.
     #[must_use]
-    pub(crate) fn list_conflict(&self) -> Option<Arc<str>> {
+    pub fn list_conflict(&self) -> Option<Arc<str>> {
         self.coordination.claims.list_conflict().cloned()
     }
 
     /// Returns the voters as this node sees them, or `None` if there is no election. It is up to date
     /// after [`survey_voters`](Self::survey_voters).
     #[must_use]
-    pub(crate) fn voter_report(&self, now: Time) -> Option<VoterReport> {
+    pub fn voter_report(&self, now: Time) -> Option<VoterReport> {
         Some(self.coordination.election.as_ref()?.report(
             &self.membership.ctx,
             now,
@@ -47,7 +47,7 @@ impl Engine {
     }
 
     /// Asks the voters for their state, and the other members for their list if it is not known.
-    pub(crate) fn survey_voters(&mut self, now: Time) {
+    pub fn survey_voters(&mut self, now: Time) {
         if let Some(election) = &mut self.coordination.election {
             election.survey(&mut self.membership.ctx, now);
         }
@@ -55,7 +55,7 @@ impl Engine {
 
     /// Returns whether responses to [`survey_voters`](Self::survey_voters) can still be expected.
     #[must_use]
-    pub(crate) fn awaits_voters(&self) -> bool {
+    pub fn awaits_voters(&self) -> bool {
         self.coordination
             .election
             .as_ref()
@@ -64,7 +64,7 @@ impl Engine {
 
     /// Tells the other members that any process on this host may take the place of this voter when it
     /// has ended, and makes this node find out the same about the other voters.
-    pub(crate) fn share_voter_port(&mut self, now: Time) {
+    pub fn share_voter_port(&mut self, now: Time) {
         if let Some(election) = &mut self.coordination.election {
             election.share_port(&mut self.membership.ctx, now);
         }
@@ -73,7 +73,7 @@ impl Engine {
     /// Returns whether the running voter with this name has called
     /// [`share_voter_port`](Self::share_voter_port), or `None` if that is not known.
     #[must_use]
-    pub(crate) fn shares_voter_port(&self, name: &str) -> Option<bool> {
+    pub fn shares_voter_port(&self, name: &str) -> Option<bool> {
         self.coordination.election.as_ref()?.peers().shares_port(&self.membership.ctx, name)
     }
 
@@ -154,11 +154,13 @@ impl Engine {
         self.coordination.set_wants_leadership(&mut self.membership, now, wants);
     }
 
-    pub(crate) fn request_voter_change(&mut self, now: Time, change: &VoterChange) -> Result<u64> {
+    /// Asks the leader to change the voters. Returns the token for [`take_voter_progress`](Self::take_voter_progress).
+    pub fn request_voter_change(&mut self, now: Time, change: &VoterChange) -> Result<u64> {
         self.coordination.request_voter_change(&mut self.membership, now, change)
     }
 
-    pub(crate) fn take_voter_progress(&mut self, token: u64) -> Result<Option<VoterProgress>> {
+    /// Takes the leader's response to a change of the voters, if it has arrived.
+    pub fn take_voter_progress(&mut self, token: u64) -> Result<Option<VoterProgress>> {
         self.coordination.take_voter_progress(token)
     }
 }

@@ -82,7 +82,8 @@ impl Engine {
         self.membership.keys()
     }
 
-    pub(crate) fn key_mismatch(&self, now: Time, name: &str) -> Option<String> {
+    /// Names both keys if a member encrypts with another key than this node.
+    pub fn key_mismatch(&self, now: Time, name: &str) -> Option<String> {
         self.membership.key_mismatch(now, name)
     }
 

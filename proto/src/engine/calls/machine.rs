@@ -27,7 +27,7 @@ impl Engine {
 
     /// Sets why it is not known yet whether all seeds are on this machine. Meanwhile, this node does not
     /// begin to use the lock.
-    pub(crate) fn set_lock_doubt(&mut self, now: Time, doubt: Option<Arc<str>>) {
+    pub fn set_lock_doubt(&mut self, now: Time, doubt: Option<Arc<str>>) {
         if let Some(machine) = &mut self.coordination.machine {
             machine.set_doubt(doubt);
             self.coordination.update_machine(&mut self.membership, now);
@@ -35,19 +35,19 @@ impl Engine {
     }
 
     /// Stops using the lock of this machine, because `seed` is on another one.
-    pub(crate) fn rule_out_lock(&mut self, now: Time, seed: &str) {
+    pub fn rule_out_lock(&mut self, now: Time, seed: &str) {
         self.coordination.rule_out_lock(&mut self.membership, now, seed);
     }
 
     /// Makes this node store each term before it uses it. `stored` is the term on the disk, or 0.
-    pub(crate) fn restore_lock_term(&mut self, stored: u64) {
+    pub fn restore_lock_term(&mut self, stored: u64) {
         if let Some(machine) = &mut self.coordination.machine {
             machine.use_disk(stored);
         }
     }
 
     /// Handles the result of [`LockHost::store_term`](crate::unstable::LockHost::store_term).
-    pub(crate) fn handle_lock_term(&mut self, now: Time, term: u64, is_written: bool) {
+    pub fn handle_lock_term(&mut self, now: Time, term: u64, is_written: bool) {
         if let Some(machine) = &mut self.coordination.machine {
             machine.on_term_written(now, term, is_written);
             self.coordination.update_machine(&mut self.membership, now);

@@ -12,7 +12,7 @@ use crate::time::Time;
 
 impl Engine {
     /// Opens a map until this node leaves. `machine` is equal for processes that fail together.
-    pub(crate) fn open_map(
+    pub fn open_map(
         &mut self,
         now: Time,
         name: &str,
@@ -38,18 +38,19 @@ impl Engine {
     }
 
     /// Keeps this node from creating its open maps, and from becoming their backup.
-    pub(crate) fn only_observe_maps(&mut self, now: Time) {
+    pub fn only_observe_maps(&mut self, now: Time) {
         self.hands_over_maps(now, LeaveStage::Retiring);
     }
 
-    pub(crate) fn serve_map_as_cache(&mut self, map: MapId, has_terminal: bool) {
+    /// Marks a map as one that an adapter uses as its cache.
+    pub fn serve_map_as_cache(&mut self, map: MapId, has_terminal: bool) {
         if let Some(maps) = &mut self.maps {
             maps.mark_cache(map, has_terminal);
         }
     }
 
     /// Starts a call, whose result [`poll_map_result`](Self::poll_map_result) returns.
-    pub(crate) fn map_call(
+    pub fn map_call(
         &mut self,
         now: Time,
         map: MapId,
@@ -65,35 +66,33 @@ impl Engine {
         )
     }
 
-    pub(crate) fn poll_map_result(&mut self) -> Option<(u64, Result<MapReply>)> {
+    /// Returns the next result of a call of a map, with its ticket.
+    pub fn poll_map_result(&mut self) -> Option<(u64, Result<MapReply>)> {
         self.maps.as_mut()?.out.results.pop_front()
     }
 
-    pub(crate) fn peek_map(&self, now: Time, map: MapId, key: &str) -> Result<Option<MapEntry>> {
+    /// Returns an entry from this node's copy of a map.
+    pub fn peek_map(&self, now: Time, map: MapId, key: &str) -> Result<Option<MapEntry>> {
         self.maps.as_ref().ok_or_else(has_left)?.local_entry(now, map, key)
     }
 
     /// Returns the first local entries with a prefix whose keys are above `after`.
-    pub(crate) fn list_map(
-        &self,
-        now: Time,
-        map: MapId,
-        prefix: &str,
-        after: &str,
-    ) -> Result<MapPage> {
+    pub fn list_map(&self, now: Time, map: MapId, prefix: &str, after: &str) -> Result<MapPage> {
         self.maps.as_ref().ok_or_else(has_left)?.local_page(now, map, prefix, after)
     }
 
-    pub(crate) fn listed_copies(&self, map: MapId) -> Option<ListedCopies> {
+    /// Returns the members that the record of a map lists as its copies.
+    pub fn listed_copies(&self, map: MapId) -> Option<ListedCopies> {
         self.maps.as_ref()?.copies_of(map)
     }
 
-    pub(crate) fn map_infos(&self, now: Time) -> Vec<MapInfo> {
+    /// Describes each map that this node has opened.
+    pub fn map_infos(&self, now: Time) -> Vec<MapInfo> {
         self.maps.as_ref().map(|maps| maps.infos(&self.membership.ctx, now)).unwrap_or_default()
     }
 
     /// Lets the maps act. Call this after any inputs, and only then take the outputs.
-    pub(crate) fn advance_maps(&mut self, now: Time) {
+    pub fn advance_maps(&mut self, now: Time) {
         if let Self { membership, messaging, coordination, maps: Some(maps), .. } = self {
             maps.advance(&mut membership.ctx, &mut messaging.groups, coordination, now);
         }

@@ -12,7 +12,8 @@ use crate::membership::local_node::Others;
 use crate::time::Time;
 
 impl Engine {
-    pub(crate) fn end_arbiter_search(&mut self, now: Time) {
+    /// Ends the search of a node whose only seeds are the members that the arbiter lists.
+    pub fn end_arbiter_search(&mut self, now: Time) {
         self.with_layers(|membership, layers| membership.end_arbiter_search(layers, now));
     }
 
@@ -25,13 +26,14 @@ impl Engine {
         self.membership.contact_seed(&mut self.coordination, now, addresses)
     }
 
-    pub(crate) fn set_unreached_seeds(&mut self, now: Time, reason: Option<Arc<str>>) {
+    /// Sets why this node has reached none of its seeds, or clears the reason.
+    pub fn set_unreached_seeds(&mut self, now: Time, reason: Option<Arc<str>>) {
         self.with_layers(|membership, layers| membership.set_unreached_seeds(layers, now, reason));
     }
 
     /// Returns why this node cannot know yet whether other members exist.
     #[must_use]
-    pub(crate) fn unreached_seeds(&self) -> Option<&str> {
+    pub fn unreached_seeds(&self) -> Option<&str> {
         self.membership.unreached_seeds().map(AsRef::as_ref)
     }
 
@@ -121,11 +123,13 @@ impl Engine {
         self.membership.move_to(now, address);
     }
 
-    pub(crate) fn set_name_doubt(&mut self, now: Time, reason: Option<Arc<str>>) {
+    /// Sets why another process may have this node's name. Until `None`, the node does not vote, lead or decide claims.
+    pub fn set_name_doubt(&mut self, now: Time, reason: Option<Arc<str>>) {
         self.with_layers(|membership, layers| membership.set_name_doubt(layers, now, reason));
     }
 
-    pub(crate) fn is_namesake_at(&self, address: SocketAddr) -> bool {
+    /// Returns whether the last response from this address came from another process with this name.
+    pub fn is_namesake_at(&self, address: SocketAddr) -> bool {
         self.membership.is_namesake_at(address)
     }
 

@@ -10,12 +10,7 @@ use crate::time::Time;
 
 impl Engine {
     /// Runs a call about the subjects or the presence entries of a group.
-    pub(crate) fn subject_call(
-        &mut self,
-        now: Time,
-        group: u64,
-        call: SubjectCall<'_>,
-    ) -> Result<()> {
+    pub fn subject_call(&mut self, now: Time, group: u64, call: SubjectCall<'_>) -> Result<()> {
         self.messaging.has_sent |= matches!(call, SubjectCall::Request { .. });
         let result =
             self.with_group(now, GroupId(group), |group, io| group.router().call(io, call));
@@ -24,7 +19,7 @@ impl Engine {
 
     /// Sends a message to the subscribers of its subject. With a ticket, the outcome is reported as for
     /// [`send_to_group_within`](Self::send_to_group_within).
-    pub(crate) fn send_to_subject(
+    pub fn send_to_subject(
         &mut self,
         now: Time,
         group: u64,

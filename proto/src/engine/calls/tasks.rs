@@ -17,7 +17,7 @@ impl Engine {
     ///
     /// # Errors
     /// `invalid_config`; `busy` if too many calls are open; `closed` if this node leaves.
-    pub(crate) fn begin_task(
+    pub fn begin_task(
         &mut self,
         now: Time,
         name: &str,
@@ -28,18 +28,13 @@ impl Engine {
     }
 
     /// Starts a call for a lock, as [`begin_task`](Self::begin_task) does for a task.
-    pub(crate) fn begin_lock(
-        &mut self,
-        now: Time,
-        name: &str,
-        options: LockOptions,
-    ) -> Result<RunId> {
+    pub fn begin_lock(&mut self, now: Time, name: &str, options: LockOptions) -> Result<RunId> {
         self.with_tasks(now, |tasks, io| tasks.begin_lock(io, name, options, None))
     }
 
     /// Starts a call that waits for a lock, for at most `wait` if that is given. With zero, it makes one attempt
     /// within the timeout of `options`.
-    pub(crate) fn begin_waiting_lock(
+    pub fn begin_waiting_lock(
         &mut self,
         now: Time,
         name: &str,
@@ -50,25 +45,28 @@ impl Engine {
         self.with_tasks(now, |tasks, io| tasks.begin_lock(io, name, options, Some(wait)))
     }
 
-    pub(crate) fn run_status(&mut self, now: Time, id: RunId) -> RunStatus {
+    /// Returns the state of a call of a task or lock.
+    pub fn run_status(&mut self, now: Time, id: RunId) -> RunStatus {
         self.with_tasks(now, |tasks, io| tasks.status(io, id))
     }
 
     /// Returns whether a run or lock has excluded all others until now, even if a shutdown has told it to stop.
-    pub(crate) fn is_run_exclusive(&mut self, now: Time, id: RunId) -> bool {
+    pub fn is_run_exclusive(&mut self, now: Time, id: RunId) -> bool {
         self.with_tasks(now, |tasks, io| tasks.is_exclusive(io, id))
     }
 
-    pub(crate) fn has_recorded_miss(&self, id: RunId) -> bool {
+    /// Returns whether a call of a task has stored its occurrence as missed.
+    pub fn has_recorded_miss(&self, id: RunId) -> bool {
         self.coordination.tasks.has_recorded_miss(id)
     }
 
     /// Returns for how long a run or lock is held without a renewal.
-    pub(crate) fn run_remaining(&self, now: Time, id: RunId) -> Duration {
+    pub fn run_remaining(&self, now: Time, id: RunId) -> Duration {
         self.coordination.tasks.held_until(id).since(now)
     }
 
-    pub(crate) fn extend_lock(
+    /// Changes for how long a lock is held at least and at most.
+    pub fn extend_lock(
         &mut self,
         now: Time,
         id: RunId,
@@ -79,31 +77,32 @@ impl Engine {
     }
 
     /// Returns a call whose status has changed.
-    pub(crate) fn poll_run_change(&mut self) -> Option<RunId> {
+    pub fn poll_run_change(&mut self) -> Option<RunId> {
         self.coordination.tasks.poll_change()
     }
 
-    pub(crate) fn start_run(&mut self, now: Time, id: RunId) -> Option<Grant> {
+    /// Takes the run that a call offers. Returns `None` if it offers none at this instant.
+    pub fn start_run(&mut self, now: Time, id: RunId) -> Option<Grant> {
         self.coordination.start_run(&mut self.membership, now, id)
     }
 
     /// Records that a run is done or has failed, or releases a lock.
-    pub(crate) fn end_run(&mut self, now: Time, id: RunId, failure: Option<&str>) {
+    pub fn end_run(&mut self, now: Time, id: RunId, failure: Option<&str>) {
         self.with_tasks(now, |tasks, io| tasks.end(io, id, failure));
     }
 
     /// Ends a call for good. A run in progress has failed.
-    pub(crate) fn remove_run(&mut self, now: Time, id: RunId) {
+    pub fn remove_run(&mut self, now: Time, id: RunId) {
         self.with_tasks(now, |tasks, io| tasks.remove(io, id));
     }
 
     /// Makes a call seek no further run. A run in progress continues.
-    pub(crate) fn cancel_run(&mut self, now: Time, id: RunId) {
+    pub fn cancel_run(&mut self, now: Time, id: RunId) {
         self.with_tasks(now, |tasks, io| tasks.cancel(io, id));
     }
 
     /// Removes a call as [`remove_run`](Self::remove_run) does, but lets its present hold continue.
-    pub(crate) fn detach_run(&mut self, now: Time, id: RunId) {
+    pub fn detach_run(&mut self, now: Time, id: RunId) {
         self.with_tasks(now, |tasks, io| tasks.detach(io, id));
     }
 
@@ -111,7 +110,7 @@ impl Engine {
     ///
     /// # Errors
     /// `busy` if too many such requests are open.
-    pub(crate) fn list_tasks(&mut self, now: Time, ticket: u64) -> Result<()> {
+    pub fn list_tasks(&mut self, now: Time, ticket: u64) -> Result<()> {
         self.coordination.inspect(
             &mut self.membership.ctx,
             now,
@@ -121,7 +120,7 @@ impl Engine {
     }
 
     /// Requests the list of held locks, as [`list_tasks`](Self::list_tasks) does.
-    pub(crate) fn list_locks(&mut self, now: Time, ticket: u64) -> Result<()> {
+    pub fn list_locks(&mut self, now: Time, ticket: u64) -> Result<()> {
         self.coordination.inspect(
             &mut self.membership.ctx,
             now,
@@ -131,16 +130,17 @@ impl Engine {
     }
 
     /// Takes a lock from its holder. The result is [`Finding::Released`].
-    pub(crate) fn release_lock(&mut self, now: Time, name: &str, ticket: u64) -> Result<()> {
+    pub fn release_lock(&mut self, now: Time, name: &str, ticket: u64) -> Result<()> {
         self.with_tasks(now, |tasks, io| tasks.release_lock(io, name, Ticket(ticket)))
     }
 
     /// Removes the record of a task. The result is [`Finding::Removed`], or `busy` while the task runs.
-    pub(crate) fn remove_task(&mut self, now: Time, name: &str, ticket: u64) -> Result<()> {
+    pub fn remove_task(&mut self, now: Time, name: &str, ticket: u64) -> Result<()> {
         self.with_tasks(now, |tasks, io| tasks.remove_task(io, name, Ticket(ticket)))
     }
 
-    pub(crate) fn inspect_claim(
+    /// Looks up a claim, and frees its name if `releases` is set. [`poll_finding`](Self::poll_finding) has the result.
+    pub fn inspect_claim(
         &mut self,
         now: Time,
         name: &str,
@@ -150,7 +150,8 @@ impl Engine {
         self.coordination.inspect_claim(&mut self.membership.ctx, now, name, releases, ticket)
     }
 
-    pub(crate) fn poll_finding(&mut self) -> Option<(u64, Result<Finding>)> {
+    /// Returns the next result of a lookup of claims, tasks or locks, with its ticket.
+    pub fn poll_finding(&mut self) -> Option<(u64, Result<Finding>)> {
         let finding = self
             .coordination
             .tasks
@@ -162,13 +163,13 @@ impl Engine {
     }
 
     /// Returns the tasks that this node stores, without asking any other. It stores none with an arbiter.
-    pub(crate) fn kept_tasks(&self, now: Time) -> Vec<TaskRecord> {
+    pub fn kept_tasks(&self, now: Time) -> Vec<TaskRecord> {
         let ctx = &self.membership.ctx;
         self.coordination.claims.kept_registers(ctx, now).tasks(ctx)
     }
 
     /// Returns the held locks that this node stores, as [`kept_tasks`](Self::kept_tasks) does.
-    pub(crate) fn kept_locks(&self, now: Time) -> Vec<LockRecord> {
+    pub fn kept_locks(&self, now: Time) -> Vec<LockRecord> {
         let ctx = &self.membership.ctx;
         self.coordination.claims.kept_registers(ctx, now).locks(ctx)
     }

@@ -7,13 +7,13 @@ use crate::time::Time;
 
 impl Engine {
     /// Returns whether work is running for which this node keeps a hold without a time limit.
-    pub(crate) fn has_kept_work(&self) -> bool {
+    pub fn has_kept_work(&self) -> bool {
         self.shutdown.phase != Phase::Left
             && self.coordination.holds.kept(&self.membership.ctx).next().is_some()
     }
 
     /// Returns whether this node has begun to announce its leave, and so renews no hold.
-    pub(crate) fn has_announced_leave(&self) -> bool {
+    pub fn has_announced_leave(&self) -> bool {
         self.shutdown.phase == Phase::Left
     }
 
@@ -21,7 +21,7 @@ impl Engine {
     ///
     /// If so, the shutdown no longer waits for anything that the application would have to do, and the driver
     /// continues until [`has_announced_leave`](Self::has_announced_leave). Otherwise nothing changes.
-    pub(crate) fn stay_after_close(&mut self, now: Time) -> bool {
+    pub fn stay_after_close(&mut self, now: Time) -> bool {
         let Self { coordination, shutdown, .. } = self;
         let records_end = shutdown.phase == Phase::Keeping
             && (coordination.holds.has_overdue_work() || coordination.tasks.awaits_response(now));

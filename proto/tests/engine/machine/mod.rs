@@ -11,7 +11,6 @@ use std::ops::Range;
 use std::rc::Rc;
 
 use seafoam_proto::secure::KeyList;
-use seafoam_proto::unstable::EngineExt;
 use seafoam_proto::{Config, Engine, LocalNode, MachineInput, Notice, Time};
 
 use process::{LEAD, Process, Spec};
@@ -283,7 +282,7 @@ fn a_punctual_timer_renews_a_lease_that_is_not_divisible_by_three() {
     let config = Config::new().without_env().listen_ip("127.0.0.1").leader_lease_millis(500_u32);
     let (name, address, wall_millis) = ("p".into(), process::address(0), 5000);
     let me = LocalNode { name, address, generation: 1, instance: 1, seed: 1 };
-    let mut engine = Engine::new(Time::ZERO, wall_millis, &config.resolve_all().unwrap(), me);
+    let mut engine = Engine::new(Time::ZERO, wall_millis, &config.resolve().unwrap(), me);
     assert!(engine.use_machine_lock());
     engine.set_wants_leadership(Time::ZERO, true);
     engine.handle_machine(Time::ZERO, vec![MachineInput::Locked { wall_millis, slots: vec![] }]);

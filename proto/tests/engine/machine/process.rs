@@ -7,7 +7,7 @@ use std::net::SocketAddr;
 use std::rc::Rc;
 
 use seafoam_proto::secure::KeyList;
-use seafoam_proto::unstable::{EngineExt, LockHost, LockSockets};
+use seafoam_proto::unstable::{LockHost, LockSockets};
 use seafoam_proto::{Engine, LocalNode, Notice, Settings, Time, WorkNotice};
 
 use super::kernel::Socket;

@@ -5,7 +5,6 @@ use std::collections::{BTreeMap, VecDeque};
 use std::rc::Rc;
 
 use seafoam_proto::secure::{Entropy, Key, KeyList, Seeded};
-use seafoam_proto::unstable::EngineExt;
 use seafoam_proto::{Config, StreamFailure, TcpProbeResult, Transmit};
 
 use super::kernel::Kernel;

@@ -8,9 +8,7 @@ use std::time::Duration;
 
 use seafoam_proto::Time;
 use seafoam_proto::unstable::rows::{Conversion, EMPTY_RECORD, MARKER, record_names};
-use seafoam_proto::unstable::{
-    Access, EngineExt, Record, RecordWrite, Snapshot, StoreRequest, StoreResponse,
-};
+use seafoam_proto::unstable::{Access, Record, RecordWrite, Snapshot, StoreRequest, StoreResponse};
 
 use crate::host::Arrival;
 use crate::world::World;
@@ -238,7 +236,7 @@ impl World {
     /// Sends the requests of a node to the store.
     pub(crate) fn send_store_requests(&mut self, node: usize) {
         while let Some(host) = self.hosts.get_mut(node)
-            && let Some(request) = host.engine.as_mut().and_then(EngineExt::poll_store)
+            && let Some(request) = host.engine.as_mut().and_then(seafoam_proto::Engine::poll_store)
         {
             self.trace.output("store", &request);
             let (run, token, response) = (host.runs, request.token, StoreResponse::TimedOut);

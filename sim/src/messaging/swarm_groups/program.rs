@@ -9,7 +9,6 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
 use std::time::Duration;
 
-use seafoam_proto::unstable::EngineExt;
 use seafoam_proto::{GroupEvent, Time, limits};
 
 use super::deeds::What;

@@ -4,7 +4,7 @@ use super::{change, led, sound};
 use crate::steps::Steps;
 use crate::support::{has_leader, listing, millis, name_of, plain, seconds, started};
 use seafoam_proto::Engine;
-use seafoam_proto::unstable::{EngineExt, VoteState, VoterReport};
+use seafoam_proto::unstable::{VoteState, VoterReport};
 use seafoam_sim::World;
 
 /// Starts `count` nodes without disks, of which the first three vote, and waits for a leader.

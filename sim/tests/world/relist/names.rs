@@ -4,7 +4,6 @@ use super::sound;
 use crate::steps::Steps;
 use crate::support::{listing, name_of, plain, seconds, started};
 use seafoam_proto::Notice;
-use seafoam_proto::unstable::EngineExt;
 use seafoam_sim::World;
 
 /// Starts three voters and one more member. The first voter is called `a`.

@@ -3,7 +3,6 @@
 use super::sound;
 use crate::steps::Steps;
 use crate::support::{listing, millis, name_of, seconds, started};
-use seafoam_proto::unstable::EngineExt;
 use seafoam_sim::World;
 
 fn restart_all(world: &mut World, what: &str) {

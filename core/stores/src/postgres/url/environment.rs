@@ -4,7 +4,7 @@
 
 use std::path::{Path, PathBuf};
 
-use seafoam_proto::api::config::AllSettings;
+use seafoam_proto::api::config::Settings;
 
 use super::destination::{PACKAGED_SOCKETS, UPSTREAM_SOCKETS};
 use super::parameters::{Dialect, Parameters};
@@ -47,7 +47,7 @@ pub(crate) struct Environment {
 }
 
 impl Environment {
-    pub(crate) fn of_node(settings: &AllSettings) -> Self {
+    pub(crate) fn of_node(settings: &Settings) -> Self {
         let variables = settings.environment().clone();
         Self {
             variable: Box::new(move |name| variables.get(name)?.into_string().ok()),
