@@ -169,7 +169,7 @@ const (
 	DefaultAdminTokenFile                   = ""
 	DefaultAdminRequiresKey                 = "false"
 	DefaultArbiterPasswordFile              = ""
-	DefaultDefaults                         = "0.2"
+	DefaultDefaults                         = ""
 )
 
 // Limits. Each name ends with its unit, or counts items.
@@ -231,11 +231,11 @@ var configKeys = []ConfigKey{
 	{"job_leases", "SEAFOAM_JOB_LEASES", "false", "true or false", false, true, false, "With voters, give each job a lease of its own, so that it moves sooner after a crash. In return, a shorter pause of its holder also ends it. All nodes need the same value."},
 	{"last_will", "SEAFOAM_LAST_WILL", "true", "true or false", false, true, false, "Let another member on this host report the exit of this process, so that its leadership and exclusive work move immediately. This node reports the exits of others too. Linux only."},
 	{"last_will_awaits_children", "SEAFOAM_LAST_WILL_AWAITS_CHILDREN", "false", "true or false", false, true, false, "Report the exit of this process only when its child processes have exited too. They inherit a file descriptor for this."},
-	{"wait_for_name", "SEAFOAM_WAIT_FOR_NAME", "false", "true or false", false, true, false, "If a running member has this node's name at the start, wait until it has exited instead of closing with `conflict`. Until then, this node is not a member and does not vote, lead or decide claims. Default: `true` with a `name` and the recommended `defaults`, except for a sole voter; otherwise `false`."},
+	{"wait_for_name", "SEAFOAM_WAIT_FOR_NAME", "false", "true or false", false, true, false, "If a running member has this node's name at the start, wait until it has exited instead of closing with `conflict`. Until then, this node is not a member and does not vote, lead or decide claims. Default: `true` with a `name`, except for a sole voter; otherwise `false`."},
 	{"state_dir", "SEAFOAM_STATE_DIR", "", "a path", false, true, false, "Directory for what must survive a restart: addresses of members, the voter list, terms, claims, tasks and locks. Each node needs its own."},
 	{"keys", "SEAFOAM_KEYS", "", "comma-separated 32-byte keys in base64 or hexadecimal", false, true, true, "Keys that encrypt the traffic, 32 bytes each in base64 or hexadecimal. The node encrypts with the first one and decrypts with all. Never shown."},
 	{"keys_file", "SEAFOAM_KEYS_FILE", "", "a path", false, true, false, "File with one key per line, instead of `keys`. Other users must not be able to read it (mode 0600). If root owns it, its group may."},
-	{"work_timeout_millis", "SEAFOAM_WORK_TIMEOUT_MILLIS", "20000", "a whole number from 0 to 86400000", false, true, false, "Time in which the application must stop its work, in milliseconds. `leave` then continues, and exclusive keys move regardless. With the recommended `defaults`, the lead, jobs, tasks and locks stay held until their work has ended. An application that reads no events for this long loses its shared and exclusive keys, and one that does not start a job for this long loses that job. 0 means no limit."},
+	{"work_timeout_millis", "SEAFOAM_WORK_TIMEOUT_MILLIS", "20000", "a whole number from 0 to 86400000", false, true, false, "Time in which the application must stop its work, in milliseconds. `leave` then continues, and exclusive keys move regardless. The lead, jobs, tasks and locks stay held until their work has ended. An application that reads no events for this long loses its shared and exclusive keys, and one that does not start a job for this long loses that job. 0 means no limit."},
 	{"insecure", "SEAFOAM_INSECURE", "false", "true or false", false, true, false, "Allow listening on non-loopback addresses without a key."},
 	{"tags", "SEAFOAM_TAGS", "", "key=value pairs with commas between, 512 bytes at most", true, true, false, "Key and value pairs that all members see."},
 	{"meta", "SEAFOAM_META", "", "a text of 0 to 512 bytes", false, true, false, "Metadata of this node at its start, which all members see: bytes in code, text elsewhere. `set_meta` changes it later."},
@@ -244,14 +244,14 @@ var configKeys = []ConfigKey{
 	{"suspicion_floor_millis", "SEAFOAM_SUSPICION_FLOOR", "", "a whole number from 50 to 600000", false, true, false, "Shortest time from the suspicion of a silent member to its death, in milliseconds. Default: `1200`; `3000` with the `profile` patient, `600` with one_second."},
 	{"hung_patience_millis", "SEAFOAM_HUNG_PATIENCE", "", "a whole number from 50 to 600000", false, true, false, "Time between suspicion and death for a process that is paused while its host still accepts connections, in milliseconds. Default: `10000`; `15000` with the `profile` patient."},
 	{"max_members", "SEAFOAM_MAX_MEMBERS", "16384", "a whole number from 2 to 16384", false, true, false, "Maximum number of nodes in the table, including the local node."},
-	{"forget_dead_after_seconds", "SEAFOAM_FORGET_DEAD_AFTER", "0", "a whole number from 0 to 31536000", false, true, false, "Time after which a dead member is removed from the table, in seconds. 0 keeps it, so that a member returns after a network partition of any length. Default: `600` with a store as `arbiter`; `86400` with seeds or voters and the recommended `defaults`; otherwise `0`."},
+	{"forget_dead_after_seconds", "SEAFOAM_FORGET_DEAD_AFTER", "0", "a whole number from 0 to 31536000", false, true, false, "Time after which a dead member is removed from the table, in seconds. 0 keeps it, so that a member returns after a network partition of any length. Default: `600` with a store as `arbiter`; `86400` with seeds or voters; otherwise `0`."},
 	{"log_level", "SEAFOAM_LOG_LEVEL", "info", "one of all, trace, debug, info, warn, error, fatal, off", true, true, false, "Lowest level that is logged. It applies to the whole process: the last cluster that sets it wins."},
 	{"profile", "SEAFOAM_PROFILE", "fast", "one of fast, patient, one_second", false, true, false, "Set of defaults for the timing of the failure detector."},
 	{"admin_address", "SEAFOAM_ADMIN_ADDRESS", "", "ip:port, [ipv6]:port, localhost:port or unix:path; the port can be a range of at most 64 ports such as 7373-7390", false, true, false, "Address of the admin endpoint: members, statistics, metrics and actions over HTTP, and a live page. Not set by default. Port 0 takes any free port, a range such as `127.0.0.1:7373-7404` its first free port; `admin_address` then returns the address in use."},
 	{"admin_token_file", "SEAFOAM_ADMIN_TOKEN_FILE", "", "a path", false, true, false, "File with the token that clients of the admin endpoint must send. Required beyond loopback. Other users must not be able to read it (mode 0600). If root owns it, its group may."},
-	{"admin_requires_key", "SEAFOAM_ADMIN_REQUIRES_KEY", "false", "true or false", false, true, false, "Require a key of the cluster for requests to the admin endpoint that send, change something or read payloads. Applies to an endpoint on loopback without `admin_token_file`. Default: `true` with a key and the recommended `defaults`; otherwise `false`."},
+	{"admin_requires_key", "SEAFOAM_ADMIN_REQUIRES_KEY", "false", "true or false", false, true, false, "Require a key of the cluster for requests to the admin endpoint that send, change something or read payloads. Applies to an endpoint on loopback without `admin_token_file`. Default: `true` with a key; otherwise `false`."},
 	{"arbiter_password_file", "SEAFOAM_ARBITER_PASSWORD_FILE", "", "a path", false, true, false, "File with the password for PostgreSQL, instead of the one in `arbiter`. It is read at each login, so the password can change without a restart."},
-	{"defaults", "SEAFOAM_DEFAULTS", "0.2", "one of 0.2, 0.3, 0.4, 0.5, 0.6", false, true, false, "The version whose defaults apply. Set it to the version that you run, `0.6`. That selects the recommended defaults, which reject unsafe setups instead of warning. Without it, a node keeps the defaults of older applications. Explicit settings take precedence, and nodes can switch one by one."},
+	{"defaults", "SEAFOAM_DEFAULTS", "", "one of 0.2, 0.3, 0.4, 0.5, 0.6, 0.7", false, true, false, "Has no effect. It is accepted because nodes of 0.6.0 need `0.6`, so keep that value for as long as you might roll back."},
 }
 
 // WithClusterName sets cluster_name. Name of the cluster, part of every packet. A node ignores packets of other clusters.
@@ -471,7 +471,7 @@ func WithLastWillAwaitsChildren(value bool) Option {
 	return With("last_will_awaits_children", strconv.FormatBool(value))
 }
 
-// WithWaitForName sets wait_for_name. If a running member has this node's name at the start, wait until it has exited instead of closing with conflict. Until then, this node is not a member and does not vote, lead or decide claims. Default: true with a name and the recommended defaults, except for a sole voter; otherwise false.
+// WithWaitForName sets wait_for_name. If a running member has this node's name at the start, wait until it has exited instead of closing with conflict. Until then, this node is not a member and does not vote, lead or decide claims. Default: true with a name, except for a sole voter; otherwise false.
 //
 // Takes true or false.
 func WithWaitForName(value bool) Option {
@@ -499,7 +499,7 @@ func WithKeysFile(value string) Option {
 	return With("keys_file", value)
 }
 
-// WithWorkTimeoutMillis sets work_timeout_millis. Time in which the application must stop its work, in milliseconds. leave then continues, and exclusive keys move regardless. With the recommended defaults, the lead, jobs, tasks and locks stay held until their work has ended. An application that reads no events for this long loses its shared and exclusive keys, and one that does not start a job for this long loses that job. 0 means no limit.
+// WithWorkTimeoutMillis sets work_timeout_millis. Time in which the application must stop its work, in milliseconds. leave then continues, and exclusive keys move regardless. The lead, jobs, tasks and locks stay held until their work has ended. An application that reads no events for this long loses its shared and exclusive keys, and one that does not start a job for this long loses that job. 0 means no limit.
 //
 // Takes a whole number from 0 to 86400000; 20000 by default.
 func WithWorkTimeoutMillis(value int) Option {
@@ -562,7 +562,7 @@ func WithMaxMembers(value int) Option {
 	return With("max_members", strconv.Itoa(value))
 }
 
-// WithForgetDeadAfterSeconds sets forget_dead_after_seconds. Time after which a dead member is removed from the table, in seconds. 0 keeps it, so that a member returns after a network partition of any length. Default: 600 with a store as arbiter; 86400 with seeds or voters and the recommended defaults; otherwise 0.
+// WithForgetDeadAfterSeconds sets forget_dead_after_seconds. Time after which a dead member is removed from the table, in seconds. 0 keeps it, so that a member returns after a network partition of any length. Default: 600 with a store as arbiter; 86400 with seeds or voters; otherwise 0.
 //
 // Takes a whole number from 0 to 31536000.
 func WithForgetDeadAfterSeconds(value int) Option {
@@ -597,7 +597,7 @@ func WithAdminTokenFile(value string) Option {
 	return With("admin_token_file", value)
 }
 
-// WithAdminRequiresKey sets admin_requires_key. Require a key of the cluster for requests to the admin endpoint that send, change something or read payloads. Applies to an endpoint on loopback without admin_token_file. Default: true with a key and the recommended defaults; otherwise false.
+// WithAdminRequiresKey sets admin_requires_key. Require a key of the cluster for requests to the admin endpoint that send, change something or read payloads. Applies to an endpoint on loopback without admin_token_file. Default: true with a key; otherwise false.
 //
 // Takes true or false.
 func WithAdminRequiresKey(value bool) Option {
@@ -611,9 +611,9 @@ func WithArbiterPasswordFile(value string) Option {
 	return With("arbiter_password_file", value)
 }
 
-// WithDefaults sets defaults. The version whose defaults apply. Set it to the version that you run, 0.6. That selects the recommended defaults, which reject unsafe setups instead of warning. Without it, a node keeps the defaults of older applications. Explicit settings take precedence, and nodes can switch one by one.
+// WithDefaults sets defaults. Has no effect. It is accepted because nodes of 0.6.0 need 0.6, so keep that value for as long as you might roll back.
 //
-// Takes one of 0.2, 0.3, 0.4, 0.5, 0.6; 0.2 by default.
+// Takes one of 0.2, 0.3, 0.4, 0.5, 0.6, 0.7.
 func WithDefaults(value string) Option {
 	return With("defaults", value)
 }

@@ -38,8 +38,6 @@ type Stats struct {
 	DroppedOversized uint64
 	// Requests ignored because of a rate limit. A counter.
 	DroppedRateLimited uint64
-	// Deprecated: always 0. The engine has no inbound queue. A counter.
-	DroppedInbound uint64
 	// Challenges sent in response to packets of unknown sessions. A counter.
 	ChallengesSent uint64
 	// Challenges of other nodes to which this node responded. A counter.
@@ -216,7 +214,6 @@ var statsRows = []statsRow{
 	{StatsRow{"dropped_sessions_full", "Packets dropped because the table of sessions was full.", true}, func(s *Stats) *uint64 { return &s.DroppedSessionsFull }},
 	{StatsRow{"dropped_oversized", "Packets or frames dropped because they exceed their size limit.", true}, func(s *Stats) *uint64 { return &s.DroppedOversized }},
 	{StatsRow{"dropped_rate_limited", "Requests ignored because of a rate limit.", true}, func(s *Stats) *uint64 { return &s.DroppedRateLimited }},
-	{StatsRow{"dropped_inbound", "Deprecated: always 0. The engine has no inbound queue.", true}, func(s *Stats) *uint64 { return &s.DroppedInbound }},
 	{StatsRow{"challenges_sent", "Challenges sent in response to packets of unknown sessions.", true}, func(s *Stats) *uint64 { return &s.ChallengesSent }},
 	{StatsRow{"challenges_answered", "Challenges of other nodes to which this node responded.", true}, func(s *Stats) *uint64 { return &s.ChallengesAnswered }},
 	{StatsRow{"streams_opened", "TCP exchanges that this node started.", true}, func(s *Stats) *uint64 { return &s.StreamsOpened }},

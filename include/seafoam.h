@@ -581,7 +581,7 @@ enum {
 #define SEAFOAM_DEFAULT_LAST_WILL_AWAITS_CHILDREN "false"
 
 /**
- * If a running member has this node's name at the start, wait until it has exited instead of closing with `conflict`. Until then, this node is not a member and does not vote, lead or decide claims. Default: `true` with a `name` and the recommended `defaults`, except for a sole voter; otherwise `false`.
+ * If a running member has this node's name at the start, wait until it has exited instead of closing with `conflict`. Until then, this node is not a member and does not vote, lead or decide claims. Default: `true` with a `name`, except for a sole voter; otherwise `false`.
  * Takes true or false; fixed at start.
  */
 #define SEAFOAM_KEY_WAIT_FOR_NAME "wait_for_name"
@@ -613,7 +613,7 @@ enum {
 #define SEAFOAM_DEFAULT_KEYS_FILE ""
 
 /**
- * Time in which the application must stop its work, in milliseconds. `leave` then continues, and exclusive keys move regardless. With the recommended `defaults`, the lead, jobs, tasks and locks stay held until their work has ended. An application that reads no events for this long loses its shared and exclusive keys, and one that does not start a job for this long loses that job. 0 means no limit.
+ * Time in which the application must stop its work, in milliseconds. `leave` then continues, and exclusive keys move regardless. The lead, jobs, tasks and locks stay held until their work has ended. An application that reads no events for this long loses its shared and exclusive keys, and one that does not start a job for this long loses that job. 0 means no limit.
  * Takes a whole number from 0 to 86400000; fixed at start.
  */
 #define SEAFOAM_KEY_WORK_TIMEOUT_MILLIS "work_timeout_millis"
@@ -685,7 +685,7 @@ enum {
 #define SEAFOAM_DEFAULT_MAX_MEMBERS "16384"
 
 /**
- * Time after which a dead member is removed from the table, in seconds. 0 keeps it, so that a member returns after a network partition of any length. Default: `600` with a store as `arbiter`; `86400` with seeds or voters and the recommended `defaults`; otherwise `0`.
+ * Time after which a dead member is removed from the table, in seconds. 0 keeps it, so that a member returns after a network partition of any length. Default: `600` with a store as `arbiter`; `86400` with seeds or voters; otherwise `0`.
  * Takes a whole number from 0 to 31536000; fixed at start.
  */
 #define SEAFOAM_KEY_FORGET_DEAD_AFTER_SECONDS "forget_dead_after_seconds"
@@ -725,7 +725,7 @@ enum {
 #define SEAFOAM_DEFAULT_ADMIN_TOKEN_FILE ""
 
 /**
- * Require a key of the cluster for requests to the admin endpoint that send, change something or read payloads. Applies to an endpoint on loopback without `admin_token_file`. Default: `true` with a key and the recommended `defaults`; otherwise `false`.
+ * Require a key of the cluster for requests to the admin endpoint that send, change something or read payloads. Applies to an endpoint on loopback without `admin_token_file`. Default: `true` with a key; otherwise `false`.
  * Takes true or false; fixed at start.
  */
 #define SEAFOAM_KEY_ADMIN_REQUIRES_KEY "admin_requires_key"
@@ -741,12 +741,12 @@ enum {
 #define SEAFOAM_DEFAULT_ARBITER_PASSWORD_FILE ""
 
 /**
- * The version whose defaults apply. Set it to the version that you run, `0.6`. That selects the recommended defaults, which reject unsafe setups instead of warning. Without it, a node keeps the defaults of older applications. Explicit settings take precedence, and nodes can switch one by one.
- * Takes one of 0.2, 0.3, 0.4, 0.5, 0.6; fixed at start.
+ * Has no effect. It is accepted because nodes of 0.6.0 need `0.6`, so keep that value for as long as you might roll back.
+ * Takes one of 0.2, 0.3, 0.4, 0.5, 0.6, 0.7; fixed at start.
  */
 #define SEAFOAM_KEY_DEFAULTS "defaults"
 #define SEAFOAM_ENV_DEFAULTS "SEAFOAM_DEFAULTS"
-#define SEAFOAM_DEFAULT_DEFAULTS "0.2"
+#define SEAFOAM_DEFAULT_DEFAULTS ""
 
 
 

@@ -225,8 +225,7 @@ public:
 
   /// If a running member has this node's name at the start, wait until it has exited instead of
   /// closing with `conflict`. Until then, this node is not a member and does not vote, lead or
-  /// decide claims. Default: `true` with a `name` and the recommended `defaults`, except for a sole
-  /// voter; otherwise `false`.
+  /// decide claims. Default: `true` with a `name`, except for a sole voter; otherwise `false`.
   /// Takes true or false; fixed at start.
   Self& wait_for_name(detail::Flag value) {
     return self().set("wait_for_name", value.text());
@@ -254,10 +253,9 @@ public:
   }
 
   /// Time in which the application must stop its work, in milliseconds. `leave` then continues, and
-  /// exclusive keys move regardless. With the recommended `defaults`, the lead, jobs, tasks and
-  /// locks stay held until their work has ended. An application that reads no events for this long
-  /// loses its shared and exclusive keys, and one that does not start a job for this long loses
-  /// that job. 0 means no limit.
+  /// exclusive keys move regardless. The lead, jobs, tasks and locks stay held until their work has
+  /// ended. An application that reads no events for this long loses its shared and exclusive keys,
+  /// and one that does not start a job for this long loses that job. 0 means no limit.
   /// Takes a whole number from 0 to 86400000; default `20000`; fixed at start.
   Self& work_timeout_millis(std::int64_t value) {
     return self().set("work_timeout_millis", std::to_string(value));
@@ -318,7 +316,7 @@ public:
 
   /// Time after which a dead member is removed from the table, in seconds. 0 keeps it, so that a
   /// member returns after a network partition of any length. Default: `600` with a store as
-  /// `arbiter`; `86400` with seeds or voters and the recommended `defaults`; otherwise `0`.
+  /// `arbiter`; `86400` with seeds or voters; otherwise `0`.
   /// Takes a whole number from 0 to 31536000; fixed at start.
   Self& forget_dead_after_seconds(std::int64_t value) {
     return self().set("forget_dead_after_seconds", std::to_string(value));
@@ -356,7 +354,7 @@ public:
 
   /// Require a key of the cluster for requests to the admin endpoint that send, change something or
   /// read payloads. Applies to an endpoint on loopback without `admin_token_file`. Default: `true`
-  /// with a key and the recommended `defaults`; otherwise `false`.
+  /// with a key; otherwise `false`.
   /// Takes true or false; fixed at start.
   Self& admin_requires_key(detail::Flag value) {
     return self().set("admin_requires_key", value.text());
@@ -369,11 +367,9 @@ public:
     return self().set("arbiter_password_file", value);
   }
 
-  /// The version whose defaults apply. Set it to the version that you run, `0.6`. That selects the
-  /// recommended defaults, which reject unsafe setups instead of warning. Without it, a node keeps
-  /// the defaults of older applications. Explicit settings take precedence, and nodes can switch
-  /// one by one.
-  /// Takes one of 0.2, 0.3, 0.4, 0.5, 0.6; default `0.2`; fixed at start.
+  /// Has no effect. It is accepted because nodes of 0.6.0 need `0.6`, so keep that value for as
+  /// long as you might roll back.
+  /// Takes one of 0.2, 0.3, 0.4, 0.5, 0.6, 0.7; fixed at start.
   Self& defaults(std::string_view value) {
     return self().set("defaults", value);
   }

@@ -67,7 +67,7 @@ export interface Settings {
   lastWill: boolean
   /** Report the exit of this process only when its child processes have exited too. They inherit a file descriptor for this. Environment: `SEAFOAM_LAST_WILL_AWAITS_CHILDREN`. Default: `false`. Takes true or false. */
   lastWillAwaitsChildren: boolean
-  /** If a running member has this node's name at the start, wait until it has exited instead of closing with `conflict`. Until then, this node is not a member and does not vote, lead or decide claims. Default: `true` with a `name` and the recommended `defaults`, except for a sole voter; otherwise `false`. Environment: `SEAFOAM_WAIT_FOR_NAME`. Takes true or false. */
+  /** If a running member has this node's name at the start, wait until it has exited instead of closing with `conflict`. Until then, this node is not a member and does not vote, lead or decide claims. Default: `true` with a `name`, except for a sole voter; otherwise `false`. Environment: `SEAFOAM_WAIT_FOR_NAME`. Takes true or false. */
   waitForName: boolean
   /** Directory for what must survive a restart: addresses of members, the voter list, terms, claims, tasks and locks. Each node needs its own. Environment: `SEAFOAM_STATE_DIR`. Takes a path. */
   stateDir: string
@@ -75,7 +75,7 @@ export interface Settings {
   keys: string[]
   /** File with one key per line, instead of `keys`. Other users must not be able to read it (mode 0600). If root owns it, its group may. Environment: `SEAFOAM_KEYS_FILE`. Takes a path. */
   keysFile: string
-  /** Time in which the application must stop its work, in milliseconds. `leave` then continues, and exclusive keys move regardless. With the recommended `defaults`, the lead, jobs, tasks and locks stay held until their work has ended. An application that reads no events for this long loses its shared and exclusive keys, and one that does not start a job for this long loses that job. 0 means no limit. Environment: `SEAFOAM_WORK_TIMEOUT_MILLIS`. Default: `20000`. Takes a whole number from 0 to 86400000. */
+  /** Time in which the application must stop its work, in milliseconds. `leave` then continues, and exclusive keys move regardless. The lead, jobs, tasks and locks stay held until their work has ended. An application that reads no events for this long loses its shared and exclusive keys, and one that does not start a job for this long loses that job. 0 means no limit. Environment: `SEAFOAM_WORK_TIMEOUT_MILLIS`. Default: `20000`. Takes a whole number from 0 to 86400000. */
   workTimeoutMillis: number
   /** Allow listening on non-loopback addresses without a key. Environment: `SEAFOAM_INSECURE`. Default: `false`. Takes true or false. */
   insecure: boolean
@@ -93,7 +93,7 @@ export interface Settings {
   hungPatienceMillis: number
   /** Maximum number of nodes in the table, including the local node. Environment: `SEAFOAM_MAX_MEMBERS`. Default: `16384`. Takes a whole number from 2 to 16384. */
   maxMembers: number
-  /** Time after which a dead member is removed from the table, in seconds. 0 keeps it, so that a member returns after a network partition of any length. Default: `600` with a store as `arbiter`; `86400` with seeds or voters and the recommended `defaults`; otherwise `0`. Environment: `SEAFOAM_FORGET_DEAD_AFTER`. Takes a whole number from 0 to 31536000. */
+  /** Time after which a dead member is removed from the table, in seconds. 0 keeps it, so that a member returns after a network partition of any length. Default: `600` with a store as `arbiter`; `86400` with seeds or voters; otherwise `0`. Environment: `SEAFOAM_FORGET_DEAD_AFTER`. Takes a whole number from 0 to 31536000. */
   forgetDeadAfterSeconds: number
   /** Lowest level that is logged. It applies to the whole process: the last cluster that sets it wins. Environment: `SEAFOAM_LOG_LEVEL`. Default: `info`. Takes one of all, trace, debug, info, warn, error, fatal, off. */
   logLevel: LogLevelWord
@@ -103,11 +103,11 @@ export interface Settings {
   adminAddress: string
   /** File with the token that clients of the admin endpoint must send. Required beyond loopback. Other users must not be able to read it (mode 0600). If root owns it, its group may. Environment: `SEAFOAM_ADMIN_TOKEN_FILE`. Takes a path. */
   adminTokenFile: string
-  /** Require a key of the cluster for requests to the admin endpoint that send, change something or read payloads. Applies to an endpoint on loopback without `admin_token_file`. Default: `true` with a key and the recommended `defaults`; otherwise `false`. Environment: `SEAFOAM_ADMIN_REQUIRES_KEY`. Takes true or false. */
+  /** Require a key of the cluster for requests to the admin endpoint that send, change something or read payloads. Applies to an endpoint on loopback without `admin_token_file`. Default: `true` with a key; otherwise `false`. Environment: `SEAFOAM_ADMIN_REQUIRES_KEY`. Takes true or false. */
   adminRequiresKey: boolean
   /** File with the password for PostgreSQL, instead of the one in `arbiter`. It is read at each login, so the password can change without a restart. Environment: `SEAFOAM_ARBITER_PASSWORD_FILE`. Takes a path. */
   arbiterPasswordFile: string
-  /** The version whose defaults apply. Set it to the version that you run, `0.6`. That selects the recommended defaults, which reject unsafe setups instead of warning. Without it, a node keeps the defaults of older applications. Explicit settings take precedence, and nodes can switch one by one. Environment: `SEAFOAM_DEFAULTS`. Default: `0.2`. Takes one of 0.2, 0.3, 0.4, 0.5, 0.6. */
+  /** Has no effect. It is accepted because nodes of 0.6.0 need `0.6`, so keep that value for as long as you might roll back. Environment: `SEAFOAM_DEFAULTS`. Takes one of 0.2, 0.3, 0.4, 0.5, 0.6, 0.7. */
   defaults: string
   // End of keys.
 }

@@ -37,8 +37,6 @@ export interface Stats {
   readonly droppedOversized: number
   /** Requests ignored because of a rate limit. A counter. */
   readonly droppedRateLimited: number
-  /** Deprecated: always 0. The engine has no inbound queue. A counter. */
-  readonly droppedInbound: number
   /** Challenges sent in response to packets of unknown sessions. A counter. */
   readonly challengesSent: number
   /** Challenges of other nodes to which this node responded. A counter. */

@@ -367,7 +367,7 @@ class ClusterBase:
 @final
 class ConfigKey(Record):
     r"""A configuration key."""
-    __match_args__ = ('name', 'environment', 'default', 'accepts', 'shape', 'live', 'available', 'secret', 'doc')
+    __match_args__ = ('name', 'environment', 'default', 'accepts', 'shape', 'live', 'secret', 'doc')
     __hash__: ClassVar[None]  # type: ignore[assignment]
     @property
     def name(self) -> str:
@@ -389,9 +389,6 @@ class ConfigKey(Record):
     @property
     def live(self) -> bool:
         r"""Whether the key can be changed while the cluster runs."""
-    @property
-    def available(self) -> bool:
-        r"""Deprecated: always true."""
     @property
     def secret(self) -> bool:
         r"""Whether the value is secret and never shown."""

@@ -203,8 +203,7 @@ class Options(TypedDict, total=False):
     wait_for_name: bool | str | None
     """If a running member has this node's name at the start, wait until it has exited instead of
     closing with `conflict`. Until then, this node is not a member and does not vote, lead or
-    decide claims. Default: `true` with a `name` and the recommended `defaults`, except for a
-    sole voter; otherwise `false`.
+    decide claims. Default: `true` with a `name`, except for a sole voter; otherwise `false`.
 
     Environment: SEAFOAM_WAIT_FOR_NAME.
     """
@@ -228,10 +227,10 @@ class Options(TypedDict, total=False):
     """
     work_timeout_millis: int | timedelta | str | None
     """Time in which the application must stop its work, in milliseconds. `leave` then continues,
-    and exclusive keys move regardless. With the recommended `defaults`, the lead, jobs, tasks
-    and locks stay held until their work has ended. An application that reads no events for this
-    long loses its shared and exclusive keys, and one that does not start a job for this long
-    loses that job. 0 means no limit.
+    and exclusive keys move regardless. The lead, jobs, tasks and locks stay held until their
+    work has ended. An application that reads no events for this long loses its shared and
+    exclusive keys, and one that does not start a job for this long loses that job. 0 means no
+    limit.
 
     Environment: SEAFOAM_WORK_TIMEOUT_MILLIS. Default: 20000.
     """
@@ -282,7 +281,7 @@ class Options(TypedDict, total=False):
     forget_dead_after_seconds: int | timedelta | str | None
     """Time after which a dead member is removed from the table, in seconds. 0 keeps it, so that a
     member returns after a network partition of any length. Default: `600` with a store as
-    `arbiter`; `86400` with seeds or voters and the recommended `defaults`; otherwise `0`.
+    `arbiter`; `86400` with seeds or voters; otherwise `0`.
 
     Environment: SEAFOAM_FORGET_DEAD_AFTER.
     """
@@ -313,7 +312,7 @@ class Options(TypedDict, total=False):
     admin_requires_key: bool | str | None
     """Require a key of the cluster for requests to the admin endpoint that send, change something
     or read payloads. Applies to an endpoint on loopback without `admin_token_file`. Default:
-    `true` with a key and the recommended `defaults`; otherwise `false`.
+    `true` with a key; otherwise `false`.
 
     Environment: SEAFOAM_ADMIN_REQUIRES_KEY.
     """
@@ -324,12 +323,10 @@ class Options(TypedDict, total=False):
     Environment: SEAFOAM_ARBITER_PASSWORD_FILE.
     """
     defaults: str | None
-    """The version whose defaults apply. Set it to the version that you run, `0.6`. That selects the
-    recommended defaults, which reject unsafe setups instead of warning. Without it, a node keeps
-    the defaults of older applications. Explicit settings take precedence, and nodes can switch
-    one by one.
+    """Has no effect. It is accepted because nodes of 0.6.0 need `0.6`, so keep that value for as
+    long as you might roll back.
 
-    Environment: SEAFOAM_DEFAULTS. Default: 0.2.
+    Environment: SEAFOAM_DEFAULTS.
     """
     logger: ClusterLogger | None
     """Receives the log lines of this cluster, those of the start included. By default,

@@ -313,9 +313,9 @@ abstract sealed class ConfigKeys permits Config {
   /**
    * If a running member has this node's name at the start, wait until it has exited instead of
    * closing with <code>conflict</code>. Until then, this node is not a member and does not vote,
-   * lead or decide claims. Default: <code>true</code> with a <code>name</code> and the recommended
-   * <code>defaults</code>, except for a sole voter; otherwise <code>false</code>. Takes true or
-   * false. Variable: <code>SEAFOAM_WAIT_FOR_NAME</code>.
+   * lead or decide claims. Default: <code>true</code> with a <code>name</code>, except for a sole
+   * voter; otherwise <code>false</code>. Takes true or false. Variable:
+   * <code>SEAFOAM_WAIT_FOR_NAME</code>.
    */
   public Config waitForName(boolean value) {
     return set("wait_for_name", Boolean.toString(value));
@@ -359,11 +359,11 @@ abstract sealed class ConfigKeys permits Config {
 
   /**
    * Time in which the application must stop its work, in milliseconds. <code>leave</code> then
-   * continues, and exclusive keys move regardless. With the recommended <code>defaults</code>, the
-   * lead, jobs, tasks and locks stay held until their work has ended. An application that reads no
-   * events for this long loses its shared and exclusive keys, and one that does not start a job for
-   * this long loses that job. 0 means no limit. Takes a whole number from 0 to 86400000. Default:
-   * <code>20000</code>. Variable: <code>SEAFOAM_WORK_TIMEOUT_MILLIS</code>.
+   * continues, and exclusive keys move regardless. The lead, jobs, tasks and locks stay held until
+   * their work has ended. An application that reads no events for this long loses its shared and
+   * exclusive keys, and one that does not start a job for this long loses that job. 0 means no
+   * limit. Takes a whole number from 0 to 86400000. Default: <code>20000</code>. Variable:
+   * <code>SEAFOAM_WORK_TIMEOUT_MILLIS</code>.
    */
   public Config workTimeoutMillis(int value) {
     return set("work_timeout_millis", Integer.toString(value));
@@ -442,9 +442,8 @@ abstract sealed class ConfigKeys permits Config {
   /**
    * Time after which a dead member is removed from the table, in seconds. 0 keeps it, so that a
    * member returns after a network partition of any length. Default: <code>600</code> with a store
-   * as <code>arbiter</code>; <code>86400</code> with seeds or voters and the recommended
-   * <code>defaults</code>; otherwise <code>0</code>. Takes a whole number from 0 to 31536000.
-   * Variable: <code>SEAFOAM_FORGET_DEAD_AFTER</code>.
+   * as <code>arbiter</code>; <code>86400</code> with seeds or voters; otherwise <code>0</code>.
+   * Takes a whole number from 0 to 31536000. Variable: <code>SEAFOAM_FORGET_DEAD_AFTER</code>.
    */
   public Config forgetDeadAfterSeconds(int value) {
     return set("forget_dead_after_seconds", Integer.toString(value));
@@ -490,8 +489,8 @@ abstract sealed class ConfigKeys permits Config {
   /**
    * Require a key of the cluster for requests to the admin endpoint that send, change something or
    * read payloads. Applies to an endpoint on loopback without <code>admin_token_file</code>.
-   * Default: <code>true</code> with a key and the recommended <code>defaults</code>; otherwise
-   * <code>false</code>. Takes true or false. Variable: <code>SEAFOAM_ADMIN_REQUIRES_KEY</code>.
+   * Default: <code>true</code> with a key; otherwise <code>false</code>. Takes true or false.
+   * Variable: <code>SEAFOAM_ADMIN_REQUIRES_KEY</code>.
    */
   public Config adminRequiresKey(boolean value) {
     return set("admin_requires_key", Boolean.toString(value));
@@ -507,10 +506,8 @@ abstract sealed class ConfigKeys permits Config {
   }
 
   /**
-   * The version whose defaults apply. Set it to the version that you run, <code>0.6</code>. That
-   * selects the recommended defaults, which reject unsafe setups instead of warning. Without it, a
-   * node keeps the defaults of older applications. Explicit settings take precedence, and nodes can
-   * switch one by one. Takes one of 0.2, 0.3, 0.4, 0.5, 0.6. Default: <code>0.2</code>. Variable:
+   * Has no effect. It is accepted because nodes of 0.6.0 need <code>0.6</code>, so keep that value
+   * for as long as you might roll back. Takes one of 0.2, 0.3, 0.4, 0.5, 0.6, 0.7. Variable:
    * <code>SEAFOAM_DEFAULTS</code>.
    */
   public Config defaults(String value) {

@@ -108,11 +108,6 @@ public final class Stats {
     return values.get("dropped_rate_limited");
   }
 
-  /** Deprecated: always 0. The engine has no inbound queue. A counter. */
-  public long droppedInbound() {
-    return values.get("dropped_inbound");
-  }
-
   /** Challenges sent in response to packets of unknown sessions. A counter. */
   public long challengesSent() {
     return values.get("challenges_sent");

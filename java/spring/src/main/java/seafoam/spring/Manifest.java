@@ -80,7 +80,6 @@ final class Manifest {
           new ClusterMetrics.Statistic("dropped_sessions_full", true, "Packets dropped because the table of sessions was full."),
           new ClusterMetrics.Statistic("dropped_oversized", true, "Packets or frames dropped because they exceed their size limit."),
           new ClusterMetrics.Statistic("dropped_rate_limited", true, "Requests ignored because of a rate limit."),
-          new ClusterMetrics.Statistic("dropped_inbound", true, "Deprecated: always 0. The engine has no inbound queue."),
           new ClusterMetrics.Statistic("challenges_sent", true, "Challenges sent in response to packets of unknown sessions."),
           new ClusterMetrics.Statistic("challenges_answered", true, "Challenges of other nodes to which this node responded."),
           new ClusterMetrics.Statistic("streams_opened", true, "TCP exchanges that this node started."),
