@@ -255,6 +255,7 @@ fn the_tables_list_every_public_method() {
     // Each language has its own form of `prepare` and of those after it.
     let beside = [
         "all_settings",
+        "all_stats",
         "settled_with",
         "group_with",
         "claim_with",
@@ -306,13 +307,8 @@ fn the_table_of_groups_lists_every_public_method() {
     let beside = ["name", "events", "any_events", "ask_some", "publish_all"];
     let for_bindings =
         ["leave_unconfirmed", "garbage_collected", "is_read_elsewhere", "request_event"];
-    let of_subjects = [
-        "publish_subject",
-        "post_subject",
-        "request_subject_event",
-        "presence_events",
-        "include_older_members",
-    ];
+    let of_subjects =
+        ["publish_subject", "post_subject", "request_subject_event", "presence_events"];
     let sources = [of_group, include_str!("../src/messaging/subjects.rs")];
     compare(GROUP_CALLS, &sources, &[&beside[..], &within, &for_bindings, &of_subjects].concat());
 }

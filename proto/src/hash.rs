@@ -188,9 +188,8 @@ pub fn owner<'a>(key: &[u8], names: impl IntoIterator<Item = &'a str>) -> Option
 /// The `count` members with the highest [`score`] for `key`, the highest first. Only members that
 /// have all of `tags` are considered.
 #[must_use]
-#[allow(clippy::needless_pass_by_value)] // the signature is released
 pub fn owners(
-    members: Vec<Arc<Node>>,
+    members: &[Arc<Node>],
     key: &[u8],
     count: usize,
     tags: &BTreeMap<String, String>,

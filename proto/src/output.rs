@@ -96,8 +96,6 @@ pub enum TcpProbeResult {
 }
 
 /// Work for the driver on a watch connection. Returned by [`crate::Engine::poll_watch`].
-///
-/// These are not variants of [`Transmit`], because released programs match that without a wildcard.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum WatchAction {
     /// Connect, write `request`, and keep the connection open. Report its end to
@@ -138,8 +136,6 @@ pub enum StreamFailure {
 }
 
 /// Reports about exclusive work and jobs. Returned by [`crate::Engine::poll_work_notice`].
-///
-/// They are not variants of [`Notice`], because released programs match that without a wildcard.
 #[derive(Clone, PartialEq, Debug)]
 pub enum WorkNotice {
     /// Result of a survey of the cluster's work.
@@ -154,14 +150,6 @@ pub enum WorkNotice {
     GroupProbe {
         /// Id of the group.
         group: u64,
-    },
-    /// This node has got a job, has renewed its permit for it, or has lost it.
-    JobLease {
-        /// Name of the job.
-        job: Arc<str>,
-        /// The term and the end of the permit, or `None` if the node does not hold the job. Compare the
-        /// end with the clock before each use.
-        lease: Option<(u64, Time)>,
     },
 }
 
@@ -261,6 +249,12 @@ pub enum Notice {
         /// Whether the cluster closes immediately, because no other node knows this one yet, or
         /// after 5 s.
         at_once: bool,
+    },
+    /// This node has just started, and the cluster that it has found is too old for it. The driver closes the
+    /// cluster with the error code `not_available`.
+    OutdatedCluster {
+        /// Names a member, and the upgrade step.
+        reason: Arc<str>,
     },
     /// A line for the log.
     Log(LogLevel, String),

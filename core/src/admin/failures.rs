@@ -118,22 +118,21 @@ pub(super) fn explain(function: &FailingFunction) -> Option<Explanation> {
 }
 
 /// Adds the failures to a report on the work, which is about the group or job `only` if that is given. Returns the
-/// field `failing` of the response. Unless `affects_health` is set, nothing is added that fails `seafoam work`.
+/// field `failing` of the response.
 pub(super) fn add_to_work(
     work: &mut WorkReport,
     failures: &FailureReport,
     only: Option<&str>,
-    affects_health: bool,
 ) -> Vec<Object> {
     let mut described = Vec::new();
     let is_wanted =
         |function: &&FailingFunction| only.is_none_or(|name| function.job.as_deref() == Some(name));
     for function in failures.functions.iter().filter(is_wanted) {
         let Some(explanation) = explain(function) else { continue };
-        if affects_health && let Some(job) = &function.job {
+        if let Some(job) = &function.job {
             explain_pause(&mut work.jobs, job, function);
         }
-        described.push(describe(function, &explanation, affects_health));
+        described.push(describe(function, &explanation));
     }
     work.jobs.compact_sort_by(|one, other| one.name.cmp(&other.name));
     work.unanswered.extend(failures.unanswered.iter().cloned());
@@ -178,15 +177,15 @@ fn explain_pause(jobs: &mut Vec<JobWork>, name: &Arc<str>, function: &FailingFun
     }
 }
 
-fn describe(function: &FailingFunction, explanation: &Explanation, affects_health: bool) -> Object {
+fn describe(function: &FailingFunction, explanation: &Explanation) -> Object {
     let member = |(name, failure): &(Arc<str>, Failure)| {
         fields!(failure; count, since_millis, text, is_blocked)
             .with("name", name)
             .with("kind", failure.kind.word())
     };
     let state = match function.severity {
-        Severity::Problem if affects_health => "problem",
-        Severity::Problem | Severity::Warning => "warning",
+        Severity::Problem => "problem",
+        Severity::Warning => "warning",
         Severity::Harmless => "ok",
     };
     object!({

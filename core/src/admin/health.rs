@@ -1,5 +1,5 @@
 //! The rules that judge the health of a cluster. The endpoint applies them for the command and the live
-//! page. The command applies them itself only to nodes before version 0.3.0.
+//! page.
 
 use std::collections::BTreeMap;
 
@@ -215,4 +215,101 @@ fn of_quorum(quorum: &Validity) -> Option<Headline> {
         detail += &format!(" Missing: {}.", list(missing, 5));
     }
     Some(Headline::new("quorum", state, &title, &detail))
+}
+
+#[cfg(test)]
+mod tests {
+    use std::sync::Arc;
+
+    use super::*;
+    use crate::NodeStatus::{Alive, Dead, Left, Suspected};
+
+    fn member(name: &str, status: NodeStatus) -> ObservedMember<'_> {
+        ObservedMember { name, status, datacenter: DATACENTER_NONE, is_stuck: false }
+    }
+
+    fn member_in(datacenter: u8, name: &str, status: NodeStatus) -> ObservedMember<'_> {
+        ObservedMember { datacenter, ..member(name, status) }
+    }
+
+    fn quorum(state: ValidityState, seen: &[&str], missing: &[&str]) -> Validity {
+        let names = |names: &[&str]| names.iter().copied().map(Arc::from).collect();
+        let (seen, missing) = (names(seen), names(missing));
+        Validity { state, basis: ValidityBasis::Listed, seen, needed: 2, missing }
+    }
+
+    /// Returns the view of the member `a`, without a leader.
+    fn view<'a>(quorum: &'a Validity, others: Vec<ObservedMember<'a>>) -> Observation<'a> {
+        Observation {
+            local: "a",
+            members: std::iter::once(member("a", Alive)).chain(others).collect(),
+            one_way_links: Vec::new(),
+            quorum,
+            has_leader: false,
+            findings: Vec::new(),
+            is_election_blocked: false,
+        }
+    }
+
+    fn judged(observation: &Observation<'_>) -> String {
+        let headlines = observation.judge();
+        let titles: Vec<_> = headlines.iter().map(|headline| headline.title.as_str()).collect();
+        format!("{}: {}", headlines[0].state.word(), titles.join("; "))
+    }
+
+    #[test]
+    fn the_quorum_and_the_leader_are_judged() {
+        let valid = quorum(ValidityState::Valid, &["a", "b"], &[]);
+        let mut healthy = view(&valid, vec![member("b", Alive), member("c", Left)]);
+        assert_eq!(judged(&healthy), "problem: Nobody leads");
+        healthy.has_leader = true;
+        assert_eq!(judged(&healthy), "ok: All 2 members are healthy");
+
+        let reduced = quorum(ValidityState::Valid, &["a", "b"], &["c"]);
+        let others = vec![member("b", Alive), member("c", Dead)];
+        let led = Observation { has_leader: true, ..view(&reduced, others) };
+        assert_eq!(judged(&led), "problem: c is dead; 1 voter missing");
+
+        let invalid = |seen, missing| quorum(ValidityState::Invalid, seen, missing);
+        for (quorum, expected) in [
+            (quorum(ValidityState::Fallback, &[], &[]), "ok: a is alone"),
+            (Validity { basis: ValidityBasis::Learned, ..valid.clone() }, "ok: a is alone"),
+            (quorum(ValidityState::Forming, &["a", "b"], &[]), "warning: Waiting for a quorum"),
+            (invalid(&["a"], &["b", "c"]), "problem: The quorum is lost"),
+            (invalid(&["a", "b"], &[]), "warning: The quorum is being restored"),
+            (invalid(&[], &["(arbiter)"]), "problem: No member leads by the arbiter"),
+        ] {
+            assert_eq!(judged(&view(&quorum, Vec::new())), expected);
+        }
+    }
+
+    #[test]
+    fn a_finding_that_blocks_the_election_replaces_nobody_leads() {
+        let valid = quorum(ValidityState::Valid, &["a", "b"], &[]);
+        let mut observation = view(&valid, vec![member("b", Alive)]);
+        observation.findings.push(Headline::of_problem("voters", false, "Slow", "Cause.", None));
+        assert_eq!(judged(&observation), "problem: Nobody leads; Slow");
+        observation.findings.push(Headline::of_problem("voters", true, "Blocked", "Cause.", None));
+        observation.is_election_blocked = true;
+        assert_eq!(judged(&observation), "problem: Blocked; Slow");
+    }
+
+    #[test]
+    fn members_in_trouble_are_summarised() {
+        let none = quorum(ValidityState::Fallback, &[], &[]);
+        let lost = || [member_in(1, "x", Dead), member_in(1, "y", Dead)].into_iter();
+        let others = lost().chain([member_in(1, "z", Left), member_in(2, "w", Dead)]).collect();
+        assert_eq!(judged(&view(&none, others)), "problem: Datacenter 1 is lost; w is dead");
+
+        let others = lost().chain([member_in(1, "z", Suspected)]).collect();
+        let expected = "problem: 2 of 4 members are dead; z does not answer";
+        assert_eq!(judged(&view(&none, others)), expected);
+
+        let others = ["b", "c", "d", "e"].map(|name| member(name, Suspected)).into();
+        assert_eq!(judged(&view(&none, others)), "warning: b, c and 2 others do not answer");
+
+        let stuck = ObservedMember { is_stuck: true, ..member("b", Alive) };
+        let linked = Observation { one_way_links: vec!["b"], ..view(&none, vec![stuck]) };
+        assert_eq!(judged(&linked), "warning: b does not read from a group; 1 one-way link");
+    }
 }

@@ -97,10 +97,9 @@ impl Cluster {
     /// exception is a timeout of 0: the call then does not wait for the work, and the node
     /// continues to leave in the background.
     ///
-    /// If work has not stopped by then, the node logs a warning. With the recommended `defaults`,
-    /// it keeps the lead, job, task or lock of that work, and stays a member, until the work has
-    /// ended or the process exits. Exclusive keys move anyway, and with older defaults so does
-    /// everything else.
+    /// If work has not stopped by then, the node logs a warning. It keeps the lead, job, task or
+    /// lock of that work, and stays a member, until the work has ended or the process exits.
+    /// Exclusive keys move anyway.
     ///
     /// Groups and locks remain usable while the node waits for the work. There is one exception: if
     /// the work runs a group's `serve` and has never checked whether its tenure has ended, the node
@@ -809,6 +808,12 @@ impl Cluster {
     pub fn stats(&self) -> Result<Stats> {
         self.shared.check()?;
         Ok(self.shared.stats())
+    }
+
+    /// The name of [`stats`](Self::stats) that the manual of 0.6.0 shows.
+    #[doc(hidden)]
+    pub fn all_stats(&self) -> Result<Stats> {
+        self.stats()
     }
 }
 

@@ -45,8 +45,8 @@ impl Cluster {
     /// Returns the descriptions of all members that have sent one, by name, including this node's.
     ///
     /// Completes at once if none is missing. Otherwise it asks 2500 members a second, and completes
-    /// when they have answered or after `timeout`. Members that do not answer, such as those of
-    /// version 0.1.0, are left out. They delay the first call by half a second, and later one call
+    /// when they have answered or after `timeout`. Members that do not answer are left
+    /// out. They delay the first call by half a second, and later one call
     /// a minute by 0.2 s.
     ///
     /// # Errors

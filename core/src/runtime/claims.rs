@@ -5,10 +5,10 @@
 //! clock time at which it expires, and the times of its expiry and of the write by the engine's clock,
 //! all in milliseconds.
 //!
-//! Version 0.1.0 ignores the last two and does not write them. They limit the time that a row has left
+//! Files of the first releases lack the last two. They limit the time that a row has left
 //! if the wall clock is set back. One process writes all lines of a file, so they are comparable.
 //!
-//! The register of a task or lock is a line that version 0.1.0 reads as an expired row: its key, three zeros, the
+//! The register of a task or lock is a line in the form of an expired row: its key, three zeros, the
 //! word `register`, the wall clock time of the write, and the register in base64.
 
 use std::fmt::Write as _;
@@ -245,8 +245,8 @@ fn parse(text: &str, cluster: &str, now_millis: u64) -> Result<StoredClaims, Rej
     Ok(StoredClaims { memory, rows: intact.into_iter().map(limited).collect() })
 }
 
-/// Parses a row. The times by the engine's clock are optional, because version 0.1.0 does not write
-/// them.
+/// Parses a row. The times by the engine's clock are optional, because files of the first
+/// releases lack them.
 fn parse_row(line: &str, now_millis: u64) -> Option<Line> {
     let mut words = line.split(' ');
     let key = u128::from_str_radix(words.next()?, 16).ok()?.to_be_bytes();

@@ -125,7 +125,7 @@ impl Holders {
             return WorkState::NotStarted;
         }
         if !self.blocking.is_empty() {
-            return WorkState::Blocking;
+            return WorkState::Running;
         }
         let mut threads = self.threads.iter().chain(self.functions.values());
         // An open offer counts, because the application can take it and start at any moment.

@@ -6,7 +6,7 @@ use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use seafoam_proto::unstable::{name_wait, take_keeper_change};
-use seafoam_proto::{Engine, GroupAction, Notice, Time, WorkNotice};
+use seafoam_proto::{Engine, Error, GroupAction, Notice, Time, WorkNotice};
 
 use super::batching::DIRECT_WRITES;
 use super::calls::Reply;
@@ -43,9 +43,16 @@ pub(super) struct EngineOutput {
     undelivered: Option<String>,
     /// Whether the application has sent a message to a group or to all members.
     has_sent: bool,
-    /// The process that keeps this node's name, and the time until this cluster closes.
-    name_taken: Option<(SocketAddr, Duration)>,
+    /// Why this cluster closes itself, and the time until then.
+    closes: Option<(Error, Duration)>,
     lighthouses: Option<Vec<String>>,
+}
+
+fn name_taken(name: &str, other: SocketAddr) -> Error {
+    Error::conflict(format!(
+        "another running node, at {other}, uses the name of this one, {name}, and started first: this \
+         cluster closed itself; set another name here, or stop the other node before you start this one"
+    ))
 }
 
 impl Shared {
@@ -159,7 +166,6 @@ impl Shared {
                 output.replies.push((ticket, Reply::Work(report)));
             }
             WorkNotice::GroupProbe { group } => self.inboxes.probe(group),
-            WorkNotice::JobLease { .. } => {} // the holds have it
         }
     }
 
@@ -210,7 +216,10 @@ impl Shared {
             Notice::Lighthouses { lighthouses } => output.lighthouses = Some(lighthouses),
             Notice::NameTaken { other, at_once } => {
                 let grace = if at_once { REFUSAL_GRACE } else { CONFLICT_GRACE };
-                output.name_taken = Some((other, grace));
+                output.closes = Some((name_taken(&self.name, other), grace));
+            }
+            Notice::OutdatedCluster { reason } => {
+                output.closes = Some((Error::not_available(&*reason), Duration::ZERO));
             }
             Notice::Log(level, text) if is_logged(level) => crate::log::write(level, text),
             Notice::Log(..) => {}
@@ -273,8 +282,8 @@ impl Shared {
             self.report_lost_messages();
             self.waiters.left(&self.leave_result(output.undelivered)).deliver();
         }
-        if let Some((other, grace)) = output.name_taken {
-            self.waiters.schedule_close(self.now() + grace, &self.name, other);
+        if let Some((reason, grace)) = output.closes {
+            self.waiters.schedule_close(self.now() + grace, reason);
             self.wake.notify_one();
         }
         if output.changed {

@@ -685,7 +685,7 @@ fn the_documentation_lists_every_request() {
 #[test]
 fn concurrent_scrapes_of_a_slow_store_all_have_the_locks() {
     let config = config(&cluster_name()).listen_ip("127.0.0.1").admin_address("127.0.0.1:0");
-    let config = config.leader_lease_millis(5000_u32).defaults("0.6");
+    let config = config.leader_lease_millis(5000_u32);
     let prepared = Cluster::prepare(config).with_store(Memory::with(Quirk::Slow));
     let cluster = prepared.start().wait().unwrap();
     let _lock = cluster.try_lock("import", LockOptions::default().timeout(LONG)).wait().unwrap();

@@ -220,7 +220,7 @@ fn a_seed_without_the_key_is_not_blamed_on_a_firewall() {
     assert_eq!(failures[0].reason, JoinReason::Foreign);
     assert_eq!(seed.stats().unwrap().dropped_sealed, 1);
 
-    // Released versions wait for more bytes instead.
+    // A server that waits for more bytes instead gets the same advice.
     let mute = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
     let mute_address = [mute.local_addr().unwrap().to_string()];
     eventually("the reason", || {

@@ -1,8 +1,5 @@
 //! Messages that are too long for a datagram, and the connections that carry them.
 
-use std::io::{Read, Write};
-use std::net::{Shutdown, TcpListener, TcpStream};
-
 use crate::net_support::{LONG, address, cluster_name, config, crash, events, ready, start};
 use seafoam::{Cluster, Config, Event, Events, generate_key};
 
@@ -67,35 +64,6 @@ fn retiring_a_key_ends_the_connections_that_use_it() {
     let before = accepted(&second);
     send_and_read(&first, &to, &inbox, 2);
     assert!(accepted(&second) > before, "the old connection carried another message");
-    crash(first);
-    crash(second);
-}
-
-/// Version 0.1.0 answers a request only when the sender has closed its writing side.
-#[test]
-fn members_of_version_0_1_0_receive_long_messages() {
-    let name = cluster_name();
-    let (first, second) = pair(|| config(&name));
-    let inbox = events(&second);
-    // A proxy in front of the receiver passes on whole requests, as that version reads them.
-    let front = TcpListener::bind("127.0.0.1:0").expect("a free port");
-    let (at, behind) = (front.local_addr().expect("it is bound").to_string(), address(&second));
-    std::thread::spawn(move || {
-        for stream in front.incoming() {
-            let mut stream = stream.expect("a connection");
-            let mut request = Vec::new();
-            stream.read_to_end(&mut request).expect("a request");
-            let mut server = TcpStream::connect(&behind).expect("it listens");
-            server.write_all(&request).expect("it reads");
-            server.shutdown(Shutdown::Write).expect("it is connected");
-            let mut answer = Vec::new();
-            server.read_to_end(&mut answer).expect("an answer");
-            stream.write_all(&answer).expect("it reads");
-        }
-    });
-    for number in 0..3 {
-        send_and_read(&first, &at, &inbox, number);
-    }
     crash(first);
     crash(second);
 }

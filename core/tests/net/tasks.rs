@@ -35,25 +35,23 @@ fn try_lock(cluster: &Cluster, options: LockOptions) -> Option<Lock> {
 }
 
 #[test]
-fn a_job_is_retried_after_a_panic_with_the_defaults_of_0_6() {
-    for (defaults, attempts) in [("0.5", 1), ("0.6", 2)] {
-        let cluster = start(config(&cluster_name()).arbiter("in-process").defaults(defaults));
-        let mut seen = 0;
-        let job = cluster.run_as_leader(Some("mailer"), None, |run| {
-            seen = run.attempt();
-            assert!(seen > 1, "intended");
-            drop(cluster.close());
-            std::future::ready(Ok::<_, Error>(()))
-        });
-        let ended = catch_unwind(AssertUnwindSafe(|| block_on(job)));
-        assert_eq!((seen, ended.is_ok()), (attempts, attempts == 2));
-    }
+fn a_job_is_retried_after_a_panic() {
+    let cluster = start(config(&cluster_name()).arbiter("in-process"));
+    let mut seen = 0;
+    let job = cluster.run_as_leader(Some("mailer"), None, |run| {
+        seen = run.attempt();
+        assert!(seen > 1, "intended");
+        drop(cluster.close());
+        std::future::ready(Ok::<_, Error>(()))
+    });
+    let ended = catch_unwind(AssertUnwindSafe(|| block_on(job)));
+    assert_eq!((seen, ended.is_ok()), (2, true));
 }
 
 #[test]
 fn a_closed_node_keeps_its_lock_and_its_port_until_the_release() {
     let name = cluster_name();
-    let config = || config(&name).arbiter("in-process").defaults("0.6");
+    let config = || config(&name).arbiter("in-process");
     let first = start(config());
     let me = first.local_node().unwrap();
     let second = start(config().initial_hosts(vec![me.address.to_string()]));

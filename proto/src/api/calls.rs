@@ -13,7 +13,6 @@ pub struct Call {
     /// Whether the call waits: it returns a `Pending` in Rust, and a coroutine or a promise
     /// elsewhere.
     pub waits: bool,
-    /// Deprecated: always true.
     pub callable: bool,
     /// One sentence that says what the call does.
     pub doc: &'static str,

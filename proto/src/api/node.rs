@@ -114,7 +114,7 @@ const TEXT: char = 't';
 /// First character of encoded metadata in base64.
 const BINARY: char = 'b';
 
-/// Encodes metadata as text, because version 0.1.0 drops tags that are not: text as it is, and other
+/// Encodes metadata as text, because it travels in a tag: text as it is, and other
 /// bytes in base64.
 pub(crate) fn encode_meta(meta: &[u8]) -> String {
     match std::str::from_utf8(meta) {

@@ -39,7 +39,7 @@ pub struct TaskOptions {
     /// What happens while an earlier run is in progress. Default: [`Overlap::Wait`].
     pub overlap: Overlap,
     /// Lease of a run: 1 s to 1 h. A longer one outlasts longer outages, and delays the next run after a crash.
-    /// Default: `leader_lease_millis`, and 85 s more with the recommended `defaults` and an arbiter or voters.
+    /// Default: `leader_lease_millis`, and 85 s more with an arbiter or voters.
     pub lease: Option<Duration>,
 }
 
@@ -165,7 +165,7 @@ pub struct TaskRecord {
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 #[non_exhaustive]
 pub struct LockRecord {
-    /// Name of the lock, cut to 100 bytes. Empty if its holder has version 0.2.0.
+    /// Name of the lock, cut to 100 bytes. Empty if version 0.2.0 has stored the lock.
     pub name: Arc<str>,
     /// Hash of the whole name, as 32 hexadecimal digits.
     pub id: Arc<str>,
@@ -173,11 +173,11 @@ pub struct LockRecord {
     pub holder: Arc<str>,
     /// The fencing token.
     pub token: u64,
-    /// When it was acquired, in milliseconds since the epoch by the holder's clock. `None` for version 0.2.0.
+    /// When it was acquired, in milliseconds since the epoch by the holder's clock. `None` if the name is empty.
     pub acquired_millis: Option<u64>,
     /// Time until it expires unless it is renewed.
     pub remaining_millis: u64,
-    /// Whether its holder renews it. False for version 0.2.0.
+    /// Whether its holder renews it. False if the name is empty.
     pub has_lease: bool,
     /// Whether an operator has released it, and its holder has yet to stop.
     pub is_revoked: bool,

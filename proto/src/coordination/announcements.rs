@@ -35,7 +35,7 @@ pub(crate) struct LeaderAnnouncements {
     own_lease: Duration,
     /// The announcement, and the time at which it arrived.
     latest: Option<(LeaderAnnouncement, Time)>,
-    /// The lease of its leader in seconds, if that is long. Released versions do not pass it on.
+    /// The lease of its leader in seconds, if that is long.
     lease_seconds: Option<u32>,
     /// With an arbiter, the id of the store that has confirmed it.
     pub(crate) store_id: Option<u64>,
@@ -187,8 +187,7 @@ impl LeaderAnnouncements {
         })
     }
 
-    /// Returns the latest announcement as records of a packet. Released versions ignore the piece with the id
-    /// of the store.
+    /// Returns the latest announcement as records of a packet. A piece has the id of the store.
     pub(crate) fn records(&self) -> impl Iterator<Item = Record> + use<> {
         let store = self.store_id.map(|id| Record::Piece(id.to_le_bytes().into()));
         store.into_iter().chain(self.latest.map(|(announcement, _)| match self.lease_seconds {

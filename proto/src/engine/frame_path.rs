@@ -22,8 +22,7 @@ pub struct FramePath<'a> {
 /// Returns the lengths of the output queues that the driver does not poll after these inputs.
 fn other_outputs(engine: &Engine) -> [usize; 4] {
     let (ctx, work) = (&engine.membership.ctx, &engine.coordination.work.outputs);
-    let leases = work.leases.as_ref().map_or(0, Vec::len);
-    [ctx.notices.len(), work.notices.len(), ctx.transmits.len(), leases]
+    [ctx.notices.len(), work.notices.len(), ctx.transmits.len(), work.leases.len()]
 }
 
 impl FramePath<'_> {

@@ -27,11 +27,6 @@ impl Membership {
         // Each node probes in a different order.
         self.probing.order.shuffle(&mut self.ctx);
     }
-
-    pub(crate) fn disable_heartbeats(&mut self) {
-        self.heartbeats.is_disabled = true;
-        self.watch_connections.end();
-    }
 }
 
 pub(crate) fn age_counters(membership: &mut Membership, count: u32) {

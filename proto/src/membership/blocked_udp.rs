@@ -1,5 +1,4 @@
-//! Detects members that answer over TCP but not over UDP, and not through a tunnel either, which nodes
-//! before version 0.3.0 lack.
+//! Detects members that answer over TCP but not over UDP, and not through a tunnel either.
 //!
 //! Such a member is reported dead and returns with each table exchange, again and again. Its status
 //! does not show the reason, so this node logs one warning with the addresses. A missing key has the
@@ -80,10 +79,7 @@ impl Membership {
             return self.ctx.warn(text);
         }
         if self.tunnels.is_udp_off {
-            let text = format!(
-                "{name} at {theirs} responds to no probe over TCP. With udp = false, all members need version 0.3.0"
-            );
-            return self.ctx.warn(text);
+            return self.ctx.warn(format!("{name} at {theirs} responds to no probe over TCP"));
         }
         let text = format!(
             "UDP between {own} and {theirs} seems to be blocked: {name} answers over TCP alone, so it is reported as \

@@ -215,8 +215,7 @@ impl Membership {
             self.apply_update(layers, now, &MemberRecord { incarnation, ..death }, source);
             return;
         }
-        // The member has sent something after it was forgotten. Older versions return like that,
-        // without a refutation.
+        // The member has sent something after it was forgotten, so it is running.
         if member.is_some_and(|member| member.spoke && now.since(member.heard) < age) {
             return;
         }

@@ -1,8 +1,7 @@
 //! Heartbeats: at rest, a node asks the next member on the ring to repeat its ACK, instead of
 //! pinging it again and again. That takes half of the datagrams.
 //!
-//! The asking node watches the member: if an ACK is late, it starts a probe. A member of version
-//! 0.1.0 does not promise heartbeats, and is pinged instead.
+//! The asking node watches the member: if an ACK is late, it starts a probe.
 //!
 //! A node at rest pings the shuffled round only in every fifth interval, so finding a one-way link
 //! takes 2.5 times as long. Members with much longer probe intervals are pinged as usual.
@@ -81,8 +80,6 @@ pub(super) struct Heartbeats {
     watched: Option<Watched>,
     /// The record in the packet that is being handled.
     received: Option<Repeat>,
-    /// Whether this node behaves like version 0.1.0, for tests of mixed clusters.
-    pub(super) is_disabled: bool,
 }
 
 impl Heartbeats {
@@ -94,7 +91,7 @@ impl Heartbeats {
     /// Stores a record of the packet that is being handled, for the methods that handle its
     /// message.
     pub(super) fn on_record(&mut self, millis: u32, times: u8) {
-        self.received = (!self.is_disabled).then_some(Repeat { millis, times });
+        self.received = Some(Repeat { millis, times });
     }
 
     /// Whether the packet that is being handled promises heartbeats.

@@ -164,7 +164,8 @@ impl Membership {
             // datacenters do not send theirs here.
             self.ask_unknown_sender(layers.admission(), now, record.address);
         }
-        if !healthy || has_tombstone || !self.admit(layers, now, record, source) {
+        let is_excluded = has_tombstone || self.outdated.contains(&record.identity);
+        if !healthy || is_excluded || !self.admit(layers, now, record, source) {
             return;
         }
         let mut member = self.new_member(now, record);

@@ -41,6 +41,7 @@ pub(crate) mod members;
 pub(crate) mod merge;
 mod multicast;
 mod name_conflict;
+mod outdated;
 mod outputs;
 pub(crate) mod owners;
 pub(crate) mod pauses;
@@ -102,6 +103,7 @@ pub(crate) struct Membership {
     discovery: discovery::Discovery,
     announcers: multicast::Announcers,
     forgotten: forget::Forgotten,
+    outdated: outdated::OutdatedNodes,
     pub(crate) descriptions: descriptions::Descriptions,
     full_table: full_table::FullTable,
     reconnection: reconnect::Reconnection,
@@ -170,13 +172,14 @@ impl Membership {
             watch_connections: Default::default(),
             exit_marks: Default::default(),
             links: Default::default(),
-            tunnels: Default::default(),
+            tunnels: tunnels::Tunnels::new(settings.udp),
             gossip: Default::default(),
             join_wave: Default::default(),
             syncs: sync::Syncs::new(now),
             discovery: discovery::Discovery::new(now),
             announcers: Default::default(),
             forgotten: Default::default(),
+            outdated: Default::default(),
             descriptions: Default::default(),
             full_table: Default::default(),
             reconnection: Default::default(),
@@ -188,7 +191,7 @@ impl Membership {
             no_verdict_until: Time::ZERO,
             established: false,
             name_taken: false,
-            own_name: Default::default(),
+            own_name: name_conflict::OwnName::new(settings.wait_for_name),
             refusal_warnings: Default::default(),
             shared_address_warning: Default::default(),
         }
@@ -258,11 +261,5 @@ impl Membership {
         if interval(earlier) != interval(settings) && settings.multicast_enabled {
             timers.arm(now, MembershipTimer::Announce);
         }
-    }
-
-    /// Applies the settings that the released type `Settings` lacks. Call it before any input.
-    pub(crate) const fn use_later_settings(&mut self, settings: &Settings) {
-        self.tunnels.is_udp_off = !settings.udp;
-        self.own_name.waits = settings.wait_for_name;
     }
 }

@@ -32,8 +32,7 @@ pub fn owner_indexes<'a>(
     best.into_sorted_vec().into_iter().map(|(_, _, index)| index)
 }
 
-/// Returns whether a node has all these tags. Values are trimmed, because nodes of version 0.1.0
-/// keep white space around them.
+/// Returns whether a node has all these tags. White space around a value does not count.
 fn has_tags(node: &Node, tags: &BTreeMap<String, String>) -> bool {
     tags.iter()
         .all(|(name, value)| node.tags.get(name).is_some_and(|own| own.trim() == value.trim()))

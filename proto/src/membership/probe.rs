@@ -305,8 +305,7 @@ impl Membership {
     /// the table must not have changed recently, and no member may be suspected.
     pub(crate) fn is_calm(&self) -> bool {
         let datacenter = self.ctx.settings.datacenter;
-        !self.heartbeats.is_disabled
-            && self.near() > 2
+        self.near() > 2
             && self.probing.digest_intervals == 0
             && self.awareness.score() == 0
             && self.ctx.members.status_count(Status::Suspected) == 0

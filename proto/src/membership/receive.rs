@@ -336,7 +336,7 @@ impl Membership {
         &mut self,
         answer: &Result<Vec<u8>, StreamFailure>,
     ) -> Option<Vec<u8>> {
-        // Earlier versions close the connection without an answer.
+        // A node closes the connection without an answer if the asker is not its member.
         let bytes = answer.as_ref().ok().filter(|bytes| !bytes.is_empty())?;
         let error = match from_stream(self.ctx.cluster_tag, bytes) {
             Ok((Message::ReportTell { .. }, payload)) => return Some(payload),

@@ -36,6 +36,7 @@ impl Membership {
             ("named addresses", self.discovery.named.len(), members),
             ("tombstones", self.ctx.members.tombstones(), limits::TOMBSTONES),
             ("forgotten members", self.forgotten.len(), limits::TOMBSTONES),
+            ("outdated nodes", self.outdated.len(), super::outdated::REMEMBERED),
             ("descriptions", self.descriptions.len(), members),
             ("addresses asked", self.discovery.asked.len(), ASKED),
             ("updates", self.ctx.updates.len(), members),

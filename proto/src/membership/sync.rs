@@ -8,10 +8,10 @@ use std::net::SocketAddr;
 use std::time::Duration;
 
 use super::Membership;
-use super::disputes::SETTLES_DISPUTES;
 use super::layers::{Admission, Layers, MembershipEvent};
 use super::members::{Member, MemberId, SELF};
 use super::merge::UpdateSource;
+use super::outdated::IS_SUPPORTED;
 use crate::context::Context;
 use crate::limits;
 use crate::output::{StreamFailure, StreamKind, Transmit};
@@ -44,7 +44,6 @@ const MIN_BUSY_INTERVAL: Duration = Duration::from_secs(10);
 /// Expected number of members in a datacenter that exchange tables with a member that returns.
 const EXCHANGES_PER_RETURN: u64 = 3;
 /// Flag of SYNC_REQUEST and SYNC_RESPONSE: only the statement about departures is wanted, or is sent.
-/// Versions before 0.6.0 respond with their table.
 const STATEMENT_ONLY: u8 = 16;
 
 /// Number of members that fit into an exchange even with the longest names and tags.
@@ -69,7 +68,7 @@ enum SyncOffer<'a> {
 
 impl SyncOffer<'_> {
     const fn flags(self) -> u8 {
-        SETTLES_DISPUTES | if matches!(self, Self::Statement) { STATEMENT_ONLY } else { 0 }
+        IS_SUPPORTED | if matches!(self, Self::Statement) { STATEMENT_ONLY } else { 0 }
     }
 }
 
@@ -230,7 +229,7 @@ impl Membership {
         }
     }
 
-    /// Asks the node at an address for its credential. A released node would admit any member that it is sent.
+    /// Asks the node at an address for its credential. It gets no members until it has shown the same store.
     pub(crate) fn query_credential_at(
         &mut self,
         admission: &mut dyn Admission,
@@ -339,7 +338,7 @@ impl Membership {
     }
 
     /// Responds to the first side of a table exchange. `asker` is the short id of its sender.
-    /// Returns `None` if the request is malformed, or admission is still undecided.
+    /// Returns `None` if the request is malformed or from an outdated node, or admission is still undecided.
     pub(crate) fn serve_exchange(
         &mut self,
         layers: &mut impl Layers,
@@ -348,6 +347,9 @@ impl Membership {
         asker: Option<u32>,
         request: &[u8],
     ) -> Option<Vec<u8>> {
+        if self.rejects_version(now, from, request) {
+            return None;
+        }
         // The answer is this node's table before the request is applied, so that the peer does not
         // get its own records back.
         let was_hidden = self.hides_name(now);
@@ -414,11 +416,14 @@ impl Membership {
         if matches!(answer, Err(StreamFailure::Refused)) {
             self.note_refused_exchange(layers, now, to);
         }
+        let is_query = self.syncs.queries.remove(&token);
+        if answer.as_ref().is_ok_and(|table| self.rejects_version(now, to, table)) {
+            return;
+        }
         let verdict = answer
             .as_ref()
             .ok()
             .and_then(|table| layers.admission().admits(&mut self.ctx, now, to, table));
-        let is_query = self.syncs.queries.remove(&token);
         // The credential matches, so the real exchange can follow.
         if is_query && verdict == Some(true) {
             self.sync_up_to(layers.admission(), now, to, limits::CONNECTING);
@@ -553,7 +558,7 @@ impl Membership {
         // Only a whole table shows which side of a cut was the smaller one. All members can ask a
         // returning node for a statement, and its pings would make each of them refute.
         let is_table = flags & STATEMENT_ONLY == 0;
-        let disputed = if is_table { self.disputes.note(&self.ctx, record, flags) } else { None };
+        let disputed = if is_table { self.disputes.note(&self.ctx, record) } else { None };
         match disputed {
             // The accusation waits for the ping, unless the exit mark proves it first.
             Some(id) if record.status.is_accusation() => self.exit_marks.recheck(id),

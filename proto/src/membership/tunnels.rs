@@ -63,8 +63,6 @@ impl DoubtedAddress {
 /// The paths of this node's datagrams. It tracks at most `max_members` addresses.
 #[derive(Default)]
 pub(crate) struct Tunnels {
-    /// Whether the driver has tunnels.
-    pub(crate) is_enabled: bool,
     /// The setting `udp = false`.
     pub(crate) is_udp_off: bool,
     doubts: SortedMap<SocketAddr, DoubtedAddress>,
@@ -88,6 +86,10 @@ pub(crate) struct Tunnels {
 }
 
 impl Tunnels {
+    pub(super) fn new(uses_udp: bool) -> Self {
+        Self { is_udp_off: !uses_udp, ..Self::default() }
+    }
+
     pub(crate) fn len(&self) -> usize {
         self.doubts.len() + self.trusted.len()
     }
@@ -127,12 +129,7 @@ impl Tunnels {
         let is_full = self.len() >= ctx.settings.max_members as usize;
         // A node probes its own address to find out whether a predecessor still runs.
         let is_own = ctx.members.address_of(SELF) == Some(address);
-        if !self.is_enabled
-            || self.is_udp_off
-            || is_full
-            || is_own
-            || self.doubts.contains_key(&address)
-        {
+        if self.is_udp_off || is_full || is_own || self.doubts.contains_key(&address) {
             return false;
         }
         self.sequence = self.sequence.wrapping_sub(2);
@@ -155,7 +152,7 @@ impl Tunnels {
             self.doubt_unless_trusted(ctx, now, to);
         }
         let doubt = self.doubts.get_mut(&to);
-        if (self.is_enabled && self.is_udp_off) || doubt.is_some() {
+        if self.is_udp_off || doubt.is_some() {
             self.tunneled.push_back((to, packet.to_vec()));
         }
         if let Some(doubt) = doubt {
@@ -269,7 +266,7 @@ mod tests {
     #[test]
     fn the_own_address_is_never_in_doubt() {
         let ctx = Context::for_test(&["peer"]);
-        let mut tunnels = Tunnels { is_enabled: true, ..Tunnels::default() };
+        let mut tunnels = Tunnels::default();
         for (id, member) in ctx.members.iter() {
             assert_eq!(tunnels.doubt(&ctx, Time::ZERO, member.address()), id != SELF);
         }

@@ -57,8 +57,8 @@ struct Outgoing {
 /// State of the watch connections.
 #[derive(Default)]
 pub(super) struct WatchConnections {
-    /// Whether the driver has such connections. Drivers of released versions do not.
-    is_enabled: bool,
+    /// Whether this node leaves, and has no further connections.
+    has_ended: bool,
     outgoing: Option<Outgoing>,
     /// The member that has connected to this node, and the id of its connection.
     incoming: Option<(WatchedInstance, u64)>,
@@ -84,18 +84,13 @@ impl WatchConnections {
     /// Closes both connections and has no further ones, because this node leaves. Its neighbours
     /// then do not suspect it before they receive its LEFT.
     pub(super) fn end(&mut self) {
-        self.is_enabled = false;
+        self.has_ended = true;
         self.close_outgoing();
         self.close_incoming();
     }
 }
 
 impl Membership {
-    /// Lets this node open and accept watch connections.
-    pub(crate) const fn enable_watch_connections(&mut self) {
-        self.watch_connections.is_enabled = true;
-    }
-
     /// Returns the next output for the watch connections.
     pub(crate) fn poll_watch(&mut self) -> Option<WatchAction> {
         self.watch_connections.actions.pop_front()
@@ -176,8 +171,8 @@ impl Membership {
     /// Closes the connections to members that are gone or no longer next on the ring. A suspected
     /// member keeps its connection, so that packet loss does not cause new ones.
     pub(super) fn update_watch_connections(&mut self, now: Time) {
-        let WatchConnections { is_enabled, outgoing, incoming, .. } = self.watch_connections;
-        if !is_enabled {
+        let WatchConnections { has_ended, outgoing, incoming, .. } = self.watch_connections;
+        if has_ended {
             return;
         }
         if incoming.is_some_and(|(peer, _)| !self.is_current(&peer)) {
@@ -227,7 +222,7 @@ impl Membership {
     /// Returns a member if it may connect. It may not while a nearer predecessor on the ring holds
     /// the connection.
     fn acceptable_watcher(&self, id: MemberId) -> Option<WatchedInstance> {
-        let peer = self.peer(id).filter(|_| self.watch_connections.is_enabled)?;
+        let peer = self.peer(id).filter(|_| !self.watch_connections.has_ended)?;
         let is_nearer = |current: &WatchedInstance| {
             self.distance(current.id, SELF) < self.distance(id, SELF) && self.is_current(current)
         };

@@ -33,11 +33,6 @@ impl Retransmit {
         self.deadline
     }
 
-    /// Returns the interval that follows the next transmission.
-    pub(crate) const fn interval(&self) -> Duration {
-        self.interval
-    }
-
     pub(crate) fn is_due(&self, now: Time) -> bool {
         self.deadline <= now
     }

@@ -12,13 +12,13 @@
 //! | 54 | CLAIM_END | key, bid whose votes are returned, span for which the name is taken or 0, flags u8: bit 0 the sender has won |
 //! | 55 | CLAIM_OFFER | voters, round u32 |
 //! | 56 | CLAIM_PULL | voters, round u32 of the offer or 0, nonce u64, first row id |
-//! | 57 | CLAIM_PAGE | nonce u64, number of rows u8, flags u8 (bit 0 the row id of the next page follows, bit 1 the sender lacks its memory, bit 2 it began to vote in a majority without memory that included the receiver); a piece follows: row id, attempt u32 and remaining span of each row, then flags u8 (bit 0 the sender serves CLAIM_ROWS, bit 1 it has registers) |
+//! | 57 | CLAIM_PAGE | nonce u64, number of rows u8, flags u8 (bit 0 the row id of the next page follows, bit 1 the sender lacks its memory, bit 2 it began to vote in a majority without memory that included the receiver); a piece follows: row id, attempt u32 and remaining span of each row, then flags u8 (bit 0 always set, bit 1 it has registers) |
 //! | 60 | CLAIM_ROWS* | to u32; pieces with a request or its response follow |
 //!
-//! The lower half of a caller is the short id of its node; in version 0.1.0 it is random too. A
+//! The lower half of a caller is the short id of its node. A
 //! CLAIM_OFFER with round 0 responds to a CLAIM_PULL with other voters.
 //!
-//! CLAIM_ROWS carries many rows over a stream. Version 0.1.0 closes the connection. Here *rows* are a
+//! CLAIM_ROWS carries many rows over a stream. Here *rows* are a
 //! count u32 and that many rows as in CLAIM_PAGE.
 //!
 //! | request | fields | response |
@@ -174,7 +174,7 @@ const COPYING: u8 = 4;
 const OTHER_VOTERS: u8 = 5;
 const ENDED: u8 = 6;
 
-/// Flags that follow the rows of a CLAIM_PAGE, except in version 0.1.0.
+/// Flags that follow the rows of a CLAIM_PAGE. Without the first, 0.6.0 would copy all pages in datagrams.
 pub(crate) const SERVES_STREAMS: u8 = 1;
 pub(crate) const HAS_REGISTERS: u8 = 2;
 

@@ -288,12 +288,11 @@ fn decode_record(reader: &mut Reader<'_>) -> Result<Option<Record>, DecodeError>
         record::ABOUT => Record::About(body.shared(super::about::MAX_BYTES)?),
         record::REPEAT => Record::Repeat { millis: body.varint_u32()?, times: body.u8()? },
         record::WATCH => Record::Watch,
-        record::AES => Record::Aes,
         _ => return Ok(None),
     }))
 }
 
-/// Older versions send no interval. A missing or invalid one gives a plain beacon, not an error.
+/// A missing or invalid interval gives a plain beacon, not an error.
 fn decode_beacon(body: &mut Reader<'_>) -> Result<Record, DecodeError> {
     let (lighthouse, sequence, age) = (body.u32()?, body.varint_u32()?, body.varint_u32()?);
     Ok(match body.varint_u32().ok().filter(|interval| BEACON_INTERVALS.contains(interval)) {

@@ -20,7 +20,7 @@
 //! | 22 | FREE | |
 //! | 23 | HANDOFF | |
 //! | 24 | TERM_ASK | |
-//! | 25 | TERM_TELL | place u8, flags u8 (bit 0 a term is known, bit 1 its owner follows), highest term u64, owner; version 0.1.0 sends no owner |
+//! | 25 | TERM_TELL | place u8, flags u8 (bit 0 a term is known, bit 1 its owner follows), highest term u64, owner |
 //! | 26 | LIST_ASK | |
 //! | 27 | LIST_TELL | place u8, flags u8 (bit 0 has a disk, bit 1 the list is on it), term u64 in which the list was accepted, or 0; list |
 //! | 28 | LIST_SET | term u64 of the leader that proposes the list; list |
@@ -106,7 +106,6 @@ pub enum ElectionMessage {
         /// Ballot of the request.
         ballot: Ballot,
         /// The highest term and its owner, or `None` if this lighthouse has no term file either.
-        /// Version 0.1.0 does not send the owner.
         floor: Option<HighestTerm>,
     },
     /// A leader asks a lighthouse which list it has accepted as the successor of the present one.

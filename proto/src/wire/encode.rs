@@ -308,7 +308,6 @@ impl<'a> CheckedRecord<'a> {
             | Record::Heard { .. }
             | Record::Repeat { .. }
             | Record::Watch
-            | Record::Aes
             | Record::Tally(_) => true,
         };
         is_valid.then(|| Self::measured(RecordContent::Record(record), 0))
@@ -475,7 +474,6 @@ fn put_content(out: &mut impl Sink, identity_flags: u8, content: RecordContent<'
             record_kind::REPEAT
         }
         Record::Watch => record_kind::WATCH,
-        Record::Aes => record_kind::AES,
     }
 }
 

@@ -71,7 +71,7 @@ pub(super) mod record {
     pub const ASK: u8 = 13;
     pub const HEARD: u8 = 14;
     pub const NEWCOMER: u8 = 15;
-    // MEMBER, BROADCAST and NEWCOMER for names of more than 64 bytes, which version 0.1.0 skips.
+    // MEMBER, BROADCAST and NEWCOMER for names of more than 64 bytes.
     pub const LONG_MEMBER: u8 = 16;
     pub const LONG_BROADCAST: u8 = 17;
     pub const LONG_NEWCOMER: u8 = 18;
@@ -79,7 +79,7 @@ pub(super) mod record {
     pub const WORK_DETAILS: u8 = 20;
     pub const TALLY: u8 = 21;
     pub const WATCH: u8 = 22;
-    pub const AES: u8 = 23;
+    // 23 is reserved: 0.6.0 sends it when it opens the stream of a group.
     pub const ABOUT: u8 = 32;
 }
 

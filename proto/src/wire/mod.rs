@@ -61,8 +61,7 @@ pub const MAX_ELECTION_BYTES: usize = 90;
 /// Longest member name, in bytes. Names are ASCII.
 pub const MAX_NAME_BYTES: usize = crate::limits::NAME_BYTES;
 
-/// Longest name in the records that version 0.1.0 reads. Longer ones have records of their own, which
-/// it skips.
+/// Longest name in the records MEMBER, BROADCAST and NEWCOMER. Longer ones have records of their own.
 pub const SHORT_NAME_BYTES: usize = 64;
 
 /// Longest encoded tags of a member: 512 bytes of `k=v,k=v`, with their version and lengths.

@@ -270,7 +270,7 @@ pub enum Record {
         /// the beacon, without the transmission times.
         age: u32,
     },
-    /// A [`Beacon`](Self::Beacon) with its interval. Released versions read it without.
+    /// A [`Beacon`](Self::Beacon) with its interval.
     TimedBeacon {
         /// Short id of the lighthouse.
         lighthouse: u32,
@@ -283,7 +283,7 @@ pub enum Record {
     },
     /// Announcement of a leader.
     LeaderAnnouncement(LeaderAnnouncement),
-    /// Announcement of a leader with a long lease. Released versions read it without the lease.
+    /// Announcement of a leader with a long lease.
     TimedAnnouncement {
         /// The announcement.
         announcement: LeaderAnnouncement,
@@ -328,13 +328,10 @@ pub enum Record {
     },
     /// On a PING: the sender wants to open a watch connection. On the ACK: it may.
     Watch,
-    /// On a message that opens the connection of a group: the sender accepts frames that are encrypted
-    /// with AES-256-GCM.
-    Aes,
     /// Member record of a sender that does not know yet whether another process uses its name.
     /// Versions without this record skip it, so they do not take the name away from that process.
     Newcomer(MemberRecord),
-    /// The part of a question or an answer about exclusive work that version 0.1.0 does not know.
+    /// The part of a question or an answer about exclusive work that its piece lacks.
     WorkDetails(Arc<[u8]>),
     /// From the origin: the broadcasts that the receiver should have. To the origin: a confirmation.
     Tally(Tally),

@@ -1,5 +1,4 @@
-//! The messages about registers: the piece that follows REGISTER (kind 62, from u32). Version 0.1.0
-//! drops them.
+//! The messages about registers: the piece that follows REGISTER (kind 62, from u32).
 //!
 //! A *key* is the first 16 bytes of SHA-256 over `task ` or `lock ` and the name. A *ballot* is counter u64 and
 //! proposer u32. A *content* is the milliseconds for which it is held and kept as varints, and the
@@ -19,8 +18,8 @@
 //! | 6, 7, 8 | the table is full; the keeper is still copying; it has other voters | |
 //!
 //! Type 7 with round 0 tells the waiter of a lock that its turn has come, and has its number in the place of the time.
-//! Versions before 0.4.0 ignore that as the response to no round. Type 5 with round 0 asks the receiver to enter a waiter
-//! into the queue of a lock, and has its rank in the place of the counter. Versions before 0.6.0 ignore it likewise.
+//! Type 5 with round 0 asks the receiver to enter a waiter
+//! into the queue of a lock, and has its rank in the place of the counter.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -130,13 +129,13 @@ pub struct RegisterRow {
 
 impl RegisterMessage {
     /// Returns the message that wakes the waiter of a lock. It has the form of a response to round
-    /// 0, which older versions ignore.
+    /// 0.
     pub(crate) const fn turn(key: ClaimKey, waiter: u64) -> Self {
         Self { key, round: 0, sent: waiter, body: Body::Response(Vote::Copying) }
     }
 
     /// Returns the request to enter a waiter into the queue of a lock. It has the form of a
-    /// rejection in round 0, which older versions ignore.
+    /// rejection in round 0.
     pub(crate) const fn entry(key: ClaimKey, waiter: u64, rank: u64) -> Self {
         let vote = Vote::Rejected(Ballot { counter: rank, proposer: 0 });
         Self { key, round: 0, sent: waiter, body: Body::Response(vote) }

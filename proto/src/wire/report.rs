@@ -8,7 +8,7 @@
 //!
 //! A node that makes a report sends REPORT_ASK to members, in two rounds: for their facts, in which
 //! keys are hashes, and then for the keys that the report lists. A member answers only members, and
-//! only if `to` is its own short id. Version 0.1.0 closes the connection. The questions
+//! only if `to` is its own short id. The questions
 //! 2 and 3 change the voter list ([`super::voter_change`]), and 4 fetches a member's groups ([`super::roles`]).
 //!
 //! Here a *text* or *bitmap* is a varint length and that many bytes, and *hashes* are a varint
@@ -19,7 +19,7 @@
 //! | --- | --- |
 //! | facts | 0 as u8, name of the only group or job as text (empty: all), text after which the names begin, digests of the lists that the sender has as hashes |
 //! | keys | 1 as u8, name of the group as text, an empty text, hashes of the keys |
-//! | jobs | the question for all facts, and then 1 as u8. The response has only the kinds 2, 5 and 8. Versions before 0.6.0 ignore that byte, and send all their facts. |
+//! | jobs | the question for all facts, and then 1 as u8. The response has only the kinds 2, 5 and 8. |
 //!
 //! The answer is a sequence of facts, sorted by name. Each has a kind u8, a varint length, the name
 //! of its group or job as text, and the fields below. Receivers skip unknown kinds and further

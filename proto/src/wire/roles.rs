@@ -38,17 +38,17 @@ pub(crate) enum SharedState {
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub(crate) struct Role {
     pub(crate) state: SharedState,
-    /// Identifies where its state began. Versions before 0.3.0 publish none.
+    /// Identifies where its state began.
     pub(crate) origin: Option<u16>,
     /// The share of the work that the member takes, relative to others; 0 = none.
     pub(crate) weight: u8,
-    /// Whether the member has begun to work. Earlier versions do not expect work of others.
+    /// Whether the member has begun to work.
     pub(crate) has_begun: bool,
     /// Whether the member takes part in exclusive work.
     pub(crate) is_exclusive: bool,
     /// Digest of its list of keys, of 24 bits.
     pub(crate) list: Option<u32>,
-    /// Whether the member's program reads nothing. Earlier versions send to it nevertheless.
+    /// Whether the member's program reads nothing.
     pub(crate) only_sends: bool,
 }
 

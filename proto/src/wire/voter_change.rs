@@ -7,7 +7,7 @@
 //! | remove a voter | 3 as u8, its name as text |
 //! | progress | state u8 (0 complete, 1 pending, 2 rejected), a message for the operator as text |
 //!
-//! Receivers ignore further bytes. Version 0.1.0 closes the connection.
+//! Receivers ignore further bytes.
 
 use super::DecodeError;
 use super::fields::{Reader, Sink};

@@ -224,12 +224,12 @@ fn errors_name_the_violated_rule_between_keys() {
     let beyond: std::net::IpAddr = "192.0.2.1".parse().unwrap();
     let error = config().listen_ip(beyond).resolve().unwrap_err();
     assert_eq!(error.code(), ErrorCode::KeyRequired);
-    assert!(config().listen_ip(beyond).insecure(true).resolve().is_ok());
+    assert!(config().listen_ip(beyond).insecure(true).cluster_name("shop").resolve().is_ok());
 
     let six: std::net::IpAddr = "ff02::1".parse().unwrap();
     let error = config().multicast_address(six).resolve().unwrap_err();
     assert!(error.message().contains("different address families"), "{error}");
-    let error = config().listen_ip(six).insecure(true).resolve().unwrap_err();
+    let error = config().listen_ip(six).insecure(true).cluster_name("shop").resolve().unwrap_err();
     assert!(error.message().contains("is a multicast address"), "{error}");
 
     let error =

@@ -35,7 +35,7 @@ fn met() -> Bench {
     bench
 }
 
-/// Released versions write the record of a member before its broadcasts.
+/// The order of the records within a datagram does not matter.
 #[test]
 fn broadcasts_in_the_same_datagram_are_delivered_before_the_left_event() {
     let mut bench = met();

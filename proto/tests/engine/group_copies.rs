@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use crate::groups::{accept, chat, chat_with, connecting, encoded, frame, ids, open_chat};
+use crate::groups::{accept, chat, chat_at, connecting, encoded, frame, ids, open_chat};
 use crate::support::{Bench, PEER, datagram, decode, member, millis, seconds, xorshift};
 use seafoam_proto::GroupFrameKind::{Ack, Answer, Refusal, Request, Want};
 use seafoam_proto::wire::{MemberRecord, Message, Packet, Record, Status};
@@ -12,6 +12,7 @@ use seafoam_proto::{
 
 /// The epoch of the connections that `open` opens.
 const EPOCH: u64 = 5;
+const OTHER_HOST: &str = "127.0.0.2:2000";
 
 fn decoded(mut bytes: &[u8]) -> Vec<GroupFrame> {
     let mut frames = Vec::new();
@@ -142,6 +143,13 @@ fn a_program_without_room_gets_no_copies() {
     assert_eq!(events(&mut bench).len(), 1, "the program has read");
 }
 
+/// Returns a node whose group has a member on another host, for long enough that datagrams reach it.
+fn chat_with_known_member() -> (Bench, u64) {
+    let (mut bench, group) = chat_at(OTHER_HOST);
+    bench.skip(seconds(1));
+    (bench, group)
+}
+
 #[test]
 fn one_small_message_does_not_wait_for_a_connection() {
     let send = |bench: &mut Bench, group, length| {
@@ -150,7 +158,7 @@ fn one_small_message_does_not_wait_for_a_connection() {
         connecting(bench).is_some()
     };
     for (lengths, connects_at_once) in [(&[500][..], false), (&[5000], true), (&[500, 5], true)] {
-        let (mut bench, group) = chat();
+        let (mut bench, group) = chat_with_known_member();
         let connects = lengths.iter().map(|length| send(&mut bench, group, *length));
         assert_eq!(connects.last(), Some(connects_at_once), "{lengths:?}");
         sent_within(&mut bench, millis(40));
@@ -173,7 +181,7 @@ fn sent_within(bench: &mut Bench, span: Duration) -> Vec<(u64, Vec<GroupFrame>)>
 
 #[test]
 fn a_request_is_repeated_until_it_is_answered() {
-    let (mut bench, group) = chat();
+    let (mut bench, group) = chat_with_known_member();
     sent(&mut bench);
     let ask = |bench: &mut Bench, ticket| {
         let until = (ticket, seconds(600));
@@ -190,13 +198,13 @@ fn a_request_is_repeated_until_it_is_answered() {
     let (from, to) = ids();
     let epoch = epoch_of_last_copy(&mut bench);
     let copied = Message::GroupCopied { from, to, epoch, delivered: 1 };
-    receive(&mut bench, PEER, &copied, &[]);
+    receive(&mut bench, OTHER_HOST, &copied, &[]);
     let slow = sent_within(&mut bench, millis(800));
 
     assert!((2..6).contains(&slow.len()), "the interval doubles: {slow:?}");
     assert!(slow.iter().all(|(_, frames)| *frames == [want(1)]), "{slow:?}");
 
-    receive(&mut bench, PEER, &copied, &encoded(&[frame(Answer, 1, b"7")]));
+    receive(&mut bench, OTHER_HOST, &copied, &encoded(&[frame(Answer, 1, b"7")]));
     let answers = events(&mut bench);
     assert!(
         matches!(&answers[..], [GroupEvent::Answer { bytes, .. }] if **bytes == *b"7"),
@@ -226,7 +234,7 @@ fn reply_to_poll(bench: &mut Bench, acknowledged: u64, lacks: &[GroupFrame]) -> 
 
 #[test]
 fn a_node_that_leaves_waits_for_delayed_requests_and_until_its_answers_have_arrived() {
-    let (mut bench, group) = chat_with("chat ~");
+    let (mut bench, group) = chat();
     bench.engine.leave_group(bench.now, group);
     let polls = sent_within(&mut bench, millis(300));
     assert!(polls.len() > 5 && polls.iter().all(|(_, frames)| frames.is_empty()), "{polls:?}");
@@ -249,7 +257,7 @@ fn a_node_that_leaves_waits_for_delayed_requests_and_until_its_answers_have_arri
 
 #[test]
 fn a_poll_is_answered_when_the_leave_is_known_and_nothing_is_queued() {
-    let (mut bench, group) = chat_with("chat ~");
+    let (mut bench, group) = chat();
     let poll = |bench: &mut Bench| {
         sent(bench);
         copy(bench, EPOCH, &[]);

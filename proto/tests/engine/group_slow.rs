@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use crate::groups::{accept, chat, chat_with, connecting, deliver, frame, open_chat};
+use crate::groups::{accept, chat, connecting, deliver, frame, open_chat};
 use crate::support::{Bench, me, millis, seconds};
 use seafoam_proto::GroupFrameKind::{Ack, Full};
 use seafoam_proto::{GroupEvent, GroupFlow, GroupFrameKind, LogLevel, NodeStatus, Notice, limits};
@@ -20,7 +20,7 @@ struct Sender {
 
 impl Sender {
     fn new() -> Self {
-        let (mut bench, group) = chat_with("chat ~");
+        let (mut bench, group) = chat();
         bench.engine.send_to_group(bench.now, (group, None), &[vec![0; 5000].into()], 0).unwrap();
         let connection = connecting(&mut bench).expect("a long message needs a connection");
         accept(&mut bench, connection, 0);
@@ -185,7 +185,7 @@ fn fill(mut bench: Bench) -> (Bench, u64, Vec<GroupFrameKind>) {
 
 #[test]
 fn a_node_reports_that_its_program_has_no_room() {
-    let (bench, _) = chat_with("chat ~");
+    let (bench, _) = chat();
     let (mut bench, token, kinds) = fill(bench);
     assert_eq!(kinds, [Ack, Full]);
 
@@ -200,12 +200,6 @@ fn a_node_reports_that_its_program_has_no_room() {
     let flow =
         bench.engine.handle_group_frame(bench.now, token, frame(GroupFrameKind::Missed, 6, b"9"));
     assert_eq!(flow, GroupFlow::Close, "it is malformed");
-}
-
-#[test]
-fn a_member_of_the_first_version_gets_no_newer_frames() {
-    let (bench, _) = chat();
-    assert_eq!(fill(bench).2, [Ack]);
 }
 
 #[test]

@@ -2,7 +2,7 @@
 
 use std::net::SocketAddr;
 
-use crate::groups::{accept, chat_with, deliver, frame, ids, open_chat};
+use crate::groups::{accept, chat, deliver, frame, ids, open_chat};
 use crate::support::{Bench, PEER, decode, millis, peer_id, seconds};
 use seafoam_proto::GroupFrameKind::{Ack, Full};
 use seafoam_proto::wire::{MemberRecord, Message, Record, Status};
@@ -21,7 +21,7 @@ struct Sender {
 
 impl Sender {
     fn new(length: usize) -> Self {
-        let (mut bench, group) = chat_with("chat ~");
+        let (mut bench, group) = chat();
         bench.engine.post_to_group(bench.now, group, &[vec![0; length].into()]).unwrap();
         let peer = bench.engine.record_of("peer").unwrap();
         let mut sender =
@@ -111,7 +111,7 @@ fn a_slow_transfer_keeps_its_connection() {
     }
     assert_eq!(sender.times(), [0; 0]);
 
-    // Members of version 0.1.0 send nothing until a message is complete.
+    // Without any sign of progress, a long message gets the time that a slow link needs.
     let mut sender = Sender::new(10 << 20);
     sender.run(14_000);
     assert_eq!(sender.times(), [13_500]);
@@ -119,7 +119,7 @@ fn a_slow_transfer_keeps_its_connection() {
 
 #[test]
 fn the_receiver_of_a_slow_transfer_repeats_its_acknowledgement() {
-    let (mut bench, _) = chat_with("chat ~");
+    let (mut bench, _) = chat();
     let token = open_chat(&mut bench);
     assert_eq!(bench.engine.next_group_frame(token), None);
     bench.engine.group_frame_arriving(token);

@@ -4,18 +4,14 @@ use crate::support::{Bench, alive, own_identity, peer_id, stream, xorshift};
 use seafoam_proto::wire::{MemberRecord, Message, Record};
 use seafoam_proto::{GroupAction, GroupFlow, GroupFrame, GroupFrameKind, Notice, limits};
 
-/// A node in the group "chat", which knows another member of it, of the first version with groups.
+/// A node in the group "chat", which knows another member of it.
 /// Returns the id of the group, too.
 pub fn chat() -> (Bench, u64) {
-    chat_with("chat")
+    chat_at(crate::support::PEER)
 }
 
-/// Returns a bench and the group's id, with a member that publishes these entries of its groups.
-pub fn chat_with(entries: &str) -> (Bench, u64) {
-    chat_at(crate::support::PEER, entries)
-}
-
-pub fn chat_at(address: &str, entries: &str) -> (Bench, u64) {
+pub fn chat_at(address: &str) -> (Bench, u64) {
+    let entries = "chat ; % ~";
     let mut bench = Bench::new();
     let group = bench.engine.join_group(bench.now, "chat", false).unwrap();
     // Version 1, the empty key and the entries.

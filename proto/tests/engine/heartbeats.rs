@@ -13,7 +13,7 @@ const STEP: Duration = millis(10);
 struct Others {
     bench: Bench,
     members: Vec<MemberRecord>,
-    /// Interval of the heartbeats that they promise, or `None` for members of version 0.1.0.
+    /// Interval of the heartbeats that they promise, or `None` if they promise none.
     interval: Option<u32>,
     /// Whether they keep this promise.
     beats: bool,

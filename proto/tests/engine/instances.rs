@@ -36,7 +36,10 @@ fn conflicts(bench: &Bench) -> usize {
 
 /// Returns the flags in this node's answer to a table request of `asker`.
 fn flags_for(bench: &mut Bench, asker: &Identity) -> u8 {
-    let request = stream(&Message::SyncRequest { from: asker.short_id(), flags: 0 }, &[]);
+    let request = stream(
+        &Message::SyncRequest { from: asker.short_id(), flags: crate::support::IS_SUPPORTED },
+        &[],
+    );
     let from = RIVAL.parse().unwrap();
     let answer = bench.engine.serve_stream(bench.now, from, &request).unwrap();
     match first_message(&answer) {

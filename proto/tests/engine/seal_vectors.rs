@@ -65,16 +65,13 @@ fn stream() -> Value {
     let (mut to_server, _) = keys.client();
     let (mut to_client, _) = keys.server();
     let frames = |sealer: &mut seafoam_proto::secure::StreamSealer| {
-        [&b"request"[..], b"and more"].map(|text| hex(&sealer.seal(text).unwrap()))
+        [&b"request"[..], b"and more"].map(|text| hex(&sealer.seal(text)))
     };
-    let (mut with_aes, _) = keys.client();
-    with_aes.use_aes(crate::seal_aes::aes);
     let plain = ["request", "and more"].map(|text| hex(text.as_bytes()));
     json!({
         "cluster_name": NAME, "key": hex(&bytes), "client_greeting": hex(&client.bytes),
         "server_greeting": hex(&server.bytes), "plain": plain,
         "to_server": frames(&mut to_server), "to_client": frames(&mut to_client),
-        "to_server_with_aes": frames(&mut with_aes),
     })
 }
 

@@ -10,7 +10,6 @@ fn bench() -> (Bench, [MemberRecord; 2]) {
     let own = hash::ring_position(&own_identity());
     members.sort_by_key(|member| own.wrapping_sub(hash::ring_position(&member.identity)));
     let mut bench = Bench::new();
-    bench.engine.enable_watch_connections();
     bench.engine.enable_exit_marks();
     members.iter().for_each(|member| bench.meet(member));
     (bench, members)

@@ -73,7 +73,6 @@ fn drain(bytes: &[u8], carrier: Carrier) -> Option<Vec<Record>> {
             Record::Receipt { .. }
             | Record::Tally(_)
             | Record::Watch
-            | Record::Aes
             | Record::Datacenter(_)
             | Record::Ask { .. }
             | Record::Heard { .. }
@@ -410,7 +409,6 @@ fn a_truncated_stream_is_distinguished_from_a_complete_one() {
     assert_eq!(reader.step(&mut input), Ok(FrameStep::End));
 }
 
-/// Version 0.1.0 skips records of other kinds, and would refuse a packet with a longer name in these.
 #[test]
 fn long_names_have_records_of_their_own() {
     let (short, long) = ("x".repeat(64), "x".repeat(65));

@@ -1,18 +1,16 @@
 // Which members are shown, and in which groups. The address of the page keeps it.
 
 import { groupOf, isGrouping } from './grouping.js'
-import { datacenter, role, tagList } from './words.js'
+import { role, tagList } from './words.js'
 
 const STATUS = /^(alive|suspected|dead|left|unknown)$/
 
 /** @type {(query: string) => Filter} */
 export function readFilter(query) {
   const values = new URLSearchParams(query)
-  // Links of earlier versions.
-  const number = /^\d{1,3}$/.exec(values.get('datacenter') ?? '')
   const status = values.get('status') ?? ''
-  const by = number ? 'datacenter' : (values.get('by') ?? '')
-  const group = number ? datacenter(Number(number[0])) : (values.get('group') ?? '')
+  const by = values.get('by') ?? ''
+  const group = values.get('group') ?? ''
   return {
     search: values.get('q') ?? '',
     status: /** @type {Filter['status']} */ (STATUS.test(status) ? status : ''),

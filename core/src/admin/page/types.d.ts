@@ -26,7 +26,7 @@ interface Member {
   groups?: string[] | undefined
   /** Groups from which its program does not read. Events do not have them. */
   stuck_groups?: string[] | undefined
-  /** Its process. Events do not have it, and nodes of earlier versions send none. */
+  /** Its process. Events do not have it. */
   about?: About | null | undefined
   /** Names both keys if it encrypts with another key than the node. Only a single member has it. */
   key_mismatch?: string | null

@@ -25,7 +25,7 @@ use crate::{Error, ErrorCode, Lease, Node, Result};
 pub(crate) use callbacks::LeadershipCallbacks;
 pub use callbacks::LeadershipHandle;
 pub use job::Job;
-pub(crate) use tenures::{Resigner, key_of};
+pub(crate) use tenures::key_of;
 pub(crate) use until_lost::run_until_lost;
 
 /// **Leadership**
@@ -136,7 +136,7 @@ impl Cluster {
     /// `not_leader`; `timeout` if the work has not stopped in time, so that the lead moves only
     /// later; `closed`, `forked`.
     pub fn resign(&self) -> Pending<()> {
-        self.shared.resign(None, Resigner::Application)
+        self.shared.resign(None)
     }
 
     /// Hands the lead over to another node, and waits until that node leads.
@@ -152,9 +152,7 @@ impl Cluster {
     /// `closed`, `forked`. After a timeout, this node no longer leads either, and a new election
     /// follows.
     pub fn transfer_leadership(&self, node: &str) -> Pending<()> {
-        self.with_peers("transfer_leadership", || {
-            self.shared.resign(Some(node), Resigner::Application)
-        })
+        self.with_peers("transfer_leadership", || self.shared.resign(Some(node)))
     }
 
     /// Waits until this node leads in a term higher than `after_term`, and returns its lease. Pass

@@ -100,7 +100,10 @@ impl CacheLink {
     /// Adds a cache, unless the link has it.
     pub fn add(&self, cache: &str) -> Result<()> {
         check_cache_name(cache)?;
-        self.with_exchange(|exchange| exchange.add_cache(&self.inbox, cache))
+        self.with_exchange(|exchange| {
+            exchange.add_cache(&self.inbox, cache);
+            Ok(())
+        })
     }
 
     /// Invalidates a key of an added cache, or all keys, everywhere except in this link. Does not wait.

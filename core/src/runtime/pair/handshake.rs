@@ -49,7 +49,7 @@ pub(super) fn replaces(offered: u64, current: Option<u64>) -> bool {
     current.is_some_and(|current| offered > current)
 }
 
-/// The receiver in the hello of a connection to any process at an address. Version 0.2.0 closes it.
+/// The receiver in the hello of a connection to any process at an address.
 const ANY_INSTANCE: u64 = 0;
 
 /// What a connection to [`ANY_INSTANCE`] carries. The number is the serial of its only hello.

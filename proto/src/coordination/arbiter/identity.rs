@@ -29,7 +29,7 @@ pub(crate) struct StoreStamp {
 }
 
 impl StoreStamp {
-    /// Returns the stamp as a PIECE, which released versions ignore in a table exchange.
+    /// Returns the stamp as a PIECE of a table exchange.
     pub(crate) fn record(self) -> Record {
         let millis = short_millis(self.age);
         Record::Piece([&self.id.to_le_bytes()[..], &millis.to_le_bytes()].concat().into())

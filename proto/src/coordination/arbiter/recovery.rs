@@ -59,7 +59,7 @@ pub(super) struct RecordRecovery {
 }
 
 impl RecordRecovery {
-    /// Reads the field of a record. Version 0.2.0 omits it.
+    /// Reads the field of a record. Those that version 0.2.0 has stored lack it.
     pub(super) fn decode(record: &str) -> Option<Self> {
         let (began, ends) = field(record, "recovery").unwrap_or("0,0").split_once(',')?;
         Some(Self { began: began.parse().ok()?, ends: ends.parse().ok()? })

@@ -50,7 +50,7 @@ pub(super) struct ShelfRow {
 pub(super) struct Shelf {
     /// Number of writes. It makes each value differ from the previous one.
     pub(super) writes: u64,
-    /// The highest token that was granted. It outlasts the registers, but not a write of version 0.2.0.
+    /// The highest token that was granted. It outlasts the registers.
     pub(super) token: u64,
     pub(super) recovery: RecordRecovery,
     pub(super) account: Account,
@@ -106,8 +106,8 @@ impl Shelf {
         self.recovery.update(time, needed)
     }
 
-    /// Makes removed tasks and all locks expire soon after their holds, including those of version 0.2.0. That
-    /// version needs the row for its next token until the clock has advanced. Returns whether anything changed.
+    /// Makes removed tasks and all locks expire soon after their holds, including those that version 0.2.0 has
+    /// stored for longer. Returns whether anything changed.
     pub(super) fn shorten_rows(&mut self, time: ReadTime) -> bool {
         let mut frees_capacity = false;
         let is_short_lived = |value: &[u8]| LockEntry::is_kind_of(value) || is_vacant(value);

@@ -172,7 +172,7 @@ impl Arbiter {
             }
         });
         let terms = self.record.as_ref().and_then(|record| record.jobs);
-        self.job_policy.inherit(ctx, now, self.record.as_ref());
+        self.job_policy.inherit(self.record.as_ref());
         // A note for locks is valid only together with the terms.
         let note = note.filter(|note| terms.is_some() || !is_note_for_locks(note));
         let is_transfer = self

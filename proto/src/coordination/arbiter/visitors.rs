@@ -7,8 +7,7 @@
 //!
 //! - A holder without members whose application does not wait for the lead states `yields`. It
 //!   releases the record to a visitor that does wait.
-//! - A visitor that wants a job asks for locks. With the old defaults, it asks only if the holder
-//!   is not in its member table, so that a short partition changes nothing.
+//! - A visitor that wants a job asks for locks. Only a holder of 0.6.0 without `defaults` needs that request.
 //! - A leader without members also states `alone`. A visitor with exclusive keys then asks for the
 //!   lead if it has members, or if the holder has no keys. It does not take the lead from an
 //!   application that waits for it, unless its own waits too.
@@ -85,7 +84,7 @@ impl Visitors {
         shares_keys: bool,
         (label, has_peers): (Arc<str>, bool),
     ) -> Option<Visitor> {
-        // Version 0.2.0 does not write `yields`, and ignores marks.
+        // Only a record that version 0.2.0 has stored lacks `yields`, and no holder would read a mark there.
         let is_awaited = record.yields? && ctx.me().candidacy.seeks;
         let needs_keys = shares_keys && does_more_work(ctx, record);
         let seeks = (is_awaited || needs_keys) && ctx.settings.leader_eligible;

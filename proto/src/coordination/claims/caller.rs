@@ -493,8 +493,7 @@ fn describe(io: &ClaimIo<'_>, answer: Option<ClaimAnswer>, is_healthy: bool) -> 
     text.to_owned()
 }
 
-/// Returns the member that has made a bid, unless its process has exited. The bids of version 0.1.0 name
-/// no member.
+/// Returns the member that has made a bid, unless its process has exited.
 pub(super) fn running_caller(ctx: &Context, bid: Bid) -> Option<&Member> {
     ctx.members.with_short_id(bid.caller as u32).filter(|member| !member.has_exited())
 }

@@ -1,7 +1,7 @@
 //! The receiver of a copy: it pulls the rows of another keeper page by page.
 //!
 //! The first page comes in a datagram, and is usually the only one. Further pages come over a stream,
-//! or in datagrams too if that fails or the source has version 0.1.0. The registers follow the last page,
+//! or in datagrams too if that fails. The registers follow the last page,
 //! and always come over streams.
 
 use std::time::Duration;
@@ -10,19 +10,16 @@ use super::io::{ClaimIo, RESEND, request};
 use super::kept_rows::KeptRows;
 use super::registers::next_page;
 use crate::limits;
-use crate::membership::members::{Member, MemberId};
+use crate::membership::members::MemberId;
 use crate::support::invariant::Invariant;
 use crate::support::sorted::SortedMap;
 use crate::time::Time;
 use crate::wire::claims::{KeeperPage, RowsRequest};
 use crate::wire::registers::RegisterRow;
-use crate::wire::{ClaimKey, ClaimMessage, RowId, Status};
+use crate::wire::{ClaimKey, ClaimMessage, RowId};
 
 /// Time without a page after which a copy is given up.
 pub(super) const ABANDON: Duration = Duration::from_secs(10);
-/// Time after which a member that responds to pings but sends no page counts as a version without
-/// claims.
-const IGNORED: Duration = Duration::from_secs(5);
 
 /// A copy in progress.
 struct Pull {
@@ -84,14 +81,6 @@ impl Pulls {
         self.0
             .get(&source)
             .is_some_and(|pull| pull.stream.is_none() && now.since(pull.progress) >= time)
-    }
-
-    /// Returns whether a member runs, but has never responded to the requests for its rows.
-    pub(super) fn is_ignored_by(&self, now: Time, member: &Member) -> bool {
-        let is_ignored = |pull: &Pull| {
-            pull.start == RowId::default() && now.since(pull.progress.max(member.since)) >= IGNORED
-        };
-        member.status == Status::Alive && self.0.get(&member.short_id).is_some_and(is_ignored)
     }
 
     pub(super) fn is_empty(&self) -> bool {
@@ -169,11 +158,9 @@ impl Pulls {
         sender: MemberId,
         nonce: u64,
         page: &KeeperPage,
-        serves_streams: bool,
     ) -> Option<CopyEnd> {
         let source = io.ctx.members.get(sender)?.short_id;
-        let pull = self.0.get_mut(&source).filter(|pull| pull.nonce == nonce)?;
-        pull.avoids_streams |= !serves_streams;
+        self.0.get(&source).filter(|pull| pull.nonce == nonce)?;
         self.on_page(io, kept, source, page)
     }
 

@@ -74,9 +74,6 @@ impl FirstCopy {
         let others = candidates(io.ctx).into_iter().filter(|other| *other != io.ctx.short_id());
         let sources: Vec<&Member> =
             others.filter_map(member).filter(|other| other.healthy_since <= *cutoff).collect();
-        // A member that never sends a page has a version without claims, and so has no rows.
-        let ignoring = sources.iter().filter(|other| pulls.is_ignored_by(io.now, other));
-        copied.extend(ignoring.map(|other| other.short_id));
         *awaited = sources
             .iter()
             .map(|other| other.short_id)

@@ -257,10 +257,8 @@ impl Keeper {
         sender: MemberId,
         nonce: u64,
         page: &KeeperPage,
-        serves_streams: bool,
     ) {
-        let end =
-            self.pulls.on_datagram_page(io, &mut self.kept, sender, nonce, page, serves_streams);
+        let end = self.pulls.on_datagram_page(io, &mut self.kept, sender, nonce, page);
         self.after_page(io, end);
     }
 

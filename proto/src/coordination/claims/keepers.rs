@@ -111,10 +111,7 @@ impl Voters {
             return self.members(ctx).collect();
         }
         let mut asked = best(key, &candidates(ctx));
-        // Callers of version 0.1.0 rank short-lived members too, and must share a keeper with this one.
-        asked.extend(best(key, &healthy(ctx, |_| true)));
         asked.compact_sort();
-        asked.dedup();
         let others = asked.into_iter().filter_map(|short_id| ctx.members.by_short_id(short_id));
         others.filter(|id| *id != SELF).chain([SELF]).collect()
     }

@@ -16,21 +16,21 @@ use std::time::Duration;
 use super::io::{ClaimIo, KeeperMessage, RESEND, VOTE_RESEND, VOTE_VALID};
 use super::keepers::{RegisterKeepers, Voters};
 use super::releases::{Releases, RoundId};
-use crate::api::error::{Error, Result};
+use crate::api::error::Result;
 use crate::context::Context;
 use crate::coordination::register::{Ballot, Content, LINGER, Reading, Register, RegisterState};
 use crate::coordination::tasks::operation::{Found, Verdict};
 use crate::coordination::tasks::registers::{Request, Response, full};
 use crate::limits;
-use crate::membership::members::{Member, MemberId, SELF};
+use crate::membership::members::{Member, MemberId};
 use crate::support::invariant::Invariant;
 use crate::support::paged::PagedMap;
 use crate::support::retransmit::Retransmit;
 use crate::support::sorted::SortedMap;
 use crate::time::Time;
 use crate::timers::CoordinationTimer;
+use crate::wire::ClaimKey;
 use crate::wire::registers::{Body, Proposal, RegisterMessage, Vote};
-use crate::wire::{ClaimKey, ClaimMessage, RowId};
 
 /// Maximum number of registers with a round, apart from urgent ones. More would overflow the socket buffers
 /// of the keepers.
@@ -42,8 +42,6 @@ const LONGEST_WINDOW: Duration = Duration::from_millis(500);
 const ROUND_TIME: Duration = LINGER.saturating_sub(VOTE_VALID);
 /// Number of conflicts after which a reader completes the write that it keeps finding in progress.
 const PATIENT_READS: u32 = 3;
-/// The nonce of a pull that only finds out the version of a keeper.
-pub(super) const VERSION_PROBE: u64 = u64::MAX;
 
 /// The response of a keeper, and the time of its request.
 struct TimedVote {
@@ -115,19 +113,10 @@ pub(super) struct Proposer {
     /// The highest counter that this node has used or seen.
     counter: u64,
     rounds: u32,
-    /// Short ids of the last keepers that turned out to have no registers.
-    outdated: VecDeque<u32>,
     pub(super) responses: VecDeque<Response>,
 }
 
 impl Proposer {
-    pub(super) fn note_outdated(&mut self, short_id: u32) {
-        if !self.outdated.contains(&short_id) {
-            self.outdated.truncate(limits::LIGHTHOUSES);
-            self.outdated.push_front(short_id);
-        }
-    }
-
     pub(super) fn enqueue(&mut self, io: &mut ClaimIo<'_>, key: ClaimKey, request: Request) {
         let queue = self.queues.get_or_default(key);
         if request.operation.is_urgent() {
@@ -322,15 +311,8 @@ impl Proposer {
             }
             Some(_) | None => true,
         };
-        // A keeper of a version without registers ignores their messages. If one stays silent
-        // through several retransmissions, its response to a pull shows its version.
-        let may_be_outdated = |keeper: &Member| {
-            round.resend.interval() > 2 * VOTE_RESEND.interval()
-                && !round.votes.contains_key(&keeper.short_id)
-        };
         let missing = keepers.into_iter().filter(is_missing);
-        let missing: Vec<_> =
-            missing.map(|keeper| (keeper.short_id, may_be_outdated(keeper))).collect();
+        let missing: Vec<_> = missing.map(|keeper| keeper.short_id).collect();
         let RegisterRound { voters, ballot, .. } = *round;
         let body = Body::Request { voters, ballot, proposal: round.proposal.clone() };
         let message = RegisterMessage { key, round: round.number, sent: io.now.0, body };
@@ -338,16 +320,12 @@ impl Proposer {
         if is_blocked {
             round.resend.shorten(RESEND / 4);
         }
-        for (short_id, may_be_outdated) in missing {
+        for short_id in missing {
             let Some(to) = io.ctx.members.by_short_id(short_id).invariant("a keeper is a member")
             else {
                 continue;
             };
             io.send(to, KeeperMessage::Register(message.clone()));
-            if may_be_outdated && to != SELF {
-                let start = RowId { key: [u8::MAX; 16], caller: RowId::TAKEN };
-                io.send(to, ClaimMessage::Pull { voters, round: 0, nonce: VERSION_PROBE, start });
-            }
         }
     }
 
@@ -431,8 +409,6 @@ impl Proposer {
         let is_late =
             is_late || votes.len() >= keepers.iter().filter(|keeper| keeper.is_healthy()).count();
         let needed = if round.is_renewal { quorum.div_ceil(2) } else { quorum };
-        let outdated = keepers.iter().filter(|keeper| self.outdated.contains(&keeper.short_id));
-        let outdated: Vec<&str> = outdated.map(|keeper| &*keeper.identity.name).collect();
         if count(|vote| *vote == Vote::Accepted) >= needed {
             self.on_accepted(io.ctx, key);
         } else if count(|vote| *vote == Vote::Full) >= veto {
@@ -443,10 +419,6 @@ impl Proposer {
             } else {
                 self.complete(io.ctx, key, io.now, Err(full()));
             }
-        } else if outdated.len() >= veto {
-            let names = outdated.join(", ");
-            let text = format!("it needs version 0.2.0 of seafoam on {names}, where it is stored");
-            self.complete(io.ctx, key, io.now, Err(Error::not_valid(text)));
         } else if round.verdict.is_some() {
             let rejections = count(|vote| matches!(vote, Vote::Rejected(_)));
             // With fewer than `veto` rejections, the remaining keepers can still form a quorum. The

@@ -1,8 +1,8 @@
 //! Frees the register of a lock that was released long before its maximum hold time, or of a removed task.
 //!
 //! A release keeps the register for as long as the hold would have, or a voter that has missed it would bring the
-//! hold back. Once *all* voters have accepted the release, its proposer sends it again with a shorter time. For
-//! version 0.2.0, that is a retransmission without effect. Without voters, any former keeper may still have the hold.
+//! hold back. Once *all* voters have accepted the release, its proposer sends it again with a shorter time.
+//! Without voters, any former keeper may still have the hold.
 //!
 //! A voter that misses the second message stores the released lock until its original expiry.
 

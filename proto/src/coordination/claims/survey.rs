@@ -176,8 +176,7 @@ impl KeeperSurvey {
     fn finding(self, ctx: &Context, now: Time) -> Result<Finding> {
         if self.responses < self.needed {
             let text = format!(
-                "this needs the responses of {} members; these are unreachable, or have version \
-                 0.1.0: {}",
+                "this needs the responses of {} members; these are unreachable: {}",
                 self.needed,
                 self.silent.join(", ")
             );

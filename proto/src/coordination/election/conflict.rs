@@ -194,8 +194,7 @@ fn find_conflict(ctx: &Context, peers: &Peers) -> Option<Conflict> {
 /// Returns why claims wait for the list of a voter that is not in this node's. Of two disjoint majorities,
 /// at least one has a voter that the other list lacks.
 fn find_unknown_list(ctx: &Context, peers: &Peers) -> Option<Arc<str>> {
-    // Version 0.1.0 never sends its list, so claims wait only while a response can be expected.
-    let is_due = |peer: &ListSource| peer.published.is_none() && peer.is_awaited();
+    let is_due = |peer: &ListSource| peer.published.is_none();
     let mut outsiders =
         ctx.members.healthy_others().filter(|(_, member)| peers.is_outsider(member));
     let unknown = outsiders.find(|(id, _)| peers.get(ctx, *id).is_none_or(is_due));

@@ -51,8 +51,8 @@ impl IgnoredMessages {
     ) {
         let peer = peers.get(io.ctx, sender);
         let published = peer.and_then(|peer| peer.published.as_ref());
-        // Version 0.1.0 never publishes its list.
-        let is_old_version = published.is_none() && peer.is_some_and(|peer| !peer.is_awaited());
+        // Over a link that works one way only, the list never arrives.
+        let is_unanswered = published.is_none() && peer.is_some_and(|peer| !peer.is_awaited());
         let list = published.map(|published| Arc::clone(&published.list));
         // A list with another digest than the message is out of date.
         let list = list.filter(|list| list.configuration == configuration);
@@ -61,7 +61,7 @@ impl IgnoredMessages {
             // The node with the earlier version adopts the later one by itself.
             Some(list) if list.version != own.version => return,
             Some(list) => differ_by_one(&own.electors, &list.electors),
-            None if is_old_version => false,
+            None if is_unanswered => false,
             None => {
                 peers.refresh(io.ctx, io.now, sender);
                 return io.rearm();

@@ -6,7 +6,7 @@ use super::io::{ElectionConditions, ElectionIo, RESEND};
 use super::list_change::{ListChange, compare};
 use super::list_file::{AcceptedList, render};
 use super::owners::own_owner;
-use super::peers::{ListSource, Peers};
+use super::peers::Peers;
 use super::rules::Ballot;
 use super::voter_list::{VoterList, bit, healthy_member};
 use crate::api::error::{Error, Result};
@@ -47,8 +47,7 @@ impl ListView<'_> {
             Some(published) if published.list.version != self.voters.version => true,
             // One with a wrong list never copies them, and must not prevent its own removal.
             Some(published) => published.list.is_same(&self.peers.own) && !published.has_claims,
-            // Version 0.1.0 never reports, and must not prevent changes for ever.
-            None => peer.is_none_or(ListSource::is_awaited),
+            None => true,
         }
     }
 }

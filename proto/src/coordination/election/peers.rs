@@ -5,8 +5,7 @@
 //! Other nodes ask only after a sign of another list. A voter that cannot
 //! vote is polled until it can, so a cluster at rest sends nothing. If its disk fails, it informs those that have asked.
 //!
-//! Requests and responses are LIST_NEWS messages with the sender's list. Version 0.1.0 does not
-//! respond. The counter of the ballot, which that version sets to 0, holds:
+//! Requests and responses are LIST_NEWS messages with the sender's list. The counter of the ballot holds:
 //!
 //! | bits | content |
 //! | --- | --- |
@@ -42,7 +41,7 @@ const SHARES_PORT: u8 = 1 << 3;
 
 /// Interval between the first requests to a member.
 const RETRY_INTERVAL: Duration = Duration::from_millis(250);
-/// Number of requests without a response after which a member is assumed to run version 0.1.0.
+/// Number of requests without a response after which none is expected soon.
 const TRIES: u8 = 6;
 /// Number of times that the interval doubles after that, to about a minute.
 const DOUBLINGS: u8 = 8;
@@ -253,12 +252,10 @@ impl Peers {
         published.or_else(|| (!peer.is_awaited()).then_some(false))
     }
 
-    /// Returns whether the voters of this node can elect a member. One that never responds is assumed to match.
+    /// Returns whether the voters of this node can elect a member.
     pub(super) fn is_electable(&self, ctx: &Context, id: MemberId) -> bool {
-        self.get(ctx, id).is_some_and(|peer| match &peer.published {
-            Some(published) => published.list.configuration == self.own.configuration,
-            None => !peer.is_awaited(),
-        })
+        let published = self.get(ctx, id).and_then(|peer| peer.published.as_ref());
+        published.is_some_and(|published| published.list.configuration == self.own.configuration)
     }
 
     /// Returns whether responses can still be expected.

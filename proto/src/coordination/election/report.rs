@@ -83,8 +83,7 @@ impl Election {
         match peer.and_then(|peer| peer.published.as_ref()) {
             _ if id == SELF => self.node.own_state(now, local),
             None if peer.is_none_or(ListSource::is_awaited) => VoteState::NotAskedYet,
-            // It has never responded, like version 0.1.0. Its record still shows whether it is a voter by its
-            // own list.
+            // It has never responded. Its record still shows whether it is a voter by its own list.
             None if member.is_lighthouse => VoteState::Unreported,
             None => VoteState::OtherList,
             Some(published) if published.list.version != own.version => VoteState::AdoptingList,

@@ -61,10 +61,10 @@ impl Fixture {
 }
 
 #[test]
-fn a_voluntary_end_waits_for_the_work_until_the_work_timeout() {
+fn a_voluntary_end_waits_for_the_work_and_warns_after_the_work_timeout() {
     for key in [HoldKey::Lead, job()] {
         for ending in ["release", "leave"] {
-            for returns in [false, true] {
+            for is_late in [false, true] {
                 let mut node = Fixture::working(key.clone());
                 match ending {
                     "release" => node.holds.release(&node.ctx, at(100), &key, 5),
@@ -74,27 +74,19 @@ fn a_voluntary_end_waits_for_the_work_until_the_work_timeout() {
                 node.grant(5000, 5, 60_000);
                 assert_eq!(node.token(5000), None, "a renewal does not resume the tenure");
                 assert_eq!(node.orders(20_099), NOTHING);
-                if returns {
-                    node.work(WorkState::Returned);
-                }
-                let orders = node.orders(if returns { 20_099 } else { 20_100 });
-                assert_eq!(orders.last(), Some(&ending), "{key}");
-                assert_eq!(node.ctx.notices.is_empty(), returns, "only late work is logged");
+                let end = if is_late { 50_000 } else { 20_099 };
+                assert!(!node.orders(end).contains(&"release"));
+                assert_eq!(node.holds.has_overdue_work(), is_late);
+                node.work(WorkState::Returned);
+                assert_eq!(node.orders(end).last(), Some(&ending), "{key}");
+                assert_eq!(
+                    node.ctx.notices.len(),
+                    usize::from(is_late),
+                    "only late work is logged"
+                );
             }
         }
     }
-}
-
-#[test]
-fn a_blocking_function_keeps_its_hold_and_its_caller_gets_the_time_to_stop() {
-    let mut node = Fixture::working(job());
-    node.work(WorkState::Blocking);
-    node.holds.release(&node.ctx, at(100), &job(), 5);
-    assert_eq!([node.orders(100), node.orders(20_100), node.orders(90_000)], [NOTHING; 3]);
-    assert_eq!((node.holds.has_overdue_work(), node.ctx.notices.len()), (true, 1));
-    node.work(WorkState::Running);
-    assert_eq!([node.orders(90_000), node.orders(90_999)], [NOTHING; 2]);
-    assert_eq!(node.orders(91_000), ["release"]);
 }
 
 #[test]
@@ -124,9 +116,12 @@ fn a_lost_job_stays_for_the_stop_time_unless_it_is_released() {
 }
 
 #[test]
-fn a_job_that_expired_while_the_machine_slept_gets_the_whole_work_timeout() {
+fn a_job_that_expired_while_the_machine_slept_stays_until_its_work_has_returned() {
     let mut node = Fixture::working(job());
     assert_eq!([node.orders(3_600_000), node.orders(3_619_999)], [NOTHING; 2]);
+    assert!(!node.holds.has_overdue_work(), "the work gets the whole work timeout");
+    assert_eq!(node.orders(3_620_000), NOTHING);
+    node.work(WorkState::Returned);
     assert_eq!(node.orders(3_620_000), ["release"]);
 }
 

@@ -109,8 +109,8 @@ impl Coordination {
             return;
         };
         if let Some(sender) = sender {
-            // The two messages about the queue of a lock have the form of votes, so that older
-            // versions ignore them. Their field `sent` has the waiter.
+            // The two messages about the queue of a lock have the form of votes.
+            // Their field `sent` has the waiter.
             if message == RegisterMessage::turn(message.key, message.sent) {
                 return self.with_tasks(ctx, now, |tasks, io| {
                     tasks.on_turn(io, message.key, message.sent);

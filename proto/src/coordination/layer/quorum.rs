@@ -48,7 +48,7 @@ impl Coordination {
             QuorumChange::None => false,
             // The election of one datacenter depends on which voters are reachable, not on the state of the
             // whole cluster.
-            QuorumChange::Lighthouses => self.independent_election(&membership.ctx).is_some(),
+            QuorumChange::Lighthouses => self.independent_election().is_some(),
             QuorumChange::State => true,
         };
         if concerns_election {

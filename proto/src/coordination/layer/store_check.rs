@@ -1,7 +1,7 @@
 //! Keeps nodes whose arbiter is another store out of the member table.
 //!
 //! With an arbiter, a node becomes a member only by a table exchange, which begins with the sender's
-//! [`StoreStamp`]. A node that states none is admitted: it is of a released version, has voters, or has
+//! [`StoreStamp`]. A node that states none is admitted: it has voters, or has
 //! never reached its store.
 
 use std::net::SocketAddr;

@@ -57,8 +57,7 @@ impl Coordination {
         {
             self.claims.warn_of_repetition(&mut membership.ctx, task, scheduled);
         }
-        // The holds track a run only if the driver reports the application's work.
-        if self.work.outputs.leases.is_some() && self.tasks.is_working(id) {
+        if self.tasks.is_working(id) {
             self.holds.on_run_started(&mut membership.ctx, now, &HoldKey::Run(id), grant.token);
         }
         Some(grant)

@@ -108,10 +108,7 @@ impl Coordination {
         };
         request.outcome = Some(match response.as_deref() {
             Err(_) => pending(format!("the leader {leader} does not respond on TCP")),
-            Ok([]) => pending(format!(
-                "the leader {leader} closed the connection; if it runs version 0.1.0, upgrade it \
-                 or move the lead"
-            )),
+            Ok([]) => pending(format!("the leader {leader} closed the connection")),
             Ok(bytes) => decode(bytes).unwrap_or_else(|error| {
                 pending(format!("the response of the leader {leader} is malformed: {error}"))
             }),

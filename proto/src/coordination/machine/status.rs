@@ -5,8 +5,7 @@
 //!
 //! If the cluster has keys and the two processes have different users, the fields after the length are
 //! the content of a long datagram with a random nonce. Its `to` is twice the slot's number, plus 1
-//! towards the holder. A zero byte and `lock` follow the cluster name in the associated data. Version
-//! 0.1.0 neither reads nor writes on such a connection.
+//! towards the holder. A zero byte and `lock` follow the cluster name in the associated data.
 //!
 //! | field | type | meaning |
 //! | --- | --- | --- |
@@ -20,7 +19,7 @@
 //! | lease | u32 | `leader_lease_millis` of the sender |
 //! | hold | u32 | milliseconds after which every permit of the sender has expired |
 //! | permits | count u16, u64 each | the groups and jobs in which it may hold one, hashed as in a handover note |
-//! | wait | u8 | If the holder is killed, its successor waits for nothing (0), its children (1) or a lease (2). Version 0.1.0 ends before this field. |
+//! | wait | u8 | If the holder is killed, its successor waits for nothing (0), its children (1) or a lease (2). |
 //! | beat | u8 | changes with each heartbeat of a holder |
 //! | without will | count u16, u32 each | short ids of nodes with `last_will` off that may hold permits; 0 for unknown nodes |
 
@@ -116,9 +115,6 @@ impl LockStatus {
         let (successor, lease_millis) = (fields.u32()?, fields.u32()?);
         let hold = Duration::from_millis(fields.u32()?.into());
         let names = (0..fields.u16()?).map(|_| fields.u64()).collect::<Result<_, _>>()?;
-        let rest = fields.rest();
-        // A status of version 0.1.0 ends here. The later fields then count as zero.
-        let mut later = Reader::new(if rest.is_empty() { &[0; 4] } else { rest });
         Ok(Self {
             instance,
             short_id,
@@ -133,13 +129,13 @@ impl LockStatus {
             permits: Permits { hold, names },
             lacks_will: has(LACKS_WILL),
             misses_process: has(MISSES_PROCESS),
-            successor_waits: match later.u8()? {
+            successor_waits: match fields.u8()? {
                 0 => SuccessorWait::Nothing,
                 1 => SuccessorWait::Children,
                 _ => SuccessorWait::Lease,
             },
-            beat: later.u8()?,
-            without_will: (0..later.u16()?).map(|_| later.u32()).collect::<Result<_, _>>()?,
+            beat: fields.u8()?,
+            without_will: (0..fields.u16()?).map(|_| fields.u32()).collect::<Result<_, _>>()?,
         })
     }
 }

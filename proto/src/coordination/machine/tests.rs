@@ -325,15 +325,6 @@ fn a_leader_stops_for_a_seed_on_another_machine_but_not_for_an_unresolved_one() 
 }
 
 #[test]
-fn a_status_of_the_first_version_ends_after_the_permits() {
-    let status = LockStatus { has_term: true, leads: true, ..Node::new().status_of("b") };
-    let mut bytes = status.to_bytes();
-    bytes.truncate(37);
-    bytes[1] &= 0b1111;
-    assert_eq!(LockStatus::from_bytes(&bytes), Some(status));
-}
-
-#[test]
 fn a_transfer_to_a_waiting_member_need_not_wait_for_its_slot() {
     let mut node = Node::leading();
     let id = node.ctx.members.by_name("b").expect("a member");

@@ -292,8 +292,7 @@ impl Quorum {
         if beacon.short_id != short_id {
             *beacon = BeaconState::default();
         } else if sequence <= beacon.sequence {
-            // A copy adds nothing, unless the first one came without the interval: released
-            // versions drop that field when they pass a beacon on.
+            // A copy adds nothing, unless the first one came without the interval.
             if beacon.interval.is_some() || interval.is_none() {
                 return QuorumChange::None;
             }

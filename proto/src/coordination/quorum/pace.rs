@@ -1,7 +1,7 @@
 //! Beacons of lighthouses whose `heartbeat_millis` differs from that of this node.
 //!
 //! A beacon carries its interval, unless that is the shortest one and no member has asked for it.
-//! Released versions neither send the interval nor pass it on. Without it, a node assumes its own.
+//! Without it, a node assumes its own.
 
 use std::net::SocketAddr;
 use std::time::Duration;
@@ -54,7 +54,7 @@ impl BeaconState {
     pub(super) fn needs_watch(&self, ctx: &Context) -> bool {
         let is_faster =
             self.interval.is_some_and(|interval| interval < beacon_interval(&ctx.settings));
-        // A lighthouse of a released version never sends its interval, so the questions must end.
+        // A lighthouse behind a broken link never responds, so the questions must end.
         is_faster || (self.has_unknown_interval(ctx) && self.questions < QUESTIONS)
     }
 }

@@ -160,7 +160,6 @@ fn a_new_list_keeps_the_beacons_of_common_lighthouses() {
     assert_eq!(fixture.quorum.set_lighthouses(&fixture.ctx, &entries), None);
 }
 
-/// Released versions send no interval, and drop it from the beacons that they pass on.
 #[test]
 fn a_beacon_without_an_interval_has_the_last_one_of_its_instance_or_that_of_this_node() {
     let entries = ["me=127.0.0.1:1000", "a=127.0.0.1:1001", "b=127.0.0.1:1002"];

@@ -12,8 +12,8 @@
 //! | last run | number of the attempt as varint, or 0 and nothing more; outcome u8, scheduled time, start time, duration in milliseconds plus 1 as varint or 0, member text, host text |
 //! | gap | distance of its start from the end of the previous gap as zigzag varint, length varint |
 //!
-//! A reader rejects other kinds, and never overwrites them. Version 0.2.0 ignores the fields after the semicolon of a
-//! lock or task, and drops them when it writes. Versions before 0.6.0 do the same with the waiting occurrences.
+//! A reader rejects other kinds, and never overwrites them. Values that earlier releases have stored can end at
+//! the semicolon of a lock or task, or before the waiting occurrences.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -80,7 +80,7 @@ impl LockState {
         Self::Revoked,
     ];
 
-    /// Returns the bits of the holder that are stored inverted, so that version 0.2.0 loses a revoked lock too.
+    /// Returns the bits of the holder that are stored inverted, so that a revoked lock matches no caller.
     const fn holder_mask(self) -> u64 {
         if matches!(self, Self::Revoked) { 1 << 63 } else { 0 }
     }
@@ -115,7 +115,7 @@ impl LockEntry {
         };
         let member = take_text(&mut fields, MEMBER_BYTES)?;
         let mut entry = Self { holder, token, member, ..Self::default() };
-        // The value of version 0.2.0 ends here.
+        // A value that version 0.2.0 has stored ends here.
         let Ok(number) = fields.u8() else { return Ok(entry) };
         let state = LockState::ALL.into_iter().find(|state| *state as u8 == number);
         entry.state = state.ok_or(DecodeError::BadField("state"))?;

@@ -21,7 +21,7 @@ pub(crate) const TURN: Duration = Duration::from_secs(3);
 /// What the hold time of a lock means. The numbers are stored.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub(crate) enum LockState {
-    /// The register is empty, or its holder has version 0.2.0.
+    /// The register is empty, or version 0.2.0 has stored it.
     #[default]
     Unknown = 0,
     Free = 1,

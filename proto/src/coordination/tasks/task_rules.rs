@@ -4,7 +4,7 @@
 //! entry. While any is listed, the end of a run holds the register for a [`TURN`], in which no
 //! occurrence starts that is later than the first listed one, unless its grace period is nearly
 //! over. After a failure, the delay of the retry replaces the turn. The list determines only the
-//! order: if an older node drops it, the waiters enter again.
+//! order: if it is lost, the waiters enter again.
 
 use std::sync::Arc;
 use std::time::Duration;

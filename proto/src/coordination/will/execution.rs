@@ -11,7 +11,7 @@ use crate::support::retransmit::Retransmit;
 use crate::time::Time;
 use crate::timers::CoordinationTimer;
 
-/// The interval doubles, because released versions never acknowledge a will.
+/// The interval doubles, because a member that is paused or cut off never acknowledges a will.
 const RESEND: Retransmit =
     Retransmit::doubling(Duration::from_millis(25), Duration::from_millis(400));
 

@@ -24,7 +24,7 @@
 //! namespaces. With keys, a will is encrypted for one custodian, so a stranger on the host can neither
 //! forge nor read it.
 //!
-//! Released names, such as [`Engine::handle_witness`](crate::Engine::handle_witness), call the custodian
+//! [`Engine::handle_witness`](crate::Engine::handle_witness) and its siblings call the custodian
 //! a witness. Everywhere else, a witness is a member that confirms a suspicion.
 
 mod deposit;

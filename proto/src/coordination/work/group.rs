@@ -171,7 +171,7 @@ impl GroupSharing for GroupKeys {
     ) -> Vec<KeyListRequest> {
         self.yield_to_exclusive_work(ctx, now, members);
         self.note_sharer(ctx, now, id, before, after);
-        self.note_worker(ctx, now, members, id, before, after);
+        self.note_worker(ctx, now, members, before, after);
         if let Some(lists) = self.lists_mut().filter(|_| after.list.is_none()) {
             lists.forget(id);
         }

@@ -30,8 +30,8 @@ const HEAD_BYTES: usize = 16;
 const GROUP_BYTES: usize = 9;
 const HOLDER_BYTES: usize = 5;
 
-/// Last byte of a note that omits the jobs that are held by their locks alone. Version 0.2.0 rejects such a
-/// note, and waits for as long as the arbiter's record demands.
+/// Last byte of a note that omits the jobs that are held by their locks alone. Such a note is valid only
+/// while the arbiter's record states that locks decide.
 const FOR_LOCKS: u8 = 1;
 
 /// Workers by their short ids, and when their permits have certainly expired.

@@ -48,8 +48,6 @@ pub(super) struct Job {
     pub(super) permit: PermitRenewal,
     /// The term in which this node holds it, and since when.
     pub(super) tenure: Option<(u64, Time)>,
-    /// Whether the application confirms that it has stopped working after a lost tenure.
-    confirms: bool,
     /// The term of a lost tenure whose work has not stopped. No other node gets the job meanwhile.
     stopping: Option<u64>,
     /// The lease from the voters, from the nomination until the work has stopped.
@@ -110,12 +108,12 @@ impl Job {
         out.report_job(job_of(&self.name).unwrap_or_default().into(), lease);
     }
 
-    /// Ends the tenure or the nomination. An application that does not confirm this stops by the clock.
+    /// Ends the tenure or the nomination. The job stays with this node until the holds report that its work has stopped.
     fn end_tenure(&mut self, ctx: &mut Context, out: &mut WorkOutputs, now: Time) {
         let had_key = !self.permit.worker.release(0).removed.is_empty();
         self.unleased_until = Time::ZERO;
         if let Some((term, _)) = self.tenure.take() {
-            self.stopping = self.confirms.then_some(term);
+            self.stopping = Some(term);
             // A tenure under the lock alone has no key to give back. Without this report, a leader that returns
             // to plain permits would not wait for its work.
             self.permit.worker.stop(KeySet::of_slots(0..1), 0);
@@ -309,8 +307,6 @@ pub(crate) struct Jobs {
     dropped_leases: Vec<JobLeaseRow>,
     /// The calls for the locks of those jobs, until `update_locks` ends them.
     dropped_locks: Vec<RunId>,
-    /// Whether a lost job stays with this node until the application resigns it.
-    pub(crate) confirms: bool,
     /// Whether jobs need a lease from the voters.
     pub(crate) takes_leases: bool,
 }
@@ -355,7 +351,6 @@ impl Jobs {
             name,
             permit,
             tenure: None,
-            confirms: self.confirms,
             stopping: None,
             lease: None,
             released: None,

@@ -1,6 +1,6 @@
 //! Requests and responses about exclusive work as datagrams.
 //!
-//! The piece has what version 0.1.0 knows: whole slots and the name. The record [`WorkDetails`](Record::WorkDetails)
+//! The piece has whole slots and the name. The record [`WorkDetails`](Record::WorkDetails)
 //! has the rest.
 //!
 //! | kind | message | fields |
@@ -122,8 +122,7 @@ pub(crate) fn send_answer(
     send(ctx, address, &message, piece, [&*details].into_iter());
 }
 
-/// Sends a datagram with the first of these details that fits. Without its details, a response would
-/// give whole slots, so nothing is sent if none fits.
+/// Sends a datagram with the first of these details that fits. Sends nothing if none fits.
 fn send<'a>(
     ctx: &mut Context,
     to: SocketAddr,
@@ -137,13 +136,11 @@ fn send<'a>(
     });
 }
 
-/// Returns the details among the records of a request or a response. If a record is malformed, they are
-/// empty, which no message accepts.
-pub(crate) fn work_details(mut records: RecordIter<'_>) -> Option<Arc<[u8]>> {
-    records.find_map(|record| match record {
-        Ok(Record::WorkDetails(details)) => Some(details),
-        Ok(_) => None,
-        Err(_) => Some(Arc::default()),
+/// Returns the details among the records of a request or a response.
+pub(crate) fn work_details(records: RecordIter<'_>) -> Option<Arc<[u8]>> {
+    records.map_while(Result::ok).find_map(|record| {
+        let Record::WorkDetails(details) = record else { return None };
+        Some(details)
     })
 }
 
@@ -156,49 +153,38 @@ pub(crate) fn read_ask<'a>(
     details: Option<&[u8]>,
 ) -> Option<(&'a str, WorkRequest)> {
     let (keys, stopping) = (KeySet::read_slots(&mut piece)?, KeySet::read_slots(&mut piece)?);
-    let offer = Offer { weight, ..Offer::default() };
-    let mut ask = Ask { sent: Time(sent), term: 0, version, offer, keys, stopping };
-    let mut standing = LeaseStanding::Unleased;
-    if let Some(details) = details {
-        let (term, mut rest) = details.split_first_chunk()?;
-        ask.term = u64::from_le_bytes(*term);
-        let flags = rest.split_off_first()?;
-        ask.offer.takes_exceptions = flags & TAKES_EXCEPTIONS != 0;
-        standing = *STANDINGS.get(usize::from(flags >> STANDING_SHIFT) % STANDINGS.len())?;
-        ask.keys = ask.keys.read_exceptions(&mut rest)?;
-        ask.stopping = ask.stopping.read_exceptions(&mut rest)?;
-        if !rest.is_empty() {
-            ask.offer.declined = KeySet::read_slots(&mut rest)?.read_exceptions(&mut rest)?;
-        }
-    }
+    let (term, mut rest) = details?.split_first_chunk()?;
+    let flags = rest.split_off_first()?;
+    let standing = *STANDINGS.get(usize::from(flags >> STANDING_SHIFT) % STANDINGS.len())?;
+    let (keys, stopping) = (keys.read_exceptions(&mut rest)?, stopping.read_exceptions(&mut rest)?);
+    let declined = match rest.is_empty() {
+        true => KeySet::default(),
+        false => KeySet::read_slots(&mut rest)?.read_exceptions(&mut rest)?,
+    };
+    let offer = Offer { weight, declined, takes_exceptions: flags & TAKES_EXCEPTIONS != 0 };
+    let term = u64::from_le_bytes(*term);
+    let ask = Ask { sent: Time(sent), term, version, offer, keys, stopping };
     Some((read_name(piece)?, WorkRequest { ask, standing }))
 }
 
-/// Decodes a response with these fields: the time of the request, and the version. A leader of version
-/// 0.1.0 does not state the duration of its permits; `permit` is used then.
+/// Decodes a response with these fields: the time of the request, and the version.
 pub(crate) fn read_answer<'a>(
     sent: u64,
     version: u64,
     mut piece: &'a [u8],
     details: Option<&[u8]>,
-    permit: Duration,
 ) -> Option<(&'a str, WorkResponse)> {
-    let keys = KeySet::read_slots(&mut piece)?;
-    let mut answer = Assignment { sent: Time(sent), permit, version, keys };
-    let mut needs_lease = false;
-    let mut exited = Arc::default();
-    if let Some(details) = details {
-        let (millis, mut rest) = details.split_first_chunk()?;
-        answer.permit = Duration::from_millis(u32::from_le_bytes(*millis).into());
-        answer.keys = answer.keys.read_exceptions(&mut rest)?;
-        needs_lease = rest.split_off_first().is_some_and(|flags| flags & NEEDS_LEASE != 0);
-        let (short_ids, _) = rest.as_chunks();
-        exited = short_ids.iter().take(MAX_EXITED).copied().map(u32::from_le_bytes).collect();
-    }
-    if answer.permit > LONGEST_PERMIT {
+    let (millis, mut rest) = details?.split_first_chunk()?;
+    let permit = Duration::from_millis(u32::from_le_bytes(*millis).into());
+    if permit > LONGEST_PERMIT {
         return None;
     }
-    Some((read_name(piece)?, WorkResponse { assignment: answer, needs_lease, exited }))
+    let keys = KeySet::read_slots(&mut piece)?.read_exceptions(&mut rest)?;
+    let needs_lease = rest.split_off_first().is_some_and(|flags| flags & NEEDS_LEASE != 0);
+    let (short_ids, _) = rest.as_chunks();
+    let exited = short_ids.iter().take(MAX_EXITED).copied().map(u32::from_le_bytes).collect();
+    let assignment = Assignment { sent: Time(sent), permit, version, keys };
+    Some((read_name(piece)?, WorkResponse { assignment, needs_lease, exited }))
 }
 
 fn read_name(bytes: &[u8]) -> Option<&str> {
@@ -233,27 +219,24 @@ mod tests {
         let offer = Offer { weight: 3, declined: largest_set(0), takes_exceptions: true };
         let (keys, stopping) = (largest_set(100), largest_set(200));
         let ask = Ask { sent: Time(5), term: 9, version: 8, offer, keys, stopping };
-        let request = WorkRequest { ask: ask.clone(), standing: LeaseStanding::Holder };
+        let request = WorkRequest { ask, standing: LeaseStanding::Holder };
         send_ask(&mut ctx, SELF, &name, &request);
         let (size, piece, details) = sent(&mut ctx);
         assert!(size <= LONGEST_BYTES as usize, "{size}");
         assert_eq!(read_ask(5, 8, 3, &piece, Some(&details)), Some((&*name, request)));
         assert_eq!(read_ask(5, 8, 3, &piece, Some(&details[..details.len() - 1])), None);
-        let (_, older) = read_ask(5, 8, 3, &piece, None).expect("what version 0.1.0 reads");
-        assert_eq!((older.ask.term, older.ask.keys), (0, ask.keys.rounded_up()));
+        assert_eq!(read_ask(5, 8, 3, &piece, None), None);
     }
 
     #[test]
     fn an_answer_states_the_duration_of_its_permit() {
         let mut ctx = Context::for_test(&[]);
-        let (permit, own) = (Duration::from_secs(2), Duration::from_secs(12));
+        let permit = Duration::from_secs(2);
         let assignment = Assignment { sent: Time(5), permit, version: 8, keys: largest_set(0) };
         let answer = WorkResponse { assignment, needs_lease: true, exited: [3, 4].into() };
         send_answer(&mut ctx, SELF, "jobs", &answer);
         let (_, piece, details) = sent(&mut ctx);
-        assert_eq!(read_answer(5, 8, &piece, Some(&details), own), Some(("jobs", answer)));
-        let older =
-            read_answer(5, 8, &piece, None, own).map(|(_, response)| response.assignment.permit);
-        assert_eq!(older, Some(own));
+        assert_eq!(read_answer(5, 8, &piece, Some(&details)), Some(("jobs", answer)));
+        assert_eq!(read_answer(5, 8, &piece, None), None);
     }
 }

@@ -152,7 +152,7 @@ impl GroupKeys {
         let Some(work) = &mut self.exclusive else { return };
         if work.check_application(ctx, now, &self.name) {
             self.take_keys(ctx, now);
-        } else if out.are_read && work.watchdog.probe(now, ctx.work_timeout()) {
+        } else if work.watchdog.probe(now, ctx.work_timeout()) {
             out.notices.push_back(WorkNotice::GroupProbe { group: self.id.0 });
         }
     }

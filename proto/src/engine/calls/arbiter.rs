@@ -9,12 +9,6 @@ use crate::engine::Engine;
 use crate::time::Time;
 
 impl Engine {
-    /// Lets a store decide who leads and who wins a claim. The driver calls this once, before any other
-    /// input, and only without lighthouses.
-    pub fn use_arbiter(&mut self, now: Time) {
-        self.coordination.use_arbiter(&mut self.membership.ctx, now);
-    }
-
     /// Returns whether an arbiter decides.
     pub const fn has_arbiter(&self) -> bool {
         self.coordination.arbiter.is_some()

@@ -1,4 +1,4 @@
-//! Calls for benchmarks and for tests of mixed clusters. Not part of the public API.
+//! Calls for benchmarks and simulations.
 
 use crate::engine::Engine;
 use crate::membership::bench::{TableEntry, age_counters};
@@ -22,12 +22,6 @@ impl Engine {
     /// Like [`bench_fill`](Self::bench_fill), with entries that other engines have too.
     pub fn bench_fill_shared(&mut self, entries: impl Iterator<Item = TableEntry>) {
         self.membership.fill(entries);
-    }
-
-    /// Makes this node probe like version 0.1.0, which has neither heartbeats nor watch connections.
-    #[doc(hidden)]
-    pub fn disable_heartbeats(&mut self) {
-        self.membership.disable_heartbeats();
     }
 
     /// Returns the record that tables contain about this node.

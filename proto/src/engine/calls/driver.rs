@@ -15,13 +15,8 @@ impl Engine {
         self.membership.ctx.is_overloaded(now)
     }
 
-    /// Lets datagrams travel over TCP. The driver must then call [`poll_tunneled`](Self::poll_tunneled) after
+    /// Returns the next packet for the tunnel to an address. It is not encrypted yet. Call this after
     /// [`poll_transmit`](Self::poll_transmit).
-    pub const fn enable_tunnels(&mut self) {
-        self.membership.tunnels.is_enabled = true;
-    }
-
-    /// Returns the next packet for the tunnel to an address. It is not encrypted yet.
     pub fn poll_tunneled(&mut self) -> Option<(SocketAddr, Vec<u8>)> {
         self.membership.tunnels.poll_tunneled()
     }
@@ -95,13 +90,8 @@ impl Engine {
         self.with_layers(|membership, layers| membership.tcp_probe_accepted(layers, now, token))
     }
 
-    /// Lets this node open and accept watch connections. The driver must then call
-    /// [`poll_watch`](Self::poll_watch) together with [`poll_transmit`](Self::poll_transmit).
-    pub const fn enable_watch_connections(&mut self) {
-        self.membership.enable_watch_connections();
-    }
-
-    /// Returns the next output for the watch connections.
+    /// Returns the next output for the watch connections. Call this together with
+    /// [`poll_transmit`](Self::poll_transmit).
     pub fn poll_watch(&mut self) -> Option<WatchAction> {
         self.membership.poll_watch()
     }

@@ -128,6 +128,11 @@ impl Engine {
         self.with_layers(|membership, layers| membership.set_name_doubt(layers, now, reason));
     }
 
+    /// Describes a node before version 0.6.0 that is a member, or has recently tried to become one.
+    pub fn outdated_node(&self, now: Time) -> Option<Arc<str>> {
+        self.membership.outdated_node(now)
+    }
+
     /// Returns whether the last response from this address came from another process with this name.
     pub fn is_namesake_at(&self, address: SocketAddr) -> bool {
         self.membership.is_namesake_at(address)

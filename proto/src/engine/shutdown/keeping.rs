@@ -8,8 +8,7 @@ use crate::time::Time;
 impl Engine {
     /// Returns whether work is running for which this node keeps a hold without a time limit.
     pub fn has_kept_work(&self) -> bool {
-        self.shutdown.phase != Phase::Left
-            && self.coordination.holds.kept(&self.membership.ctx).next().is_some()
+        self.shutdown.phase != Phase::Left && self.coordination.holds.kept().next().is_some()
     }
 
     /// Returns whether this node has begun to announce its leave, and so renews no hold.

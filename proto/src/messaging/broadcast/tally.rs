@@ -5,7 +5,7 @@
 //! confirmed it, because some never probe the origin. After the confirmations it costs nothing.
 //!
 //! The first tally for a member has an empty range. It names the last broadcast before the origin learned of the
-//! member, which decides whether it was ready by then. Versions before 0.3.0 only confirm it.
+//! member, which decides whether it was ready by then.
 
 use std::collections::VecDeque;
 use std::net::SocketAddr;

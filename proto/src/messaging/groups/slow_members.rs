@@ -52,7 +52,7 @@ impl Peer {
 
     /// Whether `send` waits until the link to the member works again.
     fn awaits_link(&self, io: &GroupIo<'_>) -> bool {
-        self.is_unreachable() && !self.takes_nothing(io.now) && !self.has_lasting_cut(io.ctx)
+        self.is_unreachable() && !self.takes_nothing(io.now) && !self.has_lasting_cut()
     }
 
     /// Drops messages for a member whose queue is full, and tells it how many it has missed.

@@ -152,7 +152,7 @@ impl Messaging {
         self.introductions.outcomes.insert(short_id, outcome);
         if failure.is_none() {
             self.with_groups(ctx, work, now, |groups, env| {
-                groups.each(env, |group, io| losses::on_introduced(group, io, id));
+                groups.each(env, |group, _| losses::on_introduced(group, id));
             });
         } else {
             // A leave also uses introductions, to probe the members that acknowledge no broadcast.

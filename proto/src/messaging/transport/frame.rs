@@ -26,7 +26,6 @@
 //! | 36 | GROUP_OPEN | from u32, to u32, epoch u64, last acknowledged number u64; the sender's member record and the group's name as a piece follow |
 //! | 37 | GROUP_OPENED | from u32, last delivered number u64 |
 //!
-//! The record AES can follow both.
 
 use std::sync::Arc;
 
@@ -53,12 +52,12 @@ pub enum GroupFrameKind {
     /// or forbids (0) delayed acknowledgements.
     Want = 7,
     /// The receiver's application has a full queue after this number. The sender gets an
-    /// [`Ack`](Self::Ack) when there is capacity again. Older members lack this kind and those below.
+    /// [`Ack`](Self::Ack) when there is capacity again.
     Full = 8,
     /// The receiver has missed messages before this one. The payload is their number, a u64.
     Missed = 9,
-    /// A request for the keys that the receiver shares, which the engine answers. With a payload, it is a
-    /// frame of a later version, such as a message to a subject.
+    /// A request for the keys that the receiver shares, which the engine answers. With a payload, it is an
+    /// extension, such as a message to a subject.
     Keys = 10,
 }
 

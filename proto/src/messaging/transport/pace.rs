@@ -2,7 +2,7 @@
 //!
 //! While nothing waits for acknowledgements, a sender allows the receiver to delay them: it writes a frame of kind 7
 //! with the number 1 to its connection, and revokes that with the number 0. The receiver then acknowledges with
-//! each response, and otherwise once per [`INTERVAL`]. Members of version 0.1.0 get no such frames.
+//! each response, and otherwise once per [`INTERVAL`].
 //!
 //! The interval is longer between members on the same host. Acknowledgements are immediate after a
 //! full queue, and while either member leaves.

@@ -105,8 +105,6 @@ pub(crate) struct Sending {
     calls: usize,
     /// Sum of [`cost`] of the messages at the front of the queue whose calls have returned early.
     released: usize,
-    /// Whether the member understands a permit to delay acknowledgements.
-    pub(super) can_delay_acks: bool,
     permit: DelayPermit,
     /// The number of the last message for whose acknowledgement a call waits.
     last_awaited: u64,
@@ -265,8 +263,7 @@ impl Sending {
         !self.queue.is_empty()
     }
 
-    /// Time for which the first queued message may be in transit without any response. Members of version 0.1.0 send
-    /// nothing until it is complete.
+    /// Time for which the first queued message may be in transit on a slow link.
     pub(crate) fn transfer_time(&self) -> Duration {
         let first = self.queue.front().filter(|_| self.was_connected);
         Duration::from_secs(first.map_or(0, |item| item.payload.len() / BYTES_PER_SECOND) as u64)
@@ -323,8 +320,7 @@ impl Sending {
         static EMPTY: LazyLock<Arc<[u8]>> = LazyLock::new(Arc::default);
         let UnacknowledgedItem { kind, payload, .. } = self.queue.get(self.written)?;
         // A response acknowledges its request. Updates of subjects have no call, but are awaited.
-        let is_awaited = !self.can_delay_acks
-            || self.acknowledged + (self.written as u64) < self.last_awaited
+        let is_awaited = self.acknowledged + (self.written as u64) < self.last_awaited
             || kind.is_end(payload)
             || kind.is_update(payload);
         if let Some(number) = self.permit.before(is_awaited) {

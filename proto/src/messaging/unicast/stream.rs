@@ -104,7 +104,6 @@ impl<'a> StreamReader<'a> {
                 | Record::Heard { .. }
                 | Record::Repeat { .. }
                 | Record::Watch
-                | Record::Aes
                 | Record::WorkDetails(_)
                 | Record::Tally(_)
                 | Record::Tombstone(_)

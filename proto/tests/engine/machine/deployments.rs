@@ -16,7 +16,6 @@ const RECOVERY: u64 = 20_000;
 struct Run {
     world: World,
     clusters: u64,
-    has_old_version: bool,
     users: u64,
     has_disks: bool,
 }
@@ -29,8 +28,6 @@ pub fn run(seed: u64, defect: Option<Defect>) -> World {
     let world = World::new(seed, workers, defect);
     let run = Run {
         clusters: 1 + world.below(2),
-        // Version 0.1.0 ignores the settings for children.
-        has_old_version: workers == Workers::Itself && world.below(3) == 0,
         users: 1 + world.below(2),
         has_disks: defect.is_none() && world.below(3) == 0,
         world,
@@ -56,7 +53,7 @@ impl Run {
             4 => self.short_lived_members(),
             5 => self.pauses(),
             6 => self.crashes(),
-            7 if !self.has_old_version => self.rotate_keys(),
+            7 => self.rotate_keys(),
             _ => self.pause_beside_jobs(),
         }
     }
@@ -70,7 +67,6 @@ impl Run {
         world.start(Spec {
             cluster,
             subjects: subjects.collect(),
-            is_old: self.has_old_version && world.below(3) == 0,
             is_ineligible: false,
             user: world.below(self.users) as u32,
             disk: (cluster * 100..).find(is_free).filter(|_| self.has_disks),
@@ -195,14 +191,9 @@ impl Run {
         let others = world.live().into_iter().filter(|it| it.id != leader.id);
         let jobs = others.flat_map(|it| SUBJECTS.map(|job| (it.clone(), job, it.term(world, job))));
         let jobs: Vec<_> = jobs.filter(|(.., term)| term.is_some()).collect();
-        let has_old = world.live().iter().any(|it| it.spec.is_old);
         self.pause(&leader, 9000);
         world.run(13_000);
         for (process, job, term) in jobs {
-            if has_old {
-                world.counts.borrow_mut().bystanders_excused += 1;
-                continue;
-            }
             world.counts.borrow_mut().bystanders += 1;
             if process.term(world, job) != term {
                 world.violate(format!("bystander p{} has lost {job:?}", process.id));
@@ -225,12 +216,7 @@ impl Run {
             world.run(100);
         }
         world.run(RECOVERY);
-        let all = world.live();
-        // With version 0.1.0, two clusters have one lock between them.
-        if all.iter().any(|it| it.spec.is_old) && self.clusters > 1 {
-            return;
-        }
-        for process in all {
+        for process in world.live() {
             let is_idle = |it: &&&str| world.holder(process.spec.cluster, it).is_none();
             for subject in process.spec.subjects.iter().filter(is_idle) {
                 world.violate(format!("p{} waits in vain for {subject:?}", process.id));

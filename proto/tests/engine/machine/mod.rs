@@ -32,16 +32,13 @@ fn deploy(seeds: Range<u64>) {
         all.deployments += counts.deployments;
         all.interruptions += counts.interruptions;
         all.tenures += counts.tenures;
-        all.tenures_excused += counts.tenures_excused;
         all.bystanders += counts.bystanders;
-        all.bystanders_excused += counts.bystanders_excused;
     }
     eprintln!("{all:?}");
     assert!(
         all.tenures > all.deployments && all.interruptions > 0 && all.bystanders > 0,
         "{all:?}"
     );
-    assert!(all.tenures_excused * 100 <= all.tenures, "{all:?}");
 }
 
 #[test]
@@ -195,19 +192,6 @@ fn a_leader_excludes_nodes_with_any_of_its_present_or_retired_keys() {
 }
 
 #[test]
-fn a_node_of_the_old_version_makes_all_keys_share_one_lock_until_it_exits() {
-    let world = without_children();
-    let foreign = start(&world, Spec { cluster: 1, ..spec(&[LEAD]) });
-    let new = start(&world, spec(&[LEAD]));
-    assert!(new.term(&world, LEAD).is_some());
-    let old = start(&world, Spec { is_old: true, ..spec(&[LEAD]) });
-    assert_eq!([&new, &old].map(|it| it.term(&world, LEAD)), [None, None]);
-    assert!(foreign.term(&world, LEAD).is_some());
-    world.kill(&old);
-    assert!(time_until(&world, &new, LEAD) < 1000);
-}
-
-#[test]
 fn a_successor_waits_for_the_children_of_a_killed_process() {
     for (workers, subject, expected) in [
         (Workers::Itself, LEAD, 0..200),
@@ -237,7 +221,8 @@ fn a_process_without_a_will_hands_over_immediately_if_it_leaves() {
     time_until(&world, &first, "mailer");
     let next = start(&world, spec(&[LEAD, "mailer"]));
     first.leaves_at.set(Some(0));
-    assert!(time_until(&world, &next, LEAD) + time_until(&world, &next, "mailer") < 1000);
+    let time = time_until(&world, &next, LEAD) + time_until(&world, &next, "mailer");
+    assert!(time < 1000, "{time} ms:\n{}", world.log.borrow().join("\n"));
 }
 
 #[test]

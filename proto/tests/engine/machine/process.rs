@@ -5,10 +5,11 @@ use std::collections::BTreeMap;
 use std::io::{self, ErrorKind};
 use std::net::SocketAddr;
 use std::rc::Rc;
+use std::time::Duration;
 
 use seafoam_proto::secure::KeyList;
-use seafoam_proto::unstable::{LockHost, LockSockets};
-use seafoam_proto::{Engine, LocalNode, Notice, Settings, Time, WorkNotice};
+use seafoam_proto::unstable::{HoldKey, LockHost, LockSockets, WorkState};
+use seafoam_proto::{Engine, LocalNode, Notice, Settings, Time};
 
 use super::kernel::Socket;
 use super::world::{Defect, World};
@@ -23,8 +24,6 @@ pub struct Spec {
     pub cluster: usize,
     /// What its application waits for: [`LEAD`], or the names of jobs.
     pub subjects: Vec<&'static str>,
-    /// Whether it uses only the names of version 0.1.0.
-    pub is_old: bool,
     pub is_ineligible: bool,
     pub user: u32,
     /// The index of its `state_dir`.
@@ -57,6 +56,10 @@ pub fn address(id: usize) -> SocketAddr {
     SocketAddr::from(([127, 0, 0, 1], 1000 + u16::try_from(id).unwrap()))
 }
 
+fn key_of(subject: &str) -> HoldKey {
+    if subject == LEAD { HoldKey::Lead } else { HoldKey::Job(subject.into()) }
+}
+
 impl Process {
     pub fn start(world: &World, id: usize, spec: Spec, settings: &Settings) -> Self {
         let (wall, seed) = (world.wall_millis(), world.below(u64::MAX));
@@ -68,10 +71,7 @@ impl Process {
             engine.restore_lock_term(world.disks.borrow().get(&disk).copied().unwrap_or(0));
         }
         for subject in &spec.subjects {
-            match *subject {
-                LEAD => engine.set_wants_leadership(Time::ZERO, true),
-                job => engine.want_job(Time::ZERO, job, true).unwrap(),
-            }
+            engine.want_hold(Time::ZERO, &key_of(subject), true).unwrap();
         }
         Self {
             id,
@@ -111,15 +111,11 @@ impl Process {
     pub fn feed<R>(&self, world: &World, call: impl FnOnce(&mut Engine, Time) -> R) -> R {
         let (mut engine, now) = (self.engine.borrow_mut(), self.now(world));
         let result = call(&mut engine, now);
-        while let Some(notice) = engine.poll_work_notice() {
-            if let WorkNotice::JobLease { job, lease } = notice {
-                let job = self.spec.subjects.iter().find(|it| ***it == *job).unwrap();
-                self.on_lease(world, job, lease);
-            }
+        while let Some(key) = engine.advance_holds(now) {
+            self.follow_hold(world, &mut engine, &key);
         }
         while let Some(notice) = engine.poll_notice() {
             match notice {
-                Notice::Lease(lease) => self.on_lease(world, LEAD, lease.map(|it| (it.0, it.1))),
                 Notice::Left => self.has_left.set(true),
                 Notice::Log(_, text) => world.note(text),
                 _ => {}
@@ -135,7 +131,14 @@ impl Process {
         result
     }
 
-    fn on_lease(&self, world: &World, subject: &'static str, lease: Option<(u64, Time)>) {
+    /// Starts or stops the work of the application, which takes no time to stop.
+    fn follow_hold(&self, world: &World, engine: &mut Engine, key: &HoldKey) {
+        let Some(&subject) = self.spec.subjects.iter().find(|it| key_of(it) == *key) else {
+            return;
+        };
+        let now = self.now(world);
+        let lease = engine.hold_lease(now, key);
+        let lease = lease.map(|it| (it.term, now + Duration::from_millis(it.remaining_millis)));
         let before = match lease {
             Some(lease) => self.tenures.borrow_mut().insert(subject, lease),
             None => self.tenures.borrow_mut().remove(subject),
@@ -143,7 +146,14 @@ impl Process {
         let (before, term) = (before.map(|it| it.0), lease.map(|it| it.0));
         if before != term {
             world.note(format!("p{}: {subject:?} has the term {term:?}", self.id));
-            term.into_iter().for_each(|term| world.on_tenure(self, subject, term));
+            if let Some(before) = before {
+                engine.report_work(key, before, WorkState::Returned);
+                engine.release_hold(now, key, before, None);
+            }
+            if let Some(term) = term {
+                engine.report_work(key, term, WorkState::Running);
+                world.on_tenure(self, subject, term);
+            }
         }
     }
 
@@ -194,22 +204,16 @@ impl Host<'_> {
         Socket { id, kernel, is_killed }
     }
 
-    /// Returns the name that the kernel sees. Version 0.1.0 uses the common lock as its only one, and
-    /// no names besides it and the slots: those get names that no other process looks for.
+    /// Returns the name that the kernel sees. A defect replaces some by names that no other process looks for.
     fn kernel_name(&self, name: &str) -> String {
         let private = format!("private-{}/-/-/{name}", self.process.id);
         match name.split('/').collect::<Vec<_>>()[..] {
-            [_, _, lock] if lock.starts_with("key-") && self.process.spec.is_old => {
-                name.rsplit_once('/').unwrap().0.to_owned()
-            }
             [_, _, lock] if lock.starts_with("key-") && self.world.has(Defect::SharedLocks) => {
                 private
             }
             [_, _, _, lease] if lease.starts_with("lease") && self.world.has(Defect::NoDeputy) => {
                 private
             }
-            [_, _, _] => name.to_owned(),
-            _ if self.process.spec.is_old => private,
             _ => name.to_owned(),
         }
     }

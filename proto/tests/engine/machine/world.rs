@@ -8,7 +8,7 @@ use seafoam_proto::secure::{Entropy, Key, KeyList, Seeded};
 use seafoam_proto::{Config, StreamFailure, TcpProbeResult, Transmit};
 
 use super::kernel::Kernel;
-use super::process::{LEAD, Process, Spec, address};
+use super::process::{Process, Spec, address};
 
 const TICK: u64 = 10;
 /// Time for which the children of a killed process go on working.
@@ -44,12 +44,8 @@ pub struct Counts {
     pub interruptions: u64,
     /// Tenures that were checked for a second holder and a falling term.
     pub tenures: u64,
-    /// Second leaders beside a paused one that shares its `cluster_name` with other keys and 0.1.0.
-    pub tenures_excused: u64,
     /// Jobs that were checked to stay with their holder while the holder of the lock was paused.
     pub bystanders: u64,
-    /// Bystanders that were excused because a process of version 0.1.0 ran, which rules out a deputy.
-    pub bystanders_excused: u64,
 }
 
 enum Input {
@@ -300,7 +296,9 @@ impl World {
             Some(_) if process.has_left.get() => return self.exit(process, 0),
             Some(at) if at <= now => {
                 process.leaves_at.set(Some(u64::MAX));
-                process.feed(self, |engine, now| engine.leave(now));
+                process.feed(self, |engine, now| {
+                    engine.shut_down(now, seafoam_proto::limits::GROUP_LEAVE);
+                });
             }
             None if now.is_multiple_of(2000) => self.contact_others(process),
             _ => {}
@@ -324,13 +322,7 @@ impl World {
             {
                 continue;
             }
-            let has_neighbours =
-                self.processes.borrow().iter().any(|it| it.spec.cluster != cluster);
-            if subject == LEAD && process.spec.is_old && !other.spec.is_old && has_neighbours {
-                self.counts.borrow_mut().tenures_excused += 1;
-            } else {
-                self.violate(format!("second holder of {subject:?}: p{id} and p{}", other.id));
-            }
+            self.violate(format!("second holder of {subject:?}: p{id} and p{}", other.id));
         }
         let last = self.terms.borrow_mut().insert((cluster, subject), term);
         if last >= Some(term) {

@@ -17,6 +17,9 @@ pub const PEER: &str = "127.0.0.1:2000";
 /// The address of a sender that is no member.
 pub const STRANGER: &str = "127.0.0.1:4000";
 
+/// Flag of a table exchange that every version from 0.6.0 on sets.
+pub const IS_SUPPORTED: u8 = 8;
+
 pub struct Bench {
     pub engine: Engine,
     pub now: Time,
@@ -67,6 +70,7 @@ impl Bench {
     }
 
     pub fn drain(&mut self) {
+        while self.engine.advance_holds(self.now).is_some() {}
         while let Some(transmit) = self.engine.poll_transmit() {
             match transmit {
                 Transmit::Datagram { to, bytes } => self.sent.push((to, bytes)),
@@ -124,6 +128,7 @@ impl Bench {
         members: &[MemberRecord],
     ) {
         let records: Vec<_> = members.iter().cloned().map(Record::Member).collect();
+        let flags = flags | IS_SUPPORTED;
         let response = stream(&Message::SyncResponse { from: from.short_id(), flags }, &records);
         self.engine.handle_stream(self.now, token, Ok(response));
         self.drain();

@@ -337,7 +337,6 @@ fn other_records() -> Vec<Case> {
         case("request for about", Record::About([].into())),
         case("about", Record::About((*b"\x07\x01\x04shop\x01c\x050.2.0\x04reef").into())),
         case("watch", Record::Watch),
-        case("aes", Record::Aes),
         case("repeat", Record::Repeat { millis: 700, times: 32 }),
         case("newcomer", Record::Newcomer(full())),
         case("member with a long name", Record::Member(host())),

@@ -232,7 +232,6 @@ pub fn record(record: &Record) -> Value {
             json!({ "kind": "repeat", "millis": millis, "times": times })
         }
         Record::Watch => json!({ "kind": "watch" }),
-        Record::Aes => json!({ "kind": "aes" }),
         Record::Piece(bytes) => json!({ "kind": "piece", "bytes": hex(bytes) }),
         Record::WorkDetails(bytes) => json!({ "kind": "work_details", "bytes": hex(bytes) }),
         Record::About(bytes) => json!({ "kind": "about", "bytes": hex(bytes) }),

@@ -161,7 +161,6 @@ pub fn any_record() -> impl Strategy<Value = Record> {
         1 => (any_u32(), any::<u8>())
             .prop_map(|(millis, times)| Record::Repeat { millis, times }),
         1 => Just(Record::Watch),
-        1 => Just(Record::Aes),
         1 => any_member().prop_map(Record::Newcomer),
         1 => any_indexes().prop_map(Record::Have),
         1 => any_indexes().prop_map(Record::Want),

@@ -38,7 +38,7 @@ export async function startNodes(key) {
       'multicast-enabled': false,
       lighthouses: voters,
       'admin-address': address,
-      ...(key ? { keys: key, defaults: '0.5' } : index === 0 && { 'admin-token-file': file }),
+      ...(key ? { keys: key } : index === 0 && { 'admin-token-file': file }),
     }
     const words = Object.entries(options).map(([key, value]) => `--${key}=${value}`)
     return spawn(PROGRAM, ['agent', ...words], { env: Object.fromEntries(own), stdio: 'ignore' })

@@ -128,7 +128,7 @@ test('the filter survives in the address of the page', () => {
   }
   assert.deepEqual(readFilter(writeFilter(filter)), filter)
   assert.equal(writeFilter(readFilter('')), '')
-  assert.deepEqual(readFilter('?status=ill&datacenter=x&by=constructor&group=a'), readFilter(''))
+  assert.deepEqual(readFilter('?status=ill&by=constructor&group=a'), readFilter(''))
 })
 
 test('all words of a search must occur in name, address or tags', () => {
@@ -136,8 +136,7 @@ test('all words of a search must occur in name, address or tags', () => {
   const shows = (/** @type {string} */ query) => matcher(readFilter(query))(node)
   assert.ok(shows('?q=DB role=store 10.0'))
   assert.ok(!shows('?q=db role=api'))
-  assert.ok(shows('?datacenter=3&status=alive'))
-  assert.ok(!shows('?datacenter=2'))
+  assert.ok(shows('?status=alive'))
   assert.ok(!shows('?status=dead'))
 })
 

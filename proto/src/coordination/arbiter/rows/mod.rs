@@ -1,7 +1,7 @@
 //! The row format: a table with one row for each claim, task and lock. Only PostgreSQL has it.
 //!
-//! A record that begins with [`MARKER`] has *moved* its names to that table. Version 0.2.0 rejects such a record, and
-//! the store changes a row only while its record has the marker, so each name is decided in one place.
+//! A record that begins with [`MARKER`] has *moved* its names to that table.
+//! The store changes a row only while its record has the marker, so each name is decided in one place.
 
 use crate::support::paged::PagedSet;
 

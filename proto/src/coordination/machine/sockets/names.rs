@@ -6,10 +6,10 @@
 //! | `seafoam/HASH/key-KEY` | the holder of the lock, for each of its keys |
 //! | `seafoam/HASH/key-KEY/lease-MILLIS` | the same, with its `leader_lease_millis` |
 //! | `seafoam/HASH/key-KEY/deputy-TERM-ROUND` | a deputy, with the term that it replaces |
-//! | `seafoam/HASH` | one holder of any key. This *common lock* is the only lock of version 0.1.0. |
+//! | `seafoam/HASH` | one holder of any key. This *common lock* keeps a node from leading that is too old to be a member, and knows no other lock. |
 //! | `seafoam/HASH/SLOT` | each node that takes part; `SLOT` is 0 to 255 |
 //! | `seafoam/HASH/SLOT/key-KEY` | the node in that slot, for each of its keys |
-//! | `seafoam/HASH/SLOT/keys` | the same, after it has taken the names of its keys. Version 0.1.0 has none. |
+//! | `seafoam/HASH/SLOT/keys` | the same, after it has taken the names of its keys. |
 //!
 //! `HASH` and `KEY` have 16 hexadecimal digits in lower case. `HASH` is SipHash-2-4 over the cluster's
 //! name after its length as u32, with the key `seafoam elector1`. `KEY` is the first 8 bytes of the
@@ -18,7 +18,7 @@
 use std::io::{self, ErrorKind};
 
 use super::host::LockHost;
-use crate::{hash, limits};
+use crate::hash;
 
 /// The names for one value of `cluster_name`.
 pub(super) struct Names {
@@ -70,7 +70,7 @@ impl Names {
         slot: u16,
         keys: &[u64],
     ) -> io::Result<Occupant<H::Socket>> {
-        // A node that does not name its keys, as in version 0.1.0, counts as sharing them.
+        // A node that has not named its keys yet counts as sharing them.
         if host.is_listening(&self.slot_keys(slot))? {
             let mut is_shared = false;
             for key in keys {
@@ -86,35 +86,6 @@ impl Names {
             Err(error) if error.kind() == ErrorKind::WouldBlock => Ok(Occupant::Backlogged),
             Err(error) => Err(error),
         }
-    }
-
-    /// Returns a slot whose node does not name its keys: it runs version 0.1.0, or is just starting or
-    /// exiting. `known` is the last result. Without it, only `among` is searched, if that is given.
-    pub(super) fn find_old_node<H: LockHost>(
-        &self,
-        host: &H,
-        known: Option<u16>,
-        among: Option<&[u16]>,
-    ) -> io::Result<Option<u16>> {
-        // A node mistakes each connection to its slot for a new holder. A known slot is therefore tested by
-        // trying to take its name, which opens no connection.
-        if let Some(slot) = known
-            && !host.is_listening(&self.slot_keys(slot))?
-            && unless_taken(host.mark(&self.slot(slot)))?.is_none()
-        {
-            return Ok(known);
-        }
-        // A search stops at the first old node. If that one has gone, any slot may still have another.
-        let is_searched =
-            |slot: &u16| known.is_some() || among.is_none_or(|slots| slots.contains(slot));
-        for slot in (0..limits::MACHINE_SLOTS).filter(is_searched) {
-            let names_keys = || host.is_listening(&self.slot_keys(slot));
-            // A new node may take the slot between the first two checks, so the first one is repeated.
-            if !names_keys()? && host.is_listening(&self.slot(slot))? && !names_keys()? {
-                return Ok(Some(slot));
-            }
-        }
-        Ok(None)
     }
 }
 

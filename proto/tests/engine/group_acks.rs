@@ -1,15 +1,11 @@
-//! What versions 0.2.0 and 0.3.0 add to the frames of groups, and that earlier members get none of it.
+//! Delayed acknowledgements in groups, and when a sender writes.
 
-use crate::groups::{accept, chat_at, chat_with, deliver, frame, open_chat};
+use crate::groups::{accept, chat, chat_at, deliver, frame, open_chat};
 use crate::support::{Bench, member, millis};
 use seafoam_proto::GroupFrameKind::{Ack, Keys, Message, Want};
 use seafoam_proto::unstable::{SubjectCall, SubjectMessage};
 use seafoam_proto::wire::{self};
 use seafoam_proto::{GroupAction, GroupFrame, GroupFrameKind, Transmit};
-
-const REVISION_3: &str = "chat & ; ~";
-const CURRENT: &str = "chat & ~";
-const RELEASED: &str = "chat ~";
 
 /// Accepts the connection that the node opens.
 fn accept_next(bench: &mut Bench) -> u64 {
@@ -37,7 +33,7 @@ fn receive(bench: &mut Bench, token: u64, frames: [(GroupFrameKind, u64); 3]) {
 
 #[test]
 fn the_first_short_message_to_a_new_member_opens_a_connection_immediately() {
-    let (mut bench, group) = chat_with(CURRENT);
+    let (mut bench, group) = chat();
     bench.engine.post_to_group(bench.now, group, &[[].into()]).unwrap();
     let token = accept_next(&mut bench);
     assert_eq!(written(&mut bench, token), [frame(Message, 1, b"")]);
@@ -45,17 +41,15 @@ fn the_first_short_message_to_a_new_member_opens_a_connection_immediately() {
 
 #[test]
 fn a_sender_allows_delays_only_while_no_call_waits() {
-    for (roles, permits) in [(CURRENT, [vec![1], vec![0]]), (RELEASED, [vec![], vec![]])] {
-        let (mut bench, group) = chat_with(roles);
-        bench.engine.post_to_group(bench.now, group, &vec![[].into(); 20]).unwrap();
-        let token = accept_next(&mut bench);
-        let posted = written(&mut bench, token);
-        bench.engine.send_to_group(bench.now, (group, None), &[[].into()], 1).unwrap();
-        let found = [posted, written(&mut bench, token)].map(|frames| {
-            frames.iter().filter(|it| it.kind == Want).map(|it| it.number).collect::<Vec<_>>()
-        });
-        assert_eq!(found, permits);
-    }
+    let (mut bench, group) = chat();
+    bench.engine.post_to_group(bench.now, group, &vec![[].into(); 20]).unwrap();
+    let token = accept_next(&mut bench);
+    let posted = written(&mut bench, token);
+    bench.engine.send_to_group(bench.now, (group, None), &[[].into()], 1).unwrap();
+    let found = [posted, written(&mut bench, token)].map(|frames| {
+        frames.iter().filter(|it| it.kind == Want).map(|it| it.number).collect::<Vec<_>>()
+    });
+    assert_eq!(found, [[1], [0]]);
 }
 
 #[test]
@@ -66,18 +60,18 @@ fn a_receiver_with_a_permit_acknowledges_once_per_interval() {
 
 #[test]
 fn a_sender_that_leaves_gets_its_acknowledgement_immediately() {
-    let (mut bench, _) = chat_with(CURRENT);
+    let (mut bench, _) = chat();
     let token = open_chat(&mut bench);
     receive(&mut bench, token, [(Want, 1), (Message, 1), (Message, 2)]);
     assert_eq!(bench.engine.poll_group_action(), None);
-    let tags = Some([2, 0, 0, 0, 0, 0, 3, 0, b'&', b' ', b'~'][..].into()); // no group
+    let tags = Some([2, 0, 0, 0, 0, 0, 1, 0, b';'][..].into()); // no group
     bench.meet(&wire::MemberRecord { tags, ..member("peer", wire::Status::Alive, 1) });
     assert_eq!(bench.engine.poll_group_action(), Some(GroupAction::Write { token }));
     assert_eq!(written(&mut bench, token), [frame(Ack, 2, b"")]);
 }
 
 fn check_interval(sender: &str, interval_millis: u64) {
-    let (mut bench, _) = chat_at(sender, CURRENT);
+    let (mut bench, _) = chat_at(sender);
     let token = open_chat(&mut bench);
     written(&mut bench, token);
     let mut step = |received: Option<GroupFrame>, later_millis| {
@@ -100,7 +94,7 @@ fn check_interval(sender: &str, interval_millis: u64) {
 
 #[test]
 fn no_post_of_a_tight_loop_waits_for_a_timer() {
-    let (mut bench, group) = chat_with(CURRENT);
+    let (mut bench, group) = chat();
     bench.engine.subject_call(bench.now, group, SubjectCall::Watch { pattern: "a" }).unwrap();
     let (token, message) = (accept_next(&mut bench), SubjectMessage::new("a", b"").unwrap());
     for _ in 0..100 {
@@ -113,7 +107,7 @@ fn no_post_of_a_tight_loop_waits_for_a_timer() {
 #[test]
 fn the_last_post_of_a_stream_is_copied_as_early_as_a_single_one() {
     const LAST: &[u8] = b"the last post";
-    let (mut bench, group) = chat_at("127.0.0.2:2000", REVISION_3);
+    let (mut bench, group) = chat_at("127.0.0.2:2000");
     bench.engine.post_to_group(bench.now, group, &[[].into()]).unwrap();
     let token = accept_next(&mut bench);
     for _ in 1..50 {
@@ -134,7 +128,7 @@ fn the_last_post_of_a_stream_is_copied_as_early_as_a_single_one() {
 
 #[test]
 fn a_receiver_that_leaves_delays_no_acknowledgement() {
-    let (mut bench, group) = chat_with(REVISION_3);
+    let (mut bench, group) = chat();
     let token = open_chat(&mut bench);
 
     receive(&mut bench, token, [(Want, 1), (Message, 1), (Message, 2)]);
@@ -146,21 +140,17 @@ fn a_receiver_that_leaves_delays_no_acknowledgement() {
 }
 
 #[test]
-fn a_released_member_gets_messages_to_subjects_only_on_demand_and_without_the_subject() {
-    let current = [
+fn messages_to_subjects_follow_the_first_update() {
+    let (mut bench, group) = chat();
+    for payload in [b"1", b"2"] {
+        let message = SubjectMessage::new("a.b", payload).unwrap();
+        bench.engine.send_to_subject(bench.now, group, &message, None, None).unwrap();
+    }
+    let token = accept_next(&mut bench);
+    let expected = [
         frame(Keys, 1, b"\x03\x07"),
         frame(Keys, 2, b"\x01\x03a.b1"),
         frame(Keys, 3, b"\x01\x03a.b2"),
     ];
-    for (roles, expected) in [(CURRENT, &current[..]), (RELEASED, &[frame(Message, 1, b"2")])] {
-        let (mut bench, group) = chat_with(roles);
-        for payload in [b"1", b"2"] {
-            let message = SubjectMessage::new("a.b", payload).unwrap();
-            bench.engine.send_to_subject(bench.now, group, &message, None, None).unwrap();
-            bench.engine.subject_call(bench.now, group, SubjectCall::IncludeOlderMembers).unwrap();
-        }
-        bench.jump(millis(40));
-        let token = accept_next(&mut bench);
-        assert_eq!(written(&mut bench, token), expected);
-    }
+    assert_eq!(written(&mut bench, token), expected);
 }

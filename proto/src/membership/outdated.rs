@@ -1,0 +1,92 @@
+//! Keeps nodes before version 0.6.0 out of the cluster. Only consecutive releases work together.
+//!
+//! The wire version cannot show this, because 0.6.0 drops the packets of any other. A flag in each table exchange
+//! does. Such a node gets no table, and its own is ignored. If it is listed already, as beside a member of 0.6.0 that
+//! admits it, it stays a member and is reported.
+
+use std::collections::VecDeque;
+use std::net::SocketAddr;
+use std::sync::Arc;
+use std::time::Duration;
+
+use super::Membership;
+use super::name_conflict::is_young;
+use crate::output::Notice;
+use crate::support::token_bucket::WarningLimit;
+use crate::time::Time;
+use crate::wire::{Identity, Message, Record, first_packet};
+
+/// Flag of SYNC_REQUEST and SYNC_RESPONSE that every version from 0.6.0 on sets.
+pub(super) const IS_SUPPORTED: u8 = 8;
+/// Number of rejected processes that a node remembers. An earlier one is rejected again at its next exchange.
+pub(super) const REMEMBERED: usize = 64;
+/// Time for which a rejected process is reported after its last exchange, unless it is a member.
+const REPORTED_FOR: Duration = Duration::from_secs(120);
+
+struct RejectedNode {
+    short_id: u32,
+    reason: Arc<str>,
+    at: Time,
+}
+
+#[derive(Default)]
+pub(super) struct OutdatedNodes {
+    /// The latest one is first.
+    rejected: VecDeque<RejectedNode>,
+    /// Whether this node has had an exchange with another node that is not outdated.
+    has_supported_peer: bool,
+    warnings: WarningLimit,
+}
+
+impl OutdatedNodes {
+    pub(super) fn len(&self) -> usize {
+        self.rejected.len()
+    }
+
+    pub(super) fn contains(&self, identity: &Identity) -> bool {
+        self.rejected.iter().any(|node| node.short_id == identity.short_id())
+    }
+}
+
+impl Membership {
+    /// Examines one side of a table exchange with the node at `address`. Returns whether that node is outdated.
+    pub(super) fn rejects_version(&mut self, now: Time, address: SocketAddr, table: &[u8]) -> bool {
+        let Ok(packet) = first_packet(table, self.ctx.cluster_tag) else { return false };
+        let (Message::SyncRequest { from, flags } | Message::SyncResponse { from, flags }) =
+            packet.message
+        else {
+            return false;
+        };
+        if flags & IS_SUPPORTED != 0 {
+            self.outdated.has_supported_peer |= from != self.ctx.short_id();
+            return false;
+        }
+        let name = packet.records.map_while(Result::ok).find_map(|record| {
+            let (Record::Member(member) | Record::Newcomer(member)) = record else { return None };
+            (member.identity.short_id() == from).then(|| member.identity.name.to_string())
+        });
+        let name = name.unwrap_or_else(|| format!("the node at {}", address.ip()));
+        let reason: Arc<str> =
+            format!("{name} runs a version before 0.6.0: upgrade all nodes to 0.6.0 first").into();
+        let OutdatedNodes { rejected, has_supported_peer, warnings } = &mut self.outdated;
+        rejected.retain(|node| node.short_id != from);
+        rejected.truncate(REMEMBERED - 1);
+        rejected.push_front(RejectedNode { short_id: from, reason: Arc::clone(&reason), at: now });
+        // A new node would otherwise form a second cluster beside the one that it was meant to join. Any other node
+        // keeps running, so that an outdated one cannot end a working cluster.
+        if !*has_supported_peer && is_young(&self.ctx, now) {
+            self.ctx.notices.push_back(Notice::OutdatedCluster { reason });
+        } else if warnings.take(now) {
+            self.ctx.warn(&*reason);
+        }
+        true
+    }
+
+    /// Describes an outdated node that is a member, or was rejected recently.
+    pub(crate) fn outdated_node(&self, now: Time) -> Option<Arc<str>> {
+        let is_present = |node: &&RejectedNode| {
+            now.since(node.at) < REPORTED_FOR || self.ctx.is_healthy(node.short_id)
+        };
+        self.outdated.rejected.iter().find(is_present).map(|node| Arc::clone(&node.reason))
+    }
+}

@@ -1,0 +1,66 @@
+//! Nodes before version 0.6.0, whose table exchanges lack a flag.
+
+use crate::support::{Bench, IS_SUPPORTED, PEER, alive, identity, seconds, stream};
+use seafoam_proto::wire::{Message, Record};
+use seafoam_proto::{Notice, Transmit};
+
+const REASON: &str = "old runs a version before 0.6.0: upgrade all nodes to 0.6.0 first";
+
+/// Lets a node send its table. Returns whether it gets a response.
+fn request(bench: &mut Bench, name: &str, flags: u8) -> bool {
+    let message = Message::SyncRequest { from: identity(name).short_id(), flags };
+    let table = stream(&message, &[Record::Member(alive(name))]);
+    bench.engine.serve_stream(bench.now, PEER.parse().unwrap(), &table).is_some()
+}
+
+fn reason_to_close(bench: &mut Bench) -> Option<String> {
+    std::iter::from_fn(|| bench.engine.poll_notice()).find_map(|notice| match notice {
+        Notice::OutdatedCluster { reason } => Some(reason.to_string()),
+        _ => None,
+    })
+}
+
+#[test]
+fn a_new_node_closes_if_its_seed_is_outdated() {
+    let mut bench = Bench::new();
+    bench.engine.exchange_with(bench.now, PEER.parse().unwrap());
+    let token = std::iter::from_fn(|| bench.engine.poll_transmit()).find_map(|it| match it {
+        Transmit::Stream { token, .. } => Some(token),
+        _ => None,
+    });
+    let message = Message::SyncResponse { from: identity("old").short_id(), flags: 0 };
+    let table = stream(&message, &[Record::Member(alive("old"))]);
+    bench.engine.handle_stream(bench.now, token.unwrap(), Ok(table));
+    assert_eq!(reason_to_close(&mut bench).as_deref(), Some(REASON));
+    assert!(bench.engine.record_of("old").is_none());
+}
+
+#[test]
+fn a_member_rejects_an_outdated_node_and_reports_it_for_a_while() {
+    for has_peer in [false, true] {
+        let mut bench = Bench::new();
+        match has_peer {
+            true => assert!(request(&mut bench, "peer", IS_SUPPORTED)),
+            false => bench.wait(seconds(10)),
+        }
+        assert!(!request(&mut bench, "old", 0));
+        bench.drain();
+        assert_eq!(bench.logged.iter().filter(|(_, text)| text == REASON).count(), 1);
+        assert!(!request(&mut bench, "old", 0));
+        assert_eq!(reason_to_close(&mut bench), None);
+
+        bench.meet(&alive("old"));
+        assert!(bench.engine.record_of("old").is_none(), "its datagrams do not make it a member");
+        assert_eq!(bench.engine.outdated_node(bench.now).as_deref(), Some(REASON));
+        assert_eq!(bench.engine.outdated_node(bench.now + seconds(120)), None);
+    }
+}
+
+#[test]
+fn an_outdated_node_that_is_a_member_already_is_reported_while_it_runs() {
+    let mut bench = Bench::new();
+    assert!(request(&mut bench, "peer", IS_SUPPORTED));
+    bench.meet(&alive("old"));
+    assert!(!request(&mut bench, "old", 0));
+    assert_eq!(bench.engine.outdated_node(bench.now + seconds(3600)).as_deref(), Some(REASON));
+}
