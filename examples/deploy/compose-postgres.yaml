@@ -9,7 +9,6 @@ services:
     deploy:
       replicas: 3
     environment:
-      SEAFOAM_DEFAULTS: "0.6"
       SEAFOAM_ARBITER: postgres://postgres:${POSTGRES_PASSWORD:?is missing}@db/postgres
       SEAFOAM_KEYS: ${SEAFOAM_KEYS:?is missing, see docs/reference/deployment.md}
     depends_on: [db] # so that the replicas stop first, and can release the lead

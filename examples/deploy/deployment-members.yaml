@@ -39,7 +39,6 @@ spec:
             tcpSocket: { port: 8000 }
             periodSeconds: 2
           env:
-            - { name: SEAFOAM_DEFAULTS, value: "0.6" }
             - name: SEAFOAM_LISTEN_IP # IPv4 or IPv6, as the cluster has it
               valueFrom: { fieldRef: { fieldPath: status.podIP } }
             - { name: SEAFOAM_MULTICAST_ENABLED, value: "false" }

@@ -37,7 +37,6 @@ spec:
             tcpSocket: { port: 8000 }
             periodSeconds: 2
           env:
-            - { name: SEAFOAM_DEFAULTS, value: "0.6" }
             - { name: SEAFOAM_ARBITER, value: kubernetes }
             - name: SEAFOAM_KEYS
               valueFrom: { secretKeyRef: { name: shop-keys, key: keys } }

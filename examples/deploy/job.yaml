@@ -24,7 +24,6 @@ spec:
             allowPrivilegeEscalation: false
             capabilities: { drop: [ALL] }
           env:
-            - { name: SEAFOAM_DEFAULTS, value: "0.6" }
             - { name: SEAFOAM_ARBITER, value: kubernetes }
             - name: SEAFOAM_KEYS
               valueFrom: { secretKeyRef: { name: shop-keys, key: keys } }

@@ -60,7 +60,6 @@ spec:
             - { name: members-udp, protocol: UDP, containerPort: 9999 }
             - { name: members-tcp, protocol: TCP, containerPort: 9999 }
           env:
-            - { name: SEAFOAM_DEFAULTS, value: "0.6" }
             - name: SEAFOAM_NAME # a pod keeps its name, but not its address
               valueFrom: { fieldRef: { fieldPath: metadata.name } }
             - name: SEAFOAM_LISTEN_IP # IPv4 or IPv6, as the cluster has it

@@ -59,7 +59,6 @@ spec:
             - { name: members-udp, protocol: UDP, containerPort: 9999 }
             - { name: members-tcp, protocol: TCP, containerPort: 9999 }
           env:
-            - { name: SEAFOAM_DEFAULTS, value: "0.6" }
             - { name: SEAFOAM_CLUSTER_NAME, value: shop }
             - name: SEAFOAM_NAME # a pod keeps its name, but not its address
               valueFrom: { fieldRef: { fieldPath: metadata.name } }

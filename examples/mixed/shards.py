@@ -214,9 +214,7 @@ def pause(cache: Cache, language: Language) -> None:
 
 def duplicate(cache: Cache, language: Language) -> None:
     """Start a second process with the name of a shard. It must fail, and print the reason."""
-    second = cache.start(
-        language, SEAFOAM_LISTEN_PORT="0", SEAFOAM_LOG_LEVEL="off", SEAFOAM_DEFAULTS="0.6"
-    )
+    second = cache.start(language, SEAFOAM_LISTEN_PORT="0", SEAFOAM_LOG_LEVEL="off")
     code = second.process.wait(LONG_S)
     assert code == 1, f"the second {second.name} exits with {code}"
     (reason,) = second.errors().splitlines()

@@ -100,11 +100,10 @@ def test_guide_control(tmp_path: Path) -> None:
 
 
 def test_guide_settings_have_the_defaults_of_the_table(monkeypatch: pytest.MonkeyPatch) -> None:
-    """The reference shows the values of a node with the recommended defaults."""
+    """The reference shows the values of a node with a name, a key and a seed."""
     for variable in os.environ.keys() - clean_environment().keys():
         monkeypatch.delenv(variable)
     given: dict[str, Any] = {
-        "defaults": "0.6",
         "cluster_name": uuid.uuid4().hex,
         "name": "a",
         "keys": "ab" * 32,

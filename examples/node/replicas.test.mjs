@@ -14,7 +14,7 @@ async function startNodes(t) {
   const settings = { clusterName: randomUUID(), listenPort: 0, arbiter: 'in-process' }
   const nodes = []
   while (nodes.length < 3) {
-    const node = await Cluster.start({ defaults: '0.6', ...settings })
+    const node = await Cluster.start(settings)
     t.after(() => node.close())
     nodes.push(node)
   }

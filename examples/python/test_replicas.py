@@ -19,7 +19,6 @@ def nodes(monkeypatch: pytest.MonkeyPatch) -> Iterator[list[Cluster]]:
         nodes = []
         for _ in range(3):
             node = Cluster(
-                defaults="0.6",
                 cluster_name=cluster_name,
                 listen_port=0,
                 arbiter="in-process",

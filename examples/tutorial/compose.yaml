@@ -11,7 +11,6 @@ services:
       replicas: 3
     environment:
       DATABASE_URL: &database postgres://postgres:tutorial@db/postgres
-      SEAFOAM_DEFAULTS: "0.6"
       SEAFOAM_ARBITER: *database
       SEAFOAM_KEYS: ${SEAFOAM_KEYS:?export a key first}
     depends_on:

@@ -60,8 +60,8 @@ IMPORTS = {
 EXCERPT = "Excerpt from"
 # The configuration keys that most programs set, in the order of the manual.
 FIRST_KEYS = (
-    *("defaults", "cluster_name", "arbiter", "keys", "keys_file", "name", "listen_ip"),
-    *("listen_port", "initial_hosts", "lighthouses", "state_dir", "tags", "admin_address"),
+    *("cluster_name", "arbiter", "keys", "keys_file", "name", "listen_ip", "listen_port"),
+    *("initial_hosts", "lighthouses", "state_dir", "tags", "admin_address"),
 )
 
 Row = dict[str, Any]

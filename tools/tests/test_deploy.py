@@ -51,19 +51,6 @@ def test_an_image_chooses_its_wheel_among_those_of_all_platforms(
     assert "--no-index" in install, "the registry could offer another project of that name"
 
 
-def test_every_deployment_selects_the_newest_defaults() -> None:
-    newest = next(key for key in API["config_keys"] if key["name"] == "defaults")["words"][-1]
-    files = [
-        *DEPLOY.glob("*.yaml"),
-        *DEPLOY.glob("*.service"),
-        DEPLOY.parent / "tutorial" / "compose.yaml",
-    ]
-    for file in set(files) - {DEPLOY / "alerts.yaml", DEPLOY / "rbac.yaml"}:
-        assert re.findall(r"SEAFOAM_DEFAULTS\D+([\d.]+)", file.read_text(encoding="utf-8")) == [
-            newest
-        ], file
-
-
 def test_compose_configures_what_there_is() -> None:
     (compose,) = documents("compose.yaml")
     for name, service in compose["services"].items():

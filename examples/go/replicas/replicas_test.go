@@ -16,7 +16,7 @@ func startNodes(ctx context.Context, t *testing.T) []*seafoam.Cluster {
 	name := fmt.Sprint("test-", rand.Uint64())
 	var nodes []*seafoam.Cluster
 	for range 3 {
-		node, err := seafoam.Start(ctx, seafoam.WithoutEnvironment(), seafoam.WithDefaults("0.6"),
+		node, err := seafoam.Start(ctx, seafoam.WithoutEnvironment(),
 			seafoam.WithClusterName(name), seafoam.WithListenPort(0), seafoam.WithArbiter("in-process"))
 		if err != nil {
 			t.Fatal(err)

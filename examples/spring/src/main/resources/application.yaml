@@ -3,7 +3,6 @@ spring:
     name: shop # also the name of the cluster
   cache.caffeine.spec: maximumSize=10000,expireAfterWrite=10m
 seafoam:
-  defaults: "0.6"
   invalidate-caches: true
   listen-port: 9999-10010 # the first free one, so that several replicas fit on one machine
 management:
