@@ -36,6 +36,7 @@ def start() -> Iterator[Start]:
     """Return a function that starts a member."""
     variables = clean_environment()
     variables |= {"SEAFOAM_CLUSTER_NAME": uuid.uuid4().hex, "SEAFOAM_LISTEN_PORT": "0"}
+    variables["SEAFOAM_ARBITER"] = "none"  # the README asks for it inside a container
 
     def start_member(name: str, command: list[str], directory: Path) -> Process:
         own = {**variables, "SEAFOAM_NAME": name}
