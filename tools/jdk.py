@@ -13,7 +13,7 @@ import sys
 from collections.abc import Iterator, Mapping
 from pathlib import Path
 
-# The jar needs only 17. Some checks compile the released binding, or call C without JNI.
+# The jar needs only 17. Some checks call C without JNI.
 OLDEST = 22
 # `make setup` installs a JDK here if the system has no package of one.
 OWN = Path(__file__).resolve().parents[1] / ".tools" / "jdk" / "lib" / "jvm"

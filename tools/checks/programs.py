@@ -93,6 +93,7 @@ def fault(block: Block, isolate: Sequence[str]) -> str:
             options.append(f"--expect={GREETING}")
     variables = {name: text for name, text in os.environ.items() if not name.startswith("SEAFOAM_")}
     variables["PORT"] = "0"  # of web servers
+    variables["SEAFOAM_ARBITER"] = "none"  # as the pages advise inside a container
     with tempfile.TemporaryDirectory(prefix="seafoam-program-") as folder:
         if not isolate:
             variables["SEAFOAM_CLUSTER_NAME"] = Path(folder).name

@@ -9,8 +9,7 @@ from site_pages import CONFIG, TREE
 def test_the_navigation_has_every_page_of_the_manual() -> None:
     listed = set(site_pages.listed(CONFIG.read_text(encoding="utf-8")))
     manual = {path.relative_to(TREE).as_posix() for path in (TREE / "docs").rglob("*.md")}
-    # Messages of released versions name these two, which point to the reference.
-    assert manual - listed == {f"docs/{name}.md" for name in ("configuration", "deployment")}
+    assert manual - listed == set()
     assert [path for path in listed if not (TREE / path).is_file()] == []
 
 

@@ -59,8 +59,7 @@ impl FramePath<'_> {
         }
     }
 
-    /// Does the same as [`Engine::handle_group_run`], and also accepts messages to subjects. `frames` has the bytes
-    /// in which the batch was found.
+    /// Does the same as [`Engine::handle_group_batch`].
     pub fn accept_batch(
         &mut self,
         token: u64,

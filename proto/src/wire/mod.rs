@@ -70,12 +70,6 @@ pub const MAX_TAGS_BYTES: usize = 1024;
 /// Longest payload of a broadcast that a node accepts.
 pub const MAX_BROADCAST_BYTES: usize = 1024;
 
-/// Length of a `Digest` record, with kind and length.
-pub const DIGEST_RECORD_BYTES: usize = 18;
-
-/// Length of a `Have` or `Want` record, with kind and length.
-pub const INDEX_SET_RECORD_BYTES: usize = 14;
-
 /// Longest part of a payload in one `Piece` record.
 pub const MAX_PIECE_BYTES: usize = 1024;
 

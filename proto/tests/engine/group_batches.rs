@@ -1,8 +1,10 @@
 //! A batch of messages has the same effects as its frames, one by one.
 
+use std::sync::Arc;
+
 use crate::groups::{chat, deliver, encoded, frame, open_chat};
 use crate::support::Bench;
-use seafoam_proto::{GroupEvent, GroupFrame, GroupFrameKind, GroupRun, Notice, limits};
+use seafoam_proto::{GroupEvent, GroupFrame, GroupFrameKind, GroupRun, Node, Notice, limits};
 
 fn message(number: u64, length: usize) -> GroupFrame {
     frame(GroupFrameKind::Message, number, &vec![number as u8; length])
@@ -10,6 +12,11 @@ fn message(number: u64, length: usize) -> GroupFrame {
 
 fn batch_of(frames: &[GroupFrame]) -> GroupRun {
     GroupRun::find(&encoded(frames)).unwrap()
+}
+
+/// Passes frames to the node as one batch. Returns their group and sender if it accepts them.
+fn offer(bench: &mut Bench, token: u64, frames: &[GroupFrame]) -> Option<(u64, Arc<Node>)> {
+    bench.engine.handle_group_batch(bench.now, token, batch_of(frames), &encoded(frames))
 }
 
 /// Returns a node without notices, its group, and a connection from the other member.
@@ -52,7 +59,7 @@ fn a_batch_gives_the_events_and_the_acknowledgement_of_its_frames() {
         deliver(&mut single, token, frame);
     }
     let batch = batch_of(&frames);
-    let (of_group, sender) = together.engine.handle_group_run(token, batch).unwrap();
+    let (of_group, sender) = offer(&mut together, token, &frames).unwrap();
     assert_eq!(of_group, group);
     assert!(batch.events(sender, encoded(&frames)).eq(events(&mut single)));
     assert_eq!(together.engine.stats(), single.engine.stats());
@@ -63,9 +70,8 @@ fn a_batch_gives_the_events_and_the_acknowledgement_of_its_frames() {
 #[test]
 fn a_batch_is_refused_if_it_is_not_next_or_would_overtake_an_event() {
     let (mut bench, group, token) = receiver();
-    let accepts = |bench: &mut Bench, token, number| {
-        bench.engine.handle_group_run(token, batch_of(&[message(number, 1)])).is_some()
-    };
+    let accepts =
+        |bench: &mut Bench, token, number| offer(bench, token, &[message(number, 1)]).is_some();
     assert!(!accepts(&mut bench, token, 0) && !accepts(&mut bench, token, 2));
     assert!(!accepts(&mut bench, token + 1, 1), "no such connection");
     deliver(&mut bench, token, message(1, 1));
@@ -82,10 +88,9 @@ fn a_batch_is_refused_if_it_is_not_next_or_would_overtake_an_event() {
 fn runs_do_not_exceed_the_room_of_the_program() {
     let (mut bench, group, token) = receiver();
     let (length, room) = ((1 << 16) - limits::GROUP_ITEM_BYTES, limits::SUBSCRIPTION_BYTES >> 16);
-    let batch = |number: usize| batch_of(&[message(number as u64, length)]);
-    let refused =
-        (1..).find(|number| bench.engine.handle_group_run(token, batch(*number)).is_none());
+    let batch = |number: usize| [message(number as u64, length)];
+    let refused = (1..).find(|number| offer(&mut bench, token, &batch(*number)).is_none());
     assert_eq!(refused, Some(room + 1));
     bench.engine.group_read(group, 1 << 16);
-    assert!(bench.engine.handle_group_run(token, batch(room + 1)).is_some());
+    assert!(offer(&mut bench, token, &batch(room + 1)).is_some());
 }

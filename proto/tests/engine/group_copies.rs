@@ -281,7 +281,7 @@ fn a_poll_is_answered_when_the_leave_is_known_and_nothing_is_queued() {
 #[test]
 fn a_node_that_only_sends_drops_messages_and_refuses_requests() {
     let (mut bench, group) = chat();
-    bench.engine.abandon_group(bench.now, group);
+    bench.engine.release_group(bench.now, group, false);
     bench.engine.join_group_for_sending(bench.now, "chat").unwrap();
     events(&mut bench);
     let frames = [frame(GroupFrameKind::Message, 1, b"1"), frame(Request, 2, b"2")];

@@ -332,3 +332,20 @@ fn a_transfer_to_a_waiting_member_need_not_wait_for_its_slot() {
     node.ctx.members.update(id, |member| member.candidacy = candidacy);
     assert_eq!(node.lock.resign(&mut node.ctx, node.now, Some("b"), Ticket(9)), Ok(()));
 }
+
+#[test]
+fn a_punctual_timer_renews_a_lease_that_is_not_divisible_by_three() {
+    let mut node = Node::new();
+    node.ctx.settings.leader_lease_millis = 500;
+    node.lock(&[]);
+    while node.now < Time(2_000_000) {
+        node.now = node.ctx.timers.next();
+        node.pass(0);
+        node.publish();
+    }
+    let leases = node.ctx.notices.iter().filter_map(|notice| {
+        if let Notice::Lease(lease) = notice { Some(lease.is_some()) } else { None }
+    });
+    let leases: Vec<_> = leases.collect();
+    assert!(leases.len() >= 9 && !leases.contains(&false), "{leases:?}");
+}

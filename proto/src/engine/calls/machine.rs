@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use crate::api::config::Settings;
-use crate::coordination::machine::{Input, MachineInput, MachineLock, MachinePlan, Plan};
+use crate::coordination::machine::{Input, MachineLock, Plan};
 use crate::engine::Engine;
 use crate::time::Time;
 
@@ -78,20 +78,12 @@ impl Engine {
         self.coordination.lacks_lighthouses(&self.membership.ctx)
     }
 
-    /// Returns whether the [`MachinePlan`] has changed since the last call.
+    /// Returns whether the plan for the sockets has changed since the last call.
     pub fn take_machine_change(&mut self) -> bool {
         self.coordination.machine.as_deref_mut().is_some_and(MachineLock::take_plan_change)
     }
 
-    /// Handles what the driver has observed, and returns the plan, or `None` if this node does not
-    /// take part. The driver publishes the notices of this call before it follows the plan.
-    pub fn handle_machine(&mut self, now: Time, inputs: Vec<MachineInput>) -> Option<MachinePlan> {
-        let inputs = inputs.into_iter().map(Input::from);
-        let plan =
-            self.handle_lock(now, std::iter::once(Input::Checked(now)).chain(inputs).collect())?;
-        Some(MachinePlan { wants_lock: plan.wants_lock, status: plan.status })
-    }
-
+    /// Handles what the sockets have observed, and returns their plan, or `None` if this node does not take part.
     pub(crate) fn handle_lock(&mut self, now: Time, inputs: Vec<Input>) -> Option<Plan> {
         self.coordination.handle_lock(&mut self.membership, now, inputs)
     }

@@ -168,7 +168,7 @@ impl Messaging {
     pub(crate) fn on_group_batch(
         &mut self,
         ctx: &mut Context,
-        now: Option<Time>,
+        now: Time,
         token: u64,
         batch: GroupRun,
         frames: &[u8],

@@ -11,7 +11,6 @@ use std::ops::Range;
 use std::rc::Rc;
 
 use seafoam_proto::secure::KeyList;
-use seafoam_proto::{Config, Engine, LocalNode, MachineInput, Notice, Time};
 
 use process::{LEAD, Process, Spec};
 use world::{Counts, Defect, Workers, World};
@@ -260,27 +259,6 @@ fn a_leader_whose_seed_is_on_another_machine_gives_the_lock_up_for_good() {
     world.kill(&second);
     world.run(5000);
     assert!(first.term(&world, LEAD).is_none() && !first.engine.borrow().has_machine_lock());
-}
-
-#[test]
-fn a_punctual_timer_renews_a_lease_that_is_not_divisible_by_three() {
-    let config = Config::new().without_env().listen_ip("127.0.0.1").leader_lease_millis(500_u32);
-    let (name, address, wall_millis) = ("p".into(), process::address(0), 5000);
-    let me = LocalNode { name, address, generation: 1, instance: 1, seed: 1 };
-    let mut engine = Engine::new(Time::ZERO, wall_millis, &config.resolve().unwrap(), me);
-    assert!(engine.use_machine_lock());
-    engine.set_wants_leadership(Time::ZERO, true);
-    engine.handle_machine(Time::ZERO, vec![MachineInput::Locked { wall_millis, slots: vec![] }]);
-    while engine.next_deadline() < Time(2_000_000) {
-        let now = engine.next_deadline();
-        engine.handle_timeout(now);
-        let status = engine.handle_machine(now, vec![]).unwrap().status;
-        engine.handle_machine(now, vec![MachineInput::Published(status)]);
-    }
-    let leases: Vec<_> = std::iter::from_fn(|| engine.poll_notice())
-        .filter_map(|it| if let Notice::Lease(lease) = it { Some(lease) } else { None })
-        .collect();
-    assert!(leases.len() >= 9 && leases.iter().all(Option::is_some), "{leases:?}");
 }
 
 #[test]
