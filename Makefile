@@ -74,7 +74,7 @@ release-check: ## Run all that a release must pass, including `make test`, and r
 nightly: ## Explore with new seeds and short leases, which gates nothing (root; hours); PART=, SEED=, ARGS=--list, ARGS=--resume
 	@$(CHECKS) --nightly $(PARTS) $(CHOICE)
 
-weekly: ## Explore further: all states of the models, long rigs, older releases, other platforms (root; hours); options as for nightly
+weekly: ## Explore further: all states of the models, long rigs, the rejection of older nodes, other platforms (root; hours); options as for nightly
 	@$(CHECKS) --weekly $(PARTS) $(CHOICE)
 
 DOCS := .tools/docs
@@ -97,10 +97,8 @@ deny: ## Check licences, sources and known vulnerabilities of the Rust dependenc
 	@command -v cargo-deny >/dev/null || cargo install --quiet --locked --root .tools/cargo-deny cargo-deny@0.22.3
 	@PATH='$(CURDIR)/.tools/cargo-deny/bin':"$$PATH" cargo deny $(or $(ARGS),check)
 
-compat: ## Check that programs, files and nodes of the released versions work with today's build (minutes)
-	@$(RUN) --only builds/
-	@PROFILE=release $(PYTHON) tools/bindings.py
-	@BUILT=1 pytest testing/compat
+compat: build ## Check the stored data of all releases, and the nodes and documented programs of the last one (testing/compat/README.md)
+	@BUILT=1 pytest testing/compat --ignore testing/compat/test_rejection.py
 
 TIME ?= 600
 

@@ -69,7 +69,7 @@ jobs:
     steps:
       - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
         with:
-          fetch-depth: 0 # released versions come out of the history
+          fetch-depth: 0 # the last release comes out of the history
           persist-credentials: false
       - uses: ./.github/actions/linux
         id: machine

@@ -1,4 +1,4 @@
-/* The commands of `member.c` for claims and jobs, in releases that have them.
+/* The commands of `member.c` for claims and jobs.
  *
  *   claim PREFIX COUNT    claims PREFIX0, PREFIX1, ...; the result has one character for each name:
  *                         1 if it was won, 0 if it was lost, and ? if the call failed
@@ -33,7 +33,7 @@ static seafoam_code lead(const seafoam_cluster* cluster, const char* name, seafo
 }
 
 static void claim(const seafoam_cluster* cluster, char* argument, char* result) {
-  char* count = argument + strcspn(argument, " ");
+  char* count = strrchr(argument, ' ');
   *count++ = '\0';
   for (int at = 0; at < atoi(count) && at < LINE_BYTES - 1; at++) {
     char name[LINE_BYTES];

@@ -1,5 +1,5 @@
-/* The commands and events of `member.c` for groups, in releases that have them. All members join
- * the same group. A payload is written as TEXT*COUNT: COUNT repetitions of the text.
+/* The commands and events of `member.c` for groups. All members join the same group. A payload is
+ * written as TEXT*COUNT: COUNT repetitions of the text.
  *
  * Events:
  *

@@ -1,5 +1,5 @@
 /* One node of a cluster that mixes versions. The tests compile this program once, against the
- * header of a release, and run it with the library of that release and with today's.
+ * header of the last release, and run it with the library of that release and with today's.
  *
  * The SEAFOAM_* variables configure the node. Each line of standard output is one event:
  *
@@ -91,11 +91,9 @@ static uint64_t held_term(const seafoam_cluster* cluster) {
   bool held = false;
   uint64_t term = 0, remaining = 0;
   seafoam_quality quality = 0;
-#ifdef CLAIMS
   if (job_term(cluster, &term)) {
     return term;
   }
-#endif
   if (!seafoam_cluster_is_leader(cluster) ||
       seafoam_cluster_lease(cluster, &held, &term, &remaining, &quality, NULL) != SEAFOAM_OK ||
       !held) {
@@ -206,13 +204,8 @@ static void obey(const seafoam_cluster* cluster, const char* command, char* argu
     seafoam_key_report* answers = NULL;
     code = seafoam_cluster_keyring_rotate(cluster, argument, ANSWER_MILLIS, &answers, &error);
     seafoam_key_report_free(answers);
-#ifdef CLAIMS
-  } else if (obey_claims(cluster, command, argument, text, &code, &error)) {
-#endif
-#ifdef GROUPS
-  } else {
+  } else if (!obey_claims(cluster, command, argument, text, &code, &error)) {
     code = obey_group(cluster, command, argument, text, &error);
-#endif
   }
   keep(result, text);
   if (code == SEAFOAM_OK) {

@@ -1,9 +1,11 @@
-"""Processes that run `member.c`, and what they must have seen."""
+"""Processes that run `member.c` or a program like it, and what they must have seen."""
 
 from __future__ import annotations
 
 import contextlib
 import queue
+import subprocess
+import sys
 import time
 from collections.abc import Callable, Collection, Iterable, Sequence
 from contextlib import ExitStack
@@ -13,7 +15,10 @@ from pathlib import Path
 from typing import TypeVar
 from uuid import uuid4
 
+import pytest
+
 from harness import Process, clean_environment, free_port
+from releases import Packages
 
 T = TypeVar("T")
 
@@ -26,6 +31,8 @@ KEYS = (
 )
 # Statuses in which a member counts as present.
 PRESENT = ("alive", "suspected")
+# The events with which `load.py` reports its jobs and its lock.
+HOLDS = ("steady", "moving", "locked")
 
 
 @dataclass(frozen=True)
@@ -47,6 +54,29 @@ class Tenure:
     end: int
 
 
+def compile_member(tree: Path, library: Path, directory: Path) -> Path:
+    """Compile `member.c` with the header of a tree into a directory, and return the program."""
+    flags = ["-std=c11", "-Wall", "-Wextra", "-Werror", "-g", f"-I{tree / 'include'}"]
+    sources = [Path(__file__).with_name(name) for name in ("member.c", "groups.c", "claims.c")]
+    link = [f"-L{library}", "-lseafoam", "-lpthread"]
+    subprocess.run(["cc", *flags, *sources, "-o", directory / "member", *link], check=True)
+    return directory / "member"
+
+
+def run_alone(lines: Sequence[str], variables: dict[str, str]) -> list[str]:
+    """Run lines of shell in a network of their own, and return the lines that they print.
+
+    Commands without a configuration need that, because they use the default ports.
+    """
+    alone = ["unshare", "--map-root-user", "--net", "sh", "-ec"]
+    if subprocess.run([*alone, "ip link set lo up"], check=False).returncode != 0:
+        pytest.skip("needs root or user namespaces")
+    script = "\n".join(["ip link set lo up", *lines])
+    env = {**clean_environment(), "SEAFOAM_ARBITER": "none", **variables}
+    output = subprocess.check_output([*alone, script], env=env, text=True, timeout=4 * SECONDS)
+    return output.splitlines()
+
+
 class Fleet:
     """The members of one cluster, and everything that they reported."""
 
@@ -59,11 +89,16 @@ class Fleet:
         self.ports = {name: free_port() for name in "abcde"}
         self.history: list[Line] = []
         self.members: dict[str, Member] = {}
+        self.variables: dict[str, str] = {}
+        """The environment of all processes that start later, besides their settings."""
         self._program = program
         self._lines: queue.Queue[Line] = queue.Queue()
         self._ends = ExitStack()
         self._settings = {
             "cluster_name": f"compat-{uuid4()}",
+            # The upgrade from 0.6.0 is promised only with this setting. Today's build ignores it.
+            "defaults": "0.6",
+            "arbiter": "none",  # required in a container
             "multicast_enabled": "false",
             "leader_lease_millis": "3000",
             "lighthouses": self.listed(lighthouses),
@@ -100,6 +135,19 @@ class Fleet:
         self.members[name] = member
         return member
 
+    def start_python(self, name: str, program: str, packages: Packages, **settings: str) -> Member:
+        """Start a program of this directory, and check that it has loaded the intended version."""
+        begin = len(self.history)
+        command = [sys.executable, Path(__file__).with_name(program)]
+        own = {"listen_ip": "127.0.0.1", "listen_port": str(self.ports[name]), **settings}
+        member = self.spawn(name, command, {"PYTHONPATH": str(packages.python)}, own)
+        started = self.wait(
+            f"{name} starts", lambda: self.last(name, ("started", "ended"), since=begin)
+        )
+        assert Path(started.words[0]).is_relative_to(packages.python), started
+        self.members[name] = member
+        return member
+
     def launch(self, name: str, library: Path, **settings: str) -> Member:
         """Start the process of a member."""
         own = {
@@ -117,10 +165,13 @@ class Fleet:
         variables: dict[str, str],
         settings: dict[str, str],
     ) -> Member:
-        """Start any program that prints events and reads commands like `member.c`."""
+        """Start any program that prints events and reads commands like `member.c`.
+
+        A setting whose value is empty stays unset.
+        """
         own = {**self._settings, "name": name, **settings}
-        configured = {f"SEAFOAM_{key.upper()}": value for key, value in own.items()}
-        env = {**clean_environment(), **configured, **variables}
+        configured = {f"SEAFOAM_{key.upper()}": value for key, value in own.items() if value}
+        env = {**clean_environment(), **configured, **self.variables, **variables}
         process = Process([str(word) for word in command], env=env)
 
         def report(line: str) -> None:
@@ -142,20 +193,24 @@ class Fleet:
             if time.monotonic() > deadline:
                 last = "\n".join(f"{line.member}: {line.kind} {line.words}" for line in self.tail())
                 raise AssertionError(f"within {seconds:.0f} s not: {what}\n{last}")
-            with contextlib.suppress(queue.Empty):
-                self.history.append(self._lines.get(timeout=CHECK_INTERVAL))
+            self._receive()
 
     def watch(self, seconds: float) -> list[Line]:
         """Return what is reported in a span of time, to see that something does not happen."""
         begin, deadline = len(self.history), time.monotonic() + seconds
         while time.monotonic() < deadline:
-            with contextlib.suppress(queue.Empty):
-                self.history.append(self._lines.get(timeout=CHECK_INTERVAL))
+            self._receive()
         return self.history[begin:]
+
+    def _receive(self) -> None:
+        """Wait briefly for an event, and add all that have arrived to the history."""
+        with contextlib.suppress(queue.Empty):
+            self.history.append(self._lines.get(timeout=CHECK_INTERVAL))
+        self.history += [self._lines.get() for _ in range(self._lines.qsize())]
 
     def tail(self) -> list[Line]:
         """Return the last events, for messages."""
-        return [line for line in self.history if line.kind != "leads"][-40:]
+        return [line for line in self.history if line.kind not in ("leads", *HOLDS)][-40:]
 
     def last(self, member: str, kinds: Collection[str], since: int = 0) -> Line | None:
         """Return the last event of these kinds that a member reported."""
@@ -237,7 +292,7 @@ class Member:
         """Wait for the result of a command that was given at this place of the history."""
         return self.fleet.wait(
             f"{self.name} answers a command",
-            lambda: self.fleet.last(self.name, ("done", "failed"), since=since),
+            lambda: self.fleet.last(self.name, ("done", "failed", "ended"), since=since),
         )
 
     def leave(self) -> None:
@@ -257,25 +312,30 @@ class Member:
         self.process.close()
 
 
-def tenures(history: Iterable[Line]) -> list[Tenure]:
-    """Return who led when, in the order of terms."""
+def tenures(history: Iterable[Line], kind: str = "leads") -> list[Tenure]:
+    """Return who led when, in the order of terms. Other kinds of events report jobs and locks."""
     found: dict[tuple[int, str], Tenure] = {}
     for line in history:
-        if line.kind == "leads":
+        if line.kind == kind:
             term, start, end = map(int, line.words)
             found[term, line.member] = Tenure(line.member, term, start, end)
     return [found[key] for key in sorted(found)]
 
 
-def wrong_leaders(history: Iterable[Line]) -> list[str]:
+def wrong_leaders(history: Iterable[Line], kind: str = "leads") -> list[str]:
     """Return where two members led at one time, or a term did not rise."""
     wrong = []
-    for one, other in combinations(tenures(history), 2):
+    for one, other in combinations(tenures(history, kind), 2):
         if one.term == other.term:
             wrong.append(f"{one.member} and {other.member} both led in term {one.term}")
         elif other.start < one.end:
             wrong.append(f"{other} began before the end of {one}")
     return wrong
+
+
+def wrong_holders(history: Sequence[Line]) -> list[str]:
+    """Return where a job or the lock of `load.py` had two holders, or its token did not rise."""
+    return [f"{kind}: {wrong}" for kind in HOLDS for wrong in wrong_leaders(history, kind)]
 
 
 def wrong_deaths(history: Iterable[Line], killed: Collection[str] = ()) -> list[str]:

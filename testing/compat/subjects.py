@@ -1,7 +1,7 @@
 """A member of a group, like `peer.py`. It runs with the released or the current package.
 
-Events: `message TEXT`, `subject_message TEXT`, `lagged`.
-Commands: `members`, `post TEXT`, `publish SUBJECT TEXT`, `presence SUBJECT`, and other calls of a
+Events: `subject_message TEXT`.
+Commands: `members`, `publish SUBJECT TEXT`, `presence SUBJECT`, and other calls of a
 group with their arguments. A request is answered with the name of the node.
 """
 
@@ -27,8 +27,8 @@ def read() -> None:
     for event in group:
         if hasattr(event, "id"):
             group.reply(event.id, cluster.local_node().name)
-        elif str(event.kind) in ("message", "subject_message", "lagged"):
-            say(event.kind, getattr(event, "bytes", b"").decode())
+        elif str(event.kind) == "subject_message":
+            say(event.kind, event.bytes.decode())
 
 
 def obey(command: str, *words: str) -> object:

@@ -2,9 +2,8 @@
 
 Commands: `members`, `claim NAME`, `task NAME SCHEDULED` (the attempt that ran here, or 0),
 `hang NAME SCHEDULED` (reports `running`, and never returns), `lock NAME [AT_MOST]` (the token, or
-`held by HOLDER`), `unlock NAME`, `lead` (the term), `holds NAME`, `error COMMAND...` (the
-code with which that fails), and from version 0.3.0 `await NAME` (the token) and `add KEY` (the new
-count in a map).
+`held by HOLDER`), `unlock NAME`, `holds NAME`, `await NAME` (the token), `lead [JOB]` (the term),
+and for a map `add KEY` (the new count) and `set KEY` (the version).
 """
 
 from __future__ import annotations
@@ -14,7 +13,6 @@ import shlex
 import sys
 import threading
 from collections.abc import Callable
-from typing import Any
 
 import seafoam.blocking
 
@@ -35,9 +33,8 @@ def run_task(name: str, scheduled: str, *, hangs: bool) -> int:
             print("running", name, flush=True)
             threading.Event().wait()
 
-    # With the new defaults, the retry after a crash would wait for 88 s.
-    options: dict[str, Any] = {} if seafoam.__version__ == "0.2.0" else {"lease": 6}
-    cluster.run_task(name, float(scheduled), work, grace=GRACE_SECONDS, retries=1, **options)
+    # With the default lease, the retry after a crash would wait for 88 s.
+    cluster.run_task(name, float(scheduled), work, grace=GRACE_SECONDS, retries=1, lease=6)
     return attempts[-1]
 
 
@@ -56,9 +53,9 @@ def await_lock(name: str) -> int:
         return lock.token
 
 
-def lead() -> int:
-    """Wait for the lead, and return its term."""
-    with cluster.leadership() as tenure:
+def lead(job: str | None = None) -> int:
+    """Wait for the lead of the cluster or of a job, and return its term."""
+    with cluster.leadership(job=job) as tenure:
         return tenure.term
 
 
@@ -70,18 +67,9 @@ def shared_map() -> seafoam.blocking.Map:
     return opened
 
 
-def error_of(command: str, *arguments: str) -> object:
-    """Return the code of a command's error, or else its result."""
-    try:
-        return COMMANDS[command](*arguments)
-    except seafoam.SeafoamError as error:
-        return error.code
-
-
 COMMANDS: dict[str, Callable[..., object]] = {
     "members": lambda: len(cluster.healthy_nodes()),
     "lead": lead,
-    "error": error_of,
     "claim": lambda name: cluster.claim(name, timeout=20),
     "task": lambda *words: run_task(*words, hangs=False),
     "hang": lambda *words: run_task(*words, hangs=True),
@@ -90,6 +78,7 @@ COMMANDS: dict[str, Callable[..., object]] = {
     "holds": lambda name: locks[name].held(),
     "await": await_lock,
     "add": lambda key: shared_map().add(key).value,
+    "set": lambda key: shared_map().set(key, "value"),
 }
 
 print("started", seafoam.__file__, flush=True)

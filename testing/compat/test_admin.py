@@ -1,9 +1,8 @@
-"""The admin endpoint: what clients of a release send and read, with the current version."""
+"""The admin endpoint: what clients of the last release send and read, with the current version."""
 
 from __future__ import annotations
 
 import json
-import re
 import sys
 import time
 from http.client import HTTPConnection
@@ -15,14 +14,11 @@ import pytest
 from jsonschema import ValidationError, validate
 
 from members import KEYS, SECONDS, Fleet
-from names.manifest import flatten
-from releases import WITH_ARBITER, WITH_ROWS, Release
-
-pytestmark = pytest.mark.with_groups
+from releases import LAST, Packages
 
 OPENAPI = "/openapi.json"
-# Parameters that a request has gained. A client sends them if its release documents them.
-LATER_PARAMETERS = {"force": "false", "subject": "room.1", "voting": "false"}
+# The values of parameters that several requests have.
+COMMON_PARAMETERS = {"force": "false", "subject": "room.1", "voting": "false"}
 
 
 class Client:
@@ -41,8 +37,8 @@ class Client:
         method, _, template = request.partition(" ")
         documented = self._paths[template][method.lower()]
         wanted = {one["name"] for one in documented["parameters"] if one["in"] == "query"}
-        for name in (wanted - parse_qs(query).keys()) & LATER_PARAMETERS.keys():
-            query = f"{query}&{name}={LATER_PARAMETERS[name]}".lstrip("&")
+        for name in (wanted - parse_qs(query).keys()) & COMMON_PARAMETERS.keys():
+            query = f"{query}&{name}={COMMON_PARAMETERS[name]}".lstrip("&")
         assert parse_qs(query).keys() == wanted, request
         self.used.add(request)
         connection = HTTPConnection(self.address, timeout=SECONDS)
@@ -57,7 +53,7 @@ class Client:
         ((kind, content),) = documented["responses"]["200"]["content"].items()
         if kind in ("text/html", "text/plain"):
             return text.decode()
-        # In every version, only these two responses describe their nodes with `about`.
+        # Only these two responses describe their nodes with `about`.
         has_about = request in ("GET /members", "GET /members/{name}")
         self.check(json.loads(text), content["schema"], "" if has_about else "about")
         return json.loads(text)
@@ -87,12 +83,17 @@ def get(address: str, path: str) -> str:
 
 
 @pytest.mark.parametrize("asked", ["a", "b"], ids=["released", "current"])
-@pytest.mark.usefixtures("compiled_packages")
 def test_documented_requests_get_the_documented_answers(
-    program: Path, release: Release, current: Path, tmp_path: Path, asked: str
+    *,
+    program: Path,
+    released: Path,
+    released_packages: Packages,
+    current: Path,
+    tmp_path: Path,
+    asked: str,
 ) -> None:
-    released = release.library()
-    with Fleet(program, tmp_path, lighthouses="ab", keys=KEYS[0], tags="role=api") as fleet:
+    settings = {"keys": KEYS[0], "admin_requires_key": "false", "tags": "role=api"}
+    with Fleet(program, tmp_path, lighthouses="ab", **settings) as fleet:
         for name, library in {"a": released, "b": current}.items():
             fleet.start(name, library, admin_address="127.0.0.1:0").ask("join")
         for member in fleet.members.values():
@@ -106,19 +107,16 @@ def test_documented_requests_get_the_documented_answers(
         client.ask("POST /leader/transfer", f"to={other.name}")
         lead(fleet, client, other)
         client.ask("POST /leader/resign")
-        if "/claims" in description["paths"]:
-            fleet.start("c", released).ask("join")
-            use_later_routes(fleet, client)
-        if release in WITH_ARBITER:
-            use_subjects(fleet, client, release)
-            use_records(fleet, client, release)
-            change_voters(fleet, client, released)
-        if release in WITH_ROWS:
-            for request in ("GET /config/defaults", "GET /maps", "GET /locks"):
-                client.ask(request)
-            client.ask("GET /status", "cached=false")
-            client.ask("DELETE /locks", "name=compat")
-            client.ask("DELETE /tasks", "name=report")
+        fleet.start("c", released).ask("join")
+        use_claims_and_work(fleet, client)
+        use_subjects(fleet, client, released_packages)
+        use_records(fleet, client)
+        change_voters(fleet, client, released)
+        for request in ("GET /config/defaults", "GET /maps", "GET /locks"):
+            client.ask(request)
+        client.ask("GET /status", "cached=false")
+        client.ask("DELETE /locks", "name=compat")
+        client.ask("DELETE /tasks", "name=report")
         act(client, other)
         documented = {
             f"{method.upper()} {path}"
@@ -134,7 +132,7 @@ def read(client: Client, other: Client) -> None:
     client.ask("GET /page/{file}", file="app.js")
     client.ask("GET /openapi.json")
     client.ask("GET /healthz")
-    client.ask("GET /readyz", "members=2&quorum=false")
+    client.ask("GET /readyz", "members=2&quorum=false&rollout=false")
     client.ask("GET /config")
     client.ask("GET /stats")
     client.ask("GET /metrics")
@@ -166,8 +164,8 @@ def lead(fleet: Fleet, one: Client, other: Client) -> None:
     fleet.wait(f"{one.name} leads", leads)
 
 
-def use_later_routes(fleet: Fleet, client: Client) -> None:
-    """Send the requests that came with claims. The member `c` leaves and is forgotten."""
+def use_claims_and_work(fleet: Fleet, client: Client) -> None:
+    """Send the requests about claims and work. The member `c` leaves and is forgotten."""
 
     def has_c(status: str) -> bool:
         members = json.loads(get(client.address, f"/members?status={status}"))["members"]
@@ -181,10 +179,10 @@ def use_later_routes(fleet: Fleet, client: Client) -> None:
     client.ask("POST /members/{name}/forget", name="c")
 
 
-def use_subjects(fleet: Fleet, client: Client, release: Release) -> None:
+def use_subjects(fleet: Fleet, client: Client, packages: Packages) -> None:
     """Send the requests about subjects. The subscriber `d` joins and leaves."""
     command = [sys.executable, Path(__file__).with_name("subjects.py")]
-    variables = {"PYTHONPATH": str(release.packages().python), "GROUP": "compat"}
+    variables = {"PYTHONPATH": str(packages.python), "GROUP": "compat"}
     member = fleet.members["d"] = fleet.spawn("d", command, variables, {"listen_port": "0"})
     member.until("members", "", "3")
     member.ask("subscribe", "room.*")
@@ -195,19 +193,11 @@ def use_subjects(fleet: Fleet, client: Client, release: Release) -> None:
     member.leave()
 
 
-def use_records(fleet: Fleet, client: Client, release: Release) -> None:
+def use_records(fleet: Fleet, client: Client) -> None:
     """Send the requests about stored claims and tasks."""
     client.ask("GET /claims", "name=compat")
     client.ask("DELETE /claims", "name=compat")
-    command = [
-        release.command(),
-        "once",
-        "--task",
-        "report",
-        f"--at={int(time.time())}",
-        "--",
-        "true",
-    ]
+    command = [LAST.command(), "once", "--task", "report", f"--at={int(time.time())}", "--", "true"]
     assert fleet.spawn("once", command, {}, {"listen_port": "0"}).process.wait(SECONDS) == 0
     assert [task["name"] for task in client.ask("GET /tasks")] == ["report"]
 
@@ -236,22 +226,3 @@ def act(client: Client, other: Client) -> None:
     client.ask("POST /keys/{id}/rotate", "timeout=5", id=key["id"])
     client.ask("DELETE /keys/{id}", id=client.ask("POST /keys", body=KEYS[1])["id"])
     client.ask("POST /leave", "timeout=5")
-
-
-def test_the_description_only_grows(
-    program: Path, released: Path, current: Path, tmp_path: Path
-) -> None:
-    with Fleet(program, tmp_path) as fleet:
-        addresses = [
-            fleet.start(name, library, admin_address="127.0.0.1:0").ask("get", "admin_address")
-            for name, library in {"a": released, "b": current}.items()
-        ]
-        before, now = (json.loads(get(address, OPENAPI)) for address in addresses)
-        for description in (before, now):
-            del description["components"]["schemas"]["Event"]  # the manifest has the events
-        assert {*flatten(before)} - {*flatten(now)} == set()
-        metrics = [
-            set(re.findall(r"seafoam_\w+", get(address, "/metrics"))) for address in addresses
-        ]
-        assert metrics[0] - metrics[1] == set()
-        assert len(metrics[0]) > 50

@@ -1,20 +1,16 @@
-"""Claims in clusters with members of a release and of the current version."""
+"""Claims in clusters with members of the last release and of the current version."""
 
 from __future__ import annotations
 
 import shlex
-import subprocess
 from collections.abc import Iterator
 from itertools import pairwise
 from pathlib import Path
 
 import pytest
 
-from harness import clean_environment
-from members import SECONDS, Fleet, Member, complaints
-from releases import Release, current_command
-
-pytestmark = pytest.mark.with_claims
+from members import Fleet, Member, complaints, run_alone
+from releases import CURRENT_COMMAND, LAST
 
 COUNT = 100
 MODES = {
@@ -78,7 +74,7 @@ def test_claims_survive_an_upgrade_and_a_rollback(
         fleet.members[name].leave()
         member = fleet.start(name, library)
         fleet.settle()
-        # A released member does not show when it has copied the claims. This call must not touch
+        # A member does not show when it has copied the claims. This call must not touch
         # the earlier names, because a lost claim repairs its copies.
         all_are_won(member, f"after{step}-")
         fleet.watch(seconds=4.0)
@@ -114,36 +110,20 @@ def test_both_versions_read_the_claims_file_of_the_other(
 
 
 @pytest.mark.parametrize("options", ["", "--cluster-name shop"], ids=["default", "named"])
-@pytest.mark.usefixtures("compiled_packages")
-def test_both_versions_of_once_share_their_directory(
-    release: Release, tmp_path: Path, options: str
-) -> None:
-    # Without a configuration, the command uses the default ports.
-    alone = ["unshare", "--map-root-user", "--net", "sh", "-ec"]
-    if subprocess.run([*alone, "ip link set lo up"], check=False).returncode != 0:
-        pytest.skip("needs root or user namespaces")
-    programs = {"old": release.command(), "new": current_command()}
+@pytest.mark.usefixtures("released")
+def test_both_versions_of_once_share_their_directory(tmp_path: Path, options: str) -> None:
+    programs = {"old": LAST.command(), "new": CURRENT_COMMAND}
 
     def once(version: str, name: str) -> str:
         return (
             f"{shlex.quote(str(programs[version]))} once {name} {options} -- echo {name} {version}"
         )
 
-    lines = ["ip link set lo up"]
-    lines += [once(version, "upgrade") for version in ("old", "new", "old")]
+    lines = [once(version, "upgrade") for version in ("old", "new", "old")]
     lines += [once(version, "rollback") for version in ("new", "old", "new")]
     for number in range(5):
         lines += [f"{once(version, f'race{number}')} & {version}=$!" for version in programs]
         lines += ["wait $old", "wait $new"]
-    done = subprocess.run(
-        [*alone, "\n".join(lines)],
-        env={**clean_environment(), "XDG_STATE_HOME": str(tmp_path)},
-        capture_output=True,
-        text=True,
-        timeout=4 * SECONDS,
-        check=False,
-    )
-    assert done.returncode == 0, done.stderr
-    runs = done.stdout.splitlines()
+    runs = run_alone(lines, {"XDG_STATE_HOME": str(tmp_path)})
     assert runs[:2] == ["upgrade old", "rollback new"]
     assert [run.split()[0] for run in runs[2:]] == [f"race{number}" for number in range(5)]

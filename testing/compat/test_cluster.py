@@ -31,7 +31,6 @@ def test_versions_form_one_cluster(
         assert len(wrong_deaths(fleet.history)) >= len(fleet.members)
 
 
-@pytest.mark.with_rows
 @pytest.mark.parametrize("without_udp", ["abcd", "ac", "bd"])
 def test_versions_form_one_cluster_with_tcp_alone(
     *, program: Path, released: Path, current: Path, tmp_path: Path, keys: str, without_udp: str
@@ -95,13 +94,12 @@ def test_members_are_upgraded_one_by_one_and_back(
         assert wrong_deaths(fleet.history) == []
 
 
-@pytest.mark.whole
 @pytest.mark.parametrize("newcomer", ["released", "current"])
 def test_one_of_two_members_with_one_name_stays(
     program: Path, released: Path, current: Path, tmp_path: Path, newcomer: str
 ) -> None:
     versions = {"released": released, "current": current}
-    with Fleet(program, tmp_path) as fleet:
+    with Fleet(program, tmp_path, wait_for_name="false") as fleet:
         seed = f"127.0.0.1:{fleet.ports['b']}"
         fleet.start("b", released)
         fleet.start("c", current, initial_hosts=seed)
@@ -116,7 +114,7 @@ def test_one_of_two_members_with_one_name_stays(
             return sum(process.poll() is None for process in processes)
 
         fleet.wait("one of them ends", lambda: running() < 2)
-        # A release closes 5 s after it has met another node with its name.
+        # A node can close up to 5 s after it has met another node with its name.
         fleet.watch(seconds=7.0)
         assert running() == 1
         assert [fleet.table(by).get("a") for by in "bc"] == ["alive", "alive"]

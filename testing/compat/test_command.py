@@ -1,4 +1,4 @@
-"""The command `seafoam`: the shell scripts of a release, and endpoints of another version."""
+"""The command `seafoam`: scripts for the last release, and endpoints of the other version."""
 
 from __future__ import annotations
 
@@ -11,9 +11,7 @@ from pathlib import Path
 import pytest
 
 from members import KEYS, Fleet
-from releases import Release, current_command
-
-pytestmark = [pytest.mark.whole, pytest.mark.with_groups]
+from releases import CURRENT_COMMAND, LAST
 
 # What a shell script may run, and the exit code. OWN and NEW stand for ids of keys, and `-` reads a
 # new key.
@@ -53,15 +51,18 @@ COMMANDS = {
     "keys rotate OWN": 0,
     "keys install -": 0,
     "keys retire NEW": 0,
+    "status": 0,
+    "status --json": 0,
+    "doctor": 0,
     "resign": 0,
     "members --unknown": 2,
 }
 
 
 @pytest.fixture(scope="module")
-def commands(release: Release) -> tuple[Path, Path]:
+def commands() -> tuple[Path, Path]:
     """Return the released and the current program."""
-    return release.command(), current_command()
+    return LAST.command(), CURRENT_COMMAND
 
 
 def run(program: Path, *words: str) -> tuple[int, str]:
@@ -70,32 +71,6 @@ def run(program: Path, *words: str) -> tuple[int, str]:
         [program, *words], input=KEYS[1], capture_output=True, text=True, check=False, timeout=60
     )
     return done.returncode, done.stdout
-
-
-def accepted(program: Path, *command: str) -> Iterator[str]:
-    """Yield all commands, each with its options and the words that these take."""
-    code, text = run(program, "help", *command)
-    assert code == 0, command
-    name = " ".join(["seafoam", *command])
-    for option, value in re.findall(r"^ +(?:-\w, )?(--[\w-]+)( <)?", text, re.MULTILINE):
-        yield f"{name} {option}{' VALUE' if value else ''}"
-    for words in re.findall(r"\[possible values: ([^]]*)\]", text):
-        yield from (f"{name}: {word}" for word in words.split(", "))
-    listed = re.findall(r"^(?:C|\w+ c)ommands:\n((?:  .*\n)+)", text, re.MULTILINE)
-    for inner in re.findall(r"^  (\w+)", "".join(listed), re.MULTILINE):
-        if inner != "help":  # this function calls it
-            yield f"{name} {inner}"
-            yield from accepted(program, *command, inner)
-
-
-def test_all_commands_and_options_are_accepted(commands: tuple[Path, Path]) -> None:
-    released, current = (set(accepted(program)) for program in commands)
-    assert released - current == set()
-    assert released > {
-        "seafoam members --only VALUE",
-        "seafoam members: ip",
-        "seafoam agent --name VALUE",
-    }
 
 
 def fields(output: str) -> set[str]:
@@ -124,7 +99,9 @@ def test_commands_ask_endpoints_of_both_versions(
     current: Path,
     tmp_path: Path,
     asked: str,
+    monkeypatch: pytest.MonkeyPatch,
 ) -> None:
+    monkeypatch.setenv("SEAFOAM_KEYS", KEYS[0])
     with Fleet(program, tmp_path, lighthouses=asked, keys=KEYS[0], tags="role=api") as fleet:
         for name, library in {"a": released, "b": current}.items():
             own = {"admin_address": "127.0.0.1:0", "leader_eligible": str(name == asked).lower()}
@@ -144,27 +121,6 @@ def test_commands_ask_endpoints_of_both_versions(
         assert fields(old["members --json"]) >= {"/members/*/name: str"}
         lost = {line: fields(old[line]) - fields(new[line]) for line in COMMANDS}
         assert {line: names for line, names in lost.items() if names} == {}
-
-
-@pytest.mark.before_arbiter  # later commands prove that they have the key
-def test_a_released_command_uses_a_restricted_endpoint_with_a_token(
-    commands: tuple[Path, Path],
-    program: Path,
-    current: Path,
-    tmp_path: Path,
-    monkeypatch: pytest.MonkeyPatch,
-) -> None:
-    old, new = commands
-    with Fleet(program, tmp_path, keys=KEYS[0]) as fleet:
-        member = fleet.start("a", current, admin_address="127.0.0.1:0", admin_requires_key="true")
-        node = ["--admin", member.ask("get", "admin_address")]
-        monkeypatch.setenv("SEAFOAM_KEYS", KEYS[0])
-        assert run(old, "members", *node)[0] == 0
-        assert run(old, "broadcast", "hello", *node)[0] != 0
-        token = tmp_path / "token"
-        token.touch(0o600)
-        token.write_text(run(new, "keys", "token", *node)[1])
-        assert run(old, "broadcast", "hello", *node, "--token-file", str(token))[0] == 0
 
 
 def script(fleet: Fleet, command: Path, node: list[str], names: dict[str, str]) -> dict[str, str]:

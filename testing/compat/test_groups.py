@@ -1,8 +1,4 @@
-"""Groups with members of a release and of the current version.
-
-`pytest testing/compat/test_groups.py` runs these tests alone. The current library is the one that
-cargo builds, or the `libseafoam.so` in the folder LIBRARY_DIR.
-"""
+"""Groups with members of the last release and of the current version."""
 
 from __future__ import annotations
 
@@ -12,11 +8,7 @@ from dataclasses import dataclass
 from itertools import combinations
 from pathlib import Path
 
-import pytest
-
 from members import KEYS, Fleet, Line, Member, complaints
-
-pytestmark = pytest.mark.with_groups
 
 JOBS = [f"job{number}" for number in range(24)]
 # Repetitions of a text in a payload of 1 MB and more. The length of the text is odd, so exchanged

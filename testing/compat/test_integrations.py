@@ -1,7 +1,4 @@
-"""The framework integrations of a release and of the current version exchange their messages.
-
-The current packages must be built: `make build`.
-"""
+"""The framework integrations of the last release and of today exchange their messages."""
 
 from __future__ import annotations
 
@@ -14,13 +11,10 @@ from pathlib import Path
 import pytest
 
 from members import Fleet, Line, Member
-from releases import CURRENT_PACKAGES, Packages, Release
-
-pytestmark = pytest.mark.with_claims
+from releases import CURRENT_PACKAGES, Packages
 
 HERE = Path(__file__).resolve().parent
-# As many as a release has room for. A current process bridges the last ones only on demand.
-CACHES = [f"some_cache_{number}" for number in range(6)]
+CACHES = [f"some_cache_{number}" for number in range(2)]
 
 
 @dataclass
@@ -73,9 +67,9 @@ class Site:
 
 
 @pytest.fixture
-def site(release: Release, tmp_path: Path) -> Iterator[Site]:
+def site(released_packages: Packages, tmp_path: Path) -> Iterator[Site]:
     with Fleet(Path(), tmp_path) as fleet:
-        yield Site(fleet, release.packages())
+        yield Site(fleet, released_packages)
 
 
 @pytest.fixture(params=[False, True], ids=["default", "route_by_room"])
@@ -194,30 +188,6 @@ def test_rooms_lose_nothing_during_a_rolling_upgrade(
     assert len(arrived) == len(expected)
 
 
-def test_a_group_with_a_released_member_uses_subjects_and_presence(site: Site, keys: str) -> None:
-    site.program, site.keys = "subjects.py", keys
-    old, one, other = members = [site.start(f"{name}-python") for name in ("old", "one", "other")]
-    for member in members:
-        member.until("members", "", "3")
-    assert one.ask("request_subject", "room.1 who") == "not_available"
-    other.ask("subscribe", "room.*")
-    other.ask("announce", "room.1 ada away")
-    assert one.ask("presence", "room.>") == "ada"
-    assert {one.ask("request_subject", "room.1 who") for _ in range(4)} == {other.name}
-    assert one.ask("publish", "room.1 wanted") == one.ask("publish", "hall unwanted") == "True"
-    for sender in members:
-        sender.ask("post", sender.name)
-    for sender, receiver in permutations(members, 2):
-        site.expect(receiver.name, "message", sender.name)
-        assert sender.ask("request", f"{receiver.name} who") == receiver.name
-    unusual = [it for it in site.fleet.history if it.kind == "lagged" or "wanted" in str(it.words)]
-    assert unusual == [Line(other.name, "subject_message", ("wanted",))]
-    other.kill()
-    one.until("presence", "room.>", "-")
-    old.until("members", "", "2")
-
-
-@pytest.mark.with_arbiter
 def test_subjects_and_presence_work_between_the_versions(site: Site, keys: str) -> None:
     site.program, site.keys = "subjects.py", keys
     members = [site.start(name) for name in ("old-python", "new-python")]

@@ -1,15 +1,10 @@
-"""Folders of `state_dir` that a release wrote, opened by today's version."""
+"""Directories of `state_dir` that the last release has just written, opened by today's version."""
 
 from __future__ import annotations
 
-import re
-import shutil
 from pathlib import Path
 
-import pytest
-
 from members import Fleet, complaints, wrong_leaders
-from releases import WITH_CLAIMS, Release
 
 
 def files(fleet: Fleet, name: str) -> set[str]:
@@ -80,41 +75,6 @@ def test_peers_and_learned_lighthouses_are_remembered(
         fleet.start("e", current, initial_hosts=f"127.0.0.1:{fleet.ports['b']}")
         fleet.settle()
         assert len(about(fleet)) == 1
-
-
-@pytest.mark.whole
-def test_stored_state_is_read(
-    release: Release, current_program: Path, current: Path, tmp_path: Path
-) -> None:
-    """Read the folders of five members that a release stored earlier."""
-    stored = release.stored("state")
-    hosts = {name: f"127.0.5.{number}" for number, name in enumerate("abcde", start=1)}
-    addresses = [f"{name}={host}:21001" for name, host in hosts.items()]
-    own = {
-        "cluster_name": "seafoam",
-        "leader_lease_millis": "3000",
-        "lighthouses": ",".join(addresses[:3]),
-        "listen_port": "21001",
-    }
-    shutil.copytree(stored, tmp_path, dirs_exist_ok=True)
-    term = int(re.findall(r"^term (\d+)$", (stored / "a" / "term").read_text(), re.MULTILINE)[0])
-    with Fleet(current_program, tmp_path) as fleet:
-        for name, host in hosts.items():
-            member = fleet.start(name, current, listen_ip=host, **own)
-            assert member.ask("get", "lighthouses") == ",".join(addresses[:4])
-        fleet.settle()
-        assert fleet.leader().term > term
-        assert about(fleet) == []
-        leave(fleet)
-    for name in "abcd":
-        assert claimed(stored / name) <= claimed(tmp_path / name)
-        assert bool(claimed(stored / name)) == (release in WITH_CLAIMS)
-
-
-def claimed(folder: Path) -> set[str]:
-    """Return the digests of the names in the claims file of a `state_dir`."""
-    text = (folder / "claims").read_text() if (folder / "claims").exists() else ""
-    return set(re.findall(r"^[0-9a-f]{32}\b", text, re.MULTILINE))
 
 
 def about(fleet: Fleet) -> list[str]:

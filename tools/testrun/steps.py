@@ -107,7 +107,7 @@ _CARGO_TEST = f"{_TEST} {bindings.TESTED}"
 # The unit tests of proto/ contain the engine, and take longer to optimise than to run.
 _UNIT_TESTS = "--lib --exclude seafoam-proto"
 _PROTO_TESTS = "cargo test --locked --profile quick -p seafoam-proto --features ring --lib"
-# Keeps the tests in testing/compat from calling cargo for what earlier steps have built.
+# Keeps a step from calling cargo for what earlier steps have built.
 _BUILT = {"BUILT": "1"}
 
 
@@ -127,13 +127,6 @@ def _lint(name: str, line: str, *covers: str, after: tuple[str, ...] = _SETUP) -
 
 def _check(name: str, script: str, *covers: str) -> Step:
     return Step(name, "lint", f"python3 tools/checks/{script}", plain, covers, _SETUP)
-
-
-def _compat(
-    name: str, room: str, file: str, covers: tuple[str, ...], after: tuple[str, ...]
-) -> Step:
-    command = f"pytest testing/compat/test_{file}.py"
-    return Step(name, room, command, pytest, (*covers, "testing/compat/*"), after, env=_BUILT)
 
 
 def _types(*paths: str) -> Step:
@@ -243,10 +236,6 @@ _COMPILERS = (
 _RUST_LINT = (
     Step("engine trees", "builds", "python3 tools/checks/engine_tree.py", plain),
     replace(_check("clippy", f"clippy.py {shlex.join(_COMPILERS)}", *_RUST), env=bindings.LINTING),
-    replace(
-        _compat("released names of rust", "lint", "names_rust", (*_RUST, "*Cargo.toml"), _SETUP),
-        env={**bindings.LINTING, "CARGO_CHECK": f"cargo build --locked {bindings.FOR_TESTS}"},
-    ),
 )
 
 # Each of these checks the engine again, with other features.
@@ -390,19 +379,14 @@ _ON_SOCKETS = (
         _COMMAND,
         _COMPILED,
     ),
-    _compat(
-        "released names",
-        "lint",
-        "names",
-        (*_EXAMPLES, "CHANGELOG.md"),
-        (*_COMPILED, "jar for java"),
-    ),
-    _compat(
-        "released tests of python and node",
-        "bindings",
-        "quick_suites",
-        (*_PYTHON, *_NODE),
+    Step(
+        "stored data",
+        "network",
+        "pytest -n 4 --dist loadgroup testing/compat/test_stored.py",
+        pytest,
+        (*_PYTHON, *_C, "testing/compat/*", "testing/lab/*"),
         _BINDINGS,
+        needs=(_GCC,),
     ),
 )
 
@@ -501,7 +485,6 @@ _BENCHMARKS = bindings.TESTED.replace(
 _WITH_KUBERNETES = ("servers of kubernetes", *_BINDINGS)
 _SHORT_LEASE = "--lease 1 --seed {seed}"
 _ON_KUBERNETES = f"{_SHORT_LEASE} --deciders kubernetes"
-_RELEASES = ("8c08920", "4a7dfba", "e02a003", "ea68ba8", "e82fdf1", "d1a975f", "4aa7a83")
 # Those of the parts `seeds` and `new-seeds`. Other steps run `matrix` and `maps`.
 SCENARIOS = (
     *("swarm", "programs", "leaders", "workers", "claims", "members", "regions"),
@@ -514,8 +497,6 @@ _PLATFORMS = (
     *("macos-arm64", "macos-x64", "windows-x64"),
 )
 
-
-_LAST = f"compat-{_RELEASES[-1]}"
 # The other parts share the lane "languages".
 _LANES = {
     "simulations": (
@@ -524,10 +505,8 @@ _LANES = {
     ),
     "compilers": "packages gate",
     # The starters of both versions must stay in one lane, because they share a Maven repository.
-    "faults": (
-        f"lab deployment hosts map-recipes soak spring spring-variants {_LAST}-stores {_LAST}-rust"
-    ),
-    "released": f"stored-data {_LAST} {_LAST}-slow",
+    "faults": "lab deployment hosts map-recipes soak spring spring-variants compat-stores",
+    "released": "compat compat-programs compat-rejection",
     # Neighbours starve the rigs, nodes with short leases, and a program under valgrind.
     QUIET: (
         "kubernetes default-rig calls endings fencing failures valgrind arbiter rig map-rig "
@@ -602,69 +581,14 @@ def _in_own_directory(*steps: Step) -> list[Step]:
 
 def _as_user(name: str, line: str, after: tuple[str, ...], *needs: Need) -> Step:
     reads = pytest if line.startswith("pytest") else plain
-    covers = (*_EXAMPLES, "testing/compat/*") if "testing/compat" in line else _PACKAGES
-    return Step(name, "users", line, reads, covers, after, needs=needs)
+    return Step(name, "users", line, reads, _PACKAGES, after, needs=needs)
 
 
-def _released_tests(commit: str, expression: str) -> str:
-    """Return the command for those slow tests of a release that match an expression of pytest."""
-    others = " or ".join(other for other in _RELEASES if other != commit)
-    return f"pytest testing/compat -m 'not quick' -k 'not ({others}) and {expression}'"
-
-
-def _released_simulator(commit: str) -> list[Step]:
-    """Return a part that compiles the engine again, and mostly repeats today's simulations."""
-    command = _released_tests(commit, "test_suites.py and test_engine")
-    return _part(f"compat-{commit}-simulator", _as_user(f"simulator of {commit}", command, _SETUP))
-
-
-def _released_slow_tests(commit: str) -> list[Step]:
-    """Return a part that repeats the suites of the languages with their slow tests."""
-    suites = "test_suites.py and not (test_rust or test_engine or test_starter)"
-    command, builds = _released_tests(commit, suites), (*_BINDINGS, *_PROGRAM)
-    step = _as_user(f"slow tests of {commit}", command, builds, _GCC)
-    return _part(f"compat-{commit}-slow", replace(step, env=_BUILT))
-
-
-def _released(commit: str) -> list[Step]:
-    """Return the other parts of a release. They have the tests that `make test` leaves out."""
-    rust = "test_suites.py and (test_rust or test_engine)"
-    has_arbiter = _RELEASES.index(commit) >= _RELEASES.index("ea68ba8")
-    stores = "test_arbiter.py or test_tasks.py or test_starter"
-    others = f"not ({rust} or {stores})" if has_arbiter else f"not ({rust})"
-    # Two steps, so that a failure in one does not repeat the other.
-    halves = {
-        f"mixed clusters with {commit}": _released_tests(
-            commit, f"{others} and not test_suites.py"
-        ),
-        f"suites of {commit}": _released_tests(commit, f"{others} and test_suites.py"),
-    }
-    builds = (*_BINDINGS, "program seafoam")
-    with_stores = _as_user(
-        f"arbiter and starter of {commit}",
-        _released_tests(commit, f"({stores})"),
-        (*builds, "servers of kubernetes"),
-        _GCC,
-        *_JAVA_NEEDS,
-    )
-    stores_part = _part(f"compat-{commit}-stores", replace(with_stores, env=_BUILT))
-    # The slow tests of the last release are nearly today's, which the release check runs anyway.
-    env = {**_BUILT, "SLOW_TESTS": "0"} if commit == _RELEASES[-1] else _BUILT
-    return [
-        *_part(
-            f"compat-{commit}",
-            *(replace(_as_user(*half, builds, _GCC), env=env) for half in halves.items()),
-        ),
-        *_part(
-            f"compat-{commit}-rust",
-            _as_user(
-                f"rust tests of {commit}",
-                _released_tests(commit, "test_suites.py and test_rust"),
-                _SETUP,
-            ),
-        ),
-        *(stores_part if has_arbiter else ()),
-    ]
+def _compat(name: str, subjects: str, after: tuple[str, ...] = _BINDINGS, *needs: Need) -> Step:
+    """Return a step that runs some files of testing/compat with a release."""
+    files = " ".join(f"testing/compat/test_{subject}.py" for subject in subjects.split())
+    covers, needs = (*_EXAMPLES, "testing/compat/*"), (_GCC, *needs)
+    return Step(name, "users", f"pytest {files}", pytest, covers, after, needs=needs, env=_BUILT)
 
 
 def _packages(platform: str) -> list[Step]:
@@ -782,18 +706,6 @@ _RELEASE = (
         _c("c with sanitizers", _make("ffi-c/tests", "-j2 sanitize"), _GCC),
         _c("c++ with sanitizers", _make("ffi-c/cpp", "-j2 sanitize"), _GXX),
     ),
-    *_part(
-        "stored-data",
-        replace(
-            _as_user(
-                "data that each release has stored",
-                "pytest testing/compat/test_state.py testing/compat/test_tasks.py -k test_stored",
-                _BINDINGS,
-                _GCC,
-            ),
-            env=_BUILT,
-        ),
-    ),
     *_part("lab", _target("faults in the lab", "lab", _EXAMPLES, ROOT)),
     *_part(
         "kubernetes",
@@ -827,7 +739,22 @@ _RELEASE = (
             )
         ),
     ),
-    *_released(_RELEASES[-1]),
+    *_part(
+        "compat",
+        _compat("mixed clusters", "cluster state groups claims"),
+        _compat("integrations, endpoint and command", "integrations admin command"),
+    ),
+    *_part(
+        "compat-stores",
+        _compat("rolling upgrade under load", "upgrade", _WITH_KUBERNETES),
+        _compat("jobs in other mixes", "jobs", _WITH_KUBERNETES),
+        _compat("shared arbiter", "arbiter tasks", _WITH_KUBERNETES),
+        _compat("starters of both versions", "starter", _BINDINGS, *_JAVA_NEEDS),
+    ),
+    *_part(
+        "compat-programs",
+        _compat("documented programs", "programs", _BINDINGS, _GXX, *_GO_NEEDS, java()),
+    ),
     *_part("pods", _pods("real pods")),
     *_part(
         "default-rig",
@@ -877,7 +804,6 @@ _NIGHTLY = (
             pytest,
         ),
     ),
-    *_released_slow_tests(_RELEASES[-1]),
     *_part(
         "versions",
         Step(
@@ -993,8 +919,7 @@ _WEEKLY = (
         _ciphers("x86-64 with AVX2", "x86_64-unknown-linux-gnu", "qemu-x86_64 -cpu Broadwell"),
         _ciphers("arm64", "aarch64-unknown-linux-musl", "qemu-aarch64"),
     ),
-    *(step for commit in _RELEASES[:-1] for step in _released(commit)),
-    *(step for commit in _RELEASES for step in _released_simulator(commit)),
+    *_part("compat-rejection", _compat("rejection of older nodes", "rejection")),
     *_part(
         "install",
         _as_user(

@@ -86,7 +86,7 @@ def test_an_edit_of_the_engine_runs_the_tests_that_the_architecture_names() -> N
     found = for_edit("proto/src/membership/heartbeat.rs")
     assert found["tests of the rules"].endswith("--test engine --test world -- heartbeats::")
     assert {"proto", "rust format", "layers of the engine", "clippy for the rules"} <= set(found)
-    assert not {"clippy", "released names of rust", "simulator", *LANGUAGES} & set(found)
+    assert not {"clippy", "simulator", *LANGUAGES} & set(found)
     assert "world/leaders" in edit.named_tests(cli.TREE, "proto/src/coordination/election/voter.rs")
 
 

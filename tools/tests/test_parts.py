@@ -305,7 +305,7 @@ def test_the_engine_and_the_build_are_inputs_of_all_steps(file: str) -> None:
         ("sim/src/lib.rs", {"seeds of swarm", "histories of a map", "python"}, set()),
         ("docs/reference/node.md", {"node", "programs of the pages"}, {"long tests"}),
         ("README.md", {"README as on macOS", "packages of this platform"}, {"real pods", "python"}),
-        ("testing/compat/releases.py", {"released names", "interface of c"}, {"python"}),
+        ("testing/compat/releases.py", {"stored data", "interface of c"}, {"python"}),
         ("testing/pods/shop.py", {"real pods", "history of pods"}, {"faults in the lab"}),
         ("testing/model/src/maps.rs", {"tests of the models"}, {"long tests", "python"}),
         ("testing/bench/rivals/results.md", {"documentation"}, {"real pods"}),
@@ -327,6 +327,11 @@ def test_no_step_ignores_the_rust_tests_that_it_runs() -> None:
         for program in re.findall(r"--test (\w+)", step.command):
             own = [it for it in FILES if f"/tests/{program}/" in it]
             assert choice.inputs(step, own) == own, step.name
+
+
+def test_a_step_runs_each_test_file_of_compat() -> None:
+    named = {word for step in STEPS for word in step.command.split()}
+    assert set(fnmatch.filter(FILES, "testing/compat/test_*.py")) - named == set()
 
 
 def test_each_ignored_pattern_matches_a_file() -> None:
