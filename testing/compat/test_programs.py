@@ -84,6 +84,7 @@ def tree(tmp_path_factory: pytest.TempPathFactory) -> Path:
     for name in LIBRARIES:
         link(CURRENT_BUILD / name, libraries / name)
     link(CURRENT_BUILD / "libseafoam.so", libraries / "libseafoam.so.0")
+    run(copy, "git init --quiet")  # the guide asks git for the top directory
     run(copy, "make -C java jar")
     compile_rust(copy / "examples" / "rust" / "src", libraries)
     return copy

@@ -25,7 +25,7 @@ def old_program(rejected: Path, tmp_path_factory: pytest.TempPathFactory) -> Pat
     return compile_member(REJECTED.tree(), rejected, tmp_path_factory.mktemp("member"))
 
 
-@pytest.fixture(params=["voters", "arbiter", "neither"])
+@pytest.fixture(params=["voters", "arbiter", "seeds", "multicast"])
 def fleet(request: pytest.FixtureRequest, old_program: Path, tmp_path: Path) -> Iterator[Fleet]:
     # Version 0.5.0 accepts no higher value of `defaults`.
     settings = {"keys": KEYS[0], "defaults": "0.5", "listen_ip": "127.0.0.1"}
@@ -33,8 +33,10 @@ def fleet(request: pytest.FixtureRequest, old_program: Path, tmp_path: Path) -> 
         settings["lighthouses"] = "abc"
     elif request.param == "arbiter":
         settings["arbiter"] = request.getfixturevalue("postgres").url()
+    elif request.param == "multicast":
+        settings["multicast_enabled"] = "true"
     with Fleet(old_program, tmp_path, **settings) as made:
-        if request.param == "neither":
+        if request.param == "seeds":
             made.seed_with("a")
         yield made
 
@@ -45,17 +47,24 @@ def advice_of(fleet: Fleet, name: str, kind: str) -> list[Line]:
     return [line for line in lines if ADVICE in " ".join(line.words)]
 
 
-def test_a_node_that_joins_older_members_closes(
-    fleet: Fleet, rejected: Path, current: Path
-) -> None:
-    for name in "ab":
-        fleet.start(name, rejected)
+def run_until_c_has_left(fleet: Fleet, library: Path, **settings: str) -> None:
+    """Start three members, let them elect a leader and decide a claim, and stop `c`."""
+    for name in "abc":
+        fleet.start(name, library, **settings).ask("lead")
     fleet.settle()
     fleet.leader()
     assert fleet.members["a"].ask("claim", "order 1") == "1"
+    fleet.members["c"].leave()
+    fleet.settle()
 
+
+def test_a_node_that_joins_older_members_closes(
+    fleet: Fleet, rejected: Path, current: Path
+) -> None:
+    run_until_c_has_left(fleet, rejected)
+    begin = len(fleet.history)
     fleet.launch("c", current, defaults="")
-    ended = fleet.wait("c exits", lambda: fleet.last("c", ("ended",)))
+    ended = fleet.wait("c exits", lambda: fleet.last("c", ("ended",), since=begin))
     assert ended.words != ("0",)
     assert advice_of(fleet, "c", "failed"), fleet.tail()
     assert fleet.members["b"].ask("claim", "order 2") == "01"
@@ -63,14 +72,10 @@ def test_a_node_that_joins_older_members_closes(
 
 
 def test_members_keep_an_older_node_out(fleet: Fleet, rejected: Path, current: Path) -> None:
-    members = [
-        fleet.start(name, current, defaults="", admin_address="127.0.0.1:0") for name in "ab"
-    ]
-    fleet.settle()
-    fleet.leader()
-    assert members[0].ask("claim", "order 1") == "1"
-
+    run_until_c_has_left(fleet, current, defaults="", admin_address="127.0.0.1:0")
+    members = list(fleet.members.values())
     old = fleet.start("c", rejected)
+    old.ask("lead")
     witness = fleet.wait(
         "a member logs the advice",
         lambda: next((it for it in members if advice_of(fleet, it.name, "log")), None),
