@@ -84,7 +84,9 @@ class Release:
                 target = self.directory / "target"
                 words = ["cargo", "build", "--quiet", "--locked", f"--target-dir={target}"]
                 words += [f"--package={name}" for name in self.crates]
-                subprocess.run(words, cwd=self.tree(), check=True)
+                # The module for Python uses the stable ABI, and must not link an interpreter.
+                env = {**os.environ, "PYO3_NO_PYTHON": "1", "PYO3_BUILD_EXTENSION_MODULE": "1"}
+                subprocess.run(words, cwd=self.tree(), env=env, check=True)
                 for result in filter(Path.is_file, (target / "debug").iterdir()):
                     if os.access(result, os.X_OK):
                         result.rename(fresh / result.name)
