@@ -36,6 +36,8 @@ PAUSE_SECONDS = 0.1
 SAMPLE_SECONDS = 0.05
 
 cluster = blocking.Cluster.start()
+entries: blocking.Map
+group: blocking.Group
 leaving = threading.Event()
 printing = threading.Lock()
 numbers = itertools.count()
@@ -129,7 +131,7 @@ def transfer(name: str) -> str:
     try:
         cluster.transfer_leadership(name)
     except seafoam.SeafoamError as error:
-        return error.code
+        return str(error.code)
     return "ok"
 
 

@@ -27,7 +27,7 @@ def read() -> None:
     for event in group:
         if hasattr(event, "id"):
             group.reply(event.id, cluster.local_node().name)
-        elif str(event.kind) == "subject_message":
+        elif isinstance(event, seafoam.SubjectMessageEvent):
             say(event.kind, event.bytes.decode())
 
 

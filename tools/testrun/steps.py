@@ -273,6 +273,7 @@ _LINT = (
     _types("examples/fenced/run_job.py", "examples/fenced/run_crawler.py"),
     _types("testing/lab", "--exclude", "/tests/"),
     _types("testing/lab/demo.py", "--platform=darwin", "--cache-dir=.mypy_cache/darwin"),
+    _types("testing/compat", "--exclude", "/(test_|conftest)"),
     _types("testing/bench/locks"),
     replace(_types("testing/bench/maps"), env={"MYPYPATH": _RIVALS}),
     _types("testing/bench/delivery"),
