@@ -66,18 +66,11 @@ pub struct Members {
     pub local: String,
     pub members: Vec<Node>,
     /// The direction that works, by the member at the other end of a one-way link.
-    #[serde(default)]
     pub links: BTreeMap<String, String>,
-    #[serde(default)]
     stuck_groups: BTreeMap<String, Vec<String>>,
-    /// Version 0.1.0 reports none.
-    #[serde(default)]
     pub problems: Vec<Problem>,
-    /// `None` before version 0.3.0.
-    #[serde(default)]
-    pub health: Option<Judgement>,
+    pub health: Judgement,
     /// Whether members have yet to describe their failing jobs.
-    #[serde(default)]
     pub is_health_pending: bool,
 }
 
@@ -110,8 +103,6 @@ pub struct Problem {
     pub detail: String,
     /// `None` if the problem resolves by itself.
     pub fix: Option<String>,
-    /// Whether it explains why nobody leads.
-    pub blocks_election: bool,
 }
 
 impl Members {
@@ -148,13 +139,10 @@ impl Members {
 pub struct Member {
     #[serde(flatten)]
     pub node: Node,
-    #[serde(default)]
     pub why: Option<Why>,
     /// Names of the groups from which its program does not read.
-    #[serde(default)]
     pub stuck_groups: Vec<String>,
     /// Names both keys if the member encrypts with another key than the node.
-    #[serde(default)]
     pub key_mismatch: Option<String>,
 }
 
@@ -202,7 +190,6 @@ impl Why {
 #[derive(Debug, Deserialize)]
 pub struct Leader {
     pub leader: Option<Node>,
-    #[serde(default)]
     pub is_leader: bool,
 }
 
@@ -211,8 +198,6 @@ pub struct Leader {
 #[serde(default)]
 pub struct Quorum {
     pub state: String,
-    pub basis: String,
-    pub needed: u32,
     pub seen: Vec<String>,
     pub missing: Vec<String>,
 }

@@ -7,7 +7,7 @@ use seafoam::Config;
 
 use super::finding::Finding;
 use super::subject::{Running, Subject};
-use crate::client::{Headline, Problem};
+use crate::client::Problem;
 use crate::outcome::Outcome;
 use crate::show::{count as counted, list};
 
@@ -56,13 +56,8 @@ pub async fn check(node: &Running) -> Vec<Finding> {
     let max_members = node.subject.number("max_members");
     findings.extend(max_members.and_then(|most| full_table(&stats, most.into())));
     findings.extend(node.table.problems.iter().map(reported));
-    findings
-        .extend(node.table.health.iter().flat_map(|health| &health.headlines).filter_map(noted));
     let has_arbiter = !node.subject.get("arbiter").is_empty();
-    if has_arbiter
-        && node.table.problems.iter().all(|problem| problem.check != "arbiter")
-        && findings.iter().all(|finding| finding.check != "arbiter")
-    {
+    if has_arbiter && node.table.problems.iter().all(|problem| problem.check != "arbiter") {
         findings.push(Finding::ok("arbiter", "the running node reports no failure of the arbiter"));
     }
     findings.extend(open_endpoint(&node.subject));
@@ -99,12 +94,6 @@ fn reported(Problem { check, state, title, detail, fix, .. }: &Problem) -> Findi
         Some(fix) => Finding::problem(check, text, fix),
         None => Finding::note(check, text),
     }
-}
-
-/// Converts a failing job or login that is no problem with the node's `defaults`.
-fn noted(Headline { check, state, title, detail }: &Headline) -> Option<Finding> {
-    let check = ["jobs", "arbiter"].into_iter().find(|name| name == check)?;
-    (state == "ok").then(|| Finding::note(check, format!("{title}: {detail}")))
 }
 
 /// Returns the statistics at the start and at the end of a watch. The watch ends early when every

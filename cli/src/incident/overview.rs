@@ -36,9 +36,9 @@ impl Overview {
     pub async fn ask(client: &Client, filter: &Filter) -> Outcome<Self> {
         let mut selected: Members = client.read(filter.request()).await?;
         let health = if filter.is_empty() && !selected.is_health_pending {
-            Health::ask(client, &selected).await?
+            Health::of(&selected)
         } else {
-            Health::ask(client, &client.members_with_health().await?).await?
+            Health::of(&client.members_with_health().await?)
         };
         selected.sort_by_urgency();
         let mut reasons = BTreeMap::new();

@@ -34,7 +34,7 @@ impl Why {
         let mut all = client.members_with_health().await?;
         let Some(text) = &self.member else {
             if !self.json {
-                print(&Health::ask(&client, &all).await?.line(Screen::of_stdout()))?;
+                print(&Health::of(&all).line(Screen::of_stdout()))?;
             }
             all.sort_by_urgency();
             let troubled: Vec<_> =
@@ -216,7 +216,7 @@ mod tests {
     fn another_key_is_the_cause_unless_the_process_is_gone() {
         let text = |hint: &str| {
             explained(&format!(
-                r#"{{"name": "b", "status": "dead", "key_mismatch": "key 1a2b", "why": {{"own_hint": "{hint}"}}}}"#
+                r#"{{"name": "b", "status": "dead", "stuck_groups": [], "key_mismatch": "key 1a2b", "why": {{"own_hint": "{hint}"}}}}"#
             ))
         };
         assert!(text("hung").contains("cause          key 1a2b") && !text("hung").contains("UDP"));
@@ -225,12 +225,8 @@ mod tests {
 
     #[test]
     fn the_status_left_has_its_own_verb() {
-        assert!(explained(r#"{"name": "b", "status": "left"}"#).starts_with("b has left; "));
-    }
-
-    #[test]
-    fn nodes_of_earlier_versions_do_not_report_such_groups() {
-        let text = explained(r#"{"name": "b", "status": "alive", "age_millis": 400, "why": null}"#);
-        assert_eq!(text, "b is alive; last heard 0.4 s ago");
+        let text =
+            explained(r#"{"name": "b", "status": "left", "age_millis": 400, "stuck_groups": []}"#);
+        assert_eq!(text, "b has left; last heard 0.4 s ago");
     }
 }

@@ -76,7 +76,7 @@ enum End {
 }
 
 impl Lead {
-    pub async fn run(mut self) -> Outcome {
+    pub async fn run(self) -> Outcome {
         // The command can exit with these codes too, so failures of the member get another one.
         let end = self.member().await.map_err(|failure| match failure.exit {
             NO | UNREACHABLE | REFUSED => Failure { exit: FAILED, ..failure },
@@ -96,9 +96,8 @@ impl Lead {
     }
 
     /// Starts the member, and stops it at the end.
-    async fn member(&mut self) -> Outcome<End> {
+    async fn member(&self) -> Outcome<End> {
         let Loaded { config, spare_endpoint, .. } = self.source.load()?;
-        self.secrets.follow_defaults(&config);
         // The guard and the command outlive a member that is killed, so its exit alone must not let
         // a successor start.
         let config = config.last_will_awaits_children(true);

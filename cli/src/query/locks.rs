@@ -47,7 +47,7 @@ struct Release {
 
 impl HeldLock {
     fn row(&self, now_millis: u64) -> [String; 6] {
-        // Version 0.2.0 stores neither the name nor the time of the acquisition.
+        // A lock that version 0.2.0 has stored has neither its name nor the time of the acquisition.
         let name = match self.name.len() {
             0 => format!("id:{}", self.id),
             CUT_NAME_BYTES.. => format!("id:{} {}", self.id, self.name),

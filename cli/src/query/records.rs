@@ -122,9 +122,7 @@ impl Records {
             member::stop(&cluster).await;
             let json = json?;
             if json == "[]"
-                && convert_store(&settings, None, false, drop)
-                    .await
-                    .is_ok_and(|store| !store.is_used)
+                && convert_store(&settings, None, drop).await.is_ok_and(|store| !store.is_used)
             {
                 let name = &settings.cluster_name;
                 complain(&format!(

@@ -116,8 +116,7 @@ impl Voters {
     pub async fn run(self) -> Outcome {
         let Some(action) = &self.action else {
             let client = self.target.client().await?;
-            // Version 0.1.0 does not have this request.
-            let votes = client.get::<Vec<Vote>>("/voters").await.unwrap_or_default();
+            let votes = client.get::<Vec<Vote>>("/voters").await?;
             return Known::ask(&client).await?.show(&votes, self.json);
         };
         let (Action::Add { options, .. }

@@ -44,11 +44,8 @@ struct Report {
     groups: Vec<Group>,
     jobs: Vec<Job>,
     unanswered: Vec<String>,
-    /// Versions before 0.6.0 send none.
-    #[serde(default)]
     failing: Vec<Failing>,
     /// Whether the node shows the errors only to a client with a key.
-    #[serde(default)]
     are_errors_hidden: bool,
 }
 
@@ -118,13 +115,12 @@ struct Holder {
 
 #[derive(Debug, Deserialize)]
 struct Idle {
-    #[serde(default)]
     reason: String,
     message: String,
 }
 
 impl Idle {
-    /// Returns whether a member that did not respond, such as one of version 0.1.0, may be the worker.
+    /// Returns whether a member that did not respond may be the worker.
     fn is_unknown(&self) -> bool {
         self.reason == "unknown"
     }
@@ -176,9 +172,7 @@ impl Work {
         }
         if !self.json && !report.unanswered.is_empty() {
             let names = printable(&report.unanswered.join(", "));
-            complain(&format!(
-                "no answer from {names}: unreachable, paused, or of an earlier version"
-            ));
+            complain(&format!("no answer from {names}: unreachable or paused"));
         }
         let is_failing = report.failing.iter().any(Failing::is_problem);
         yes_or_no(!is_empty && report.idle_count == 0 && !is_failing)
@@ -287,7 +281,7 @@ mod tests {
 
     #[test]
     fn idle_work_comes_first_and_keys_cannot_control_the_terminal() {
-        let answer = r#"{"idle_count": 1, "unanswered": [], "jobs": [
+        let answer = r#"{"idle_count": 1, "unanswered": [], "failing": [], "are_errors_hidden": false, "jobs": [
             {"name": "mailer", "candidates": ["a", "b"], "idle": null,
              "holders": [{"name": "b", "token": 9, "since_millis": 125000}]}
         ], "groups": [
@@ -296,7 +290,7 @@ mod tests {
                 {"name": "a", "state": "ready", "held_count": 4},
                 {"name": "b", "state": "hung", "held_count": 1}
              ], "keys": [
-                {"key": "x\u001b[2J", "holders": [], "idle": {"message": "b is still stopping it"}},
+                {"key": "x\u001b[2J", "holders": [], "idle": {"reason": "moving", "message": "b is still stopping it"}},
                 {"key": "y", "idle": null, "holders": [
                     {"name": "a", "token": 7, "since_millis": 400},
                     {"name": "b", "token": null, "since_millis": 12000}

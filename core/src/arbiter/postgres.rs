@@ -22,16 +22,15 @@ pub fn with_driver(
     (prepared.with_store_factory(factory), receiver)
 }
 
-/// Converts the store of a cluster, if a format is given. Returns what the store had before. With `force`, it
-/// converts to rows even if a node of version 0.2 is running. `report` gets the percentage after each quarter.
+/// Converts the store of a cluster, if a format is given. Returns what the store had before. `report` gets
+/// the percentage after each quarter.
 ///
 /// # Errors
 /// The reason, without credentials. The cluster keeps working, and another call continues.
 pub async fn convert_store(
     settings: &Settings,
     target: Option<StoreFormat>,
-    force: bool,
     report: fn(usize),
 ) -> Result<StoreSurvey, String> {
-    clients().convert(settings, target, force, report).await
+    clients().convert(settings, target, report).await
 }

@@ -57,8 +57,8 @@ pub type StoreFuture<'a, T> =
 /// succeeded, so it must not come from a replica or a cache. There are at most 97 records. Their names
 /// have up to 9 lowercase letters, digits and hyphens.
 ///
-/// The futures run on seafoam's thread, in a tokio runtime, and must not block it. Three can run at the
-/// same time, or ten with `defaults = "0.3"`. After a timeout, a future is dropped; its write may still take effect.
+/// The futures run on seafoam's thread, in a tokio runtime, and must not block it. Ten can run at the
+/// same time. After a timeout, a future is dropped; its write may still take effect.
 pub trait Store: Send + Sync + 'static {
     /// Reads a record, and the store's clock.
     fn read<'a>(&'a self, name: &'a str) -> StoreFuture<'a, Snapshot>;

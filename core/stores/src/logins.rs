@@ -185,11 +185,6 @@ impl LoginCheck {
         }
     }
 
-    #[cfg(feature = "postgres")]
-    pub(crate) fn has_logged_in(&self) -> bool {
-        self.state.lock().checked_at.is_some()
-    }
-
     /// Returns why the recent checks have failed.
     pub(crate) fn failure(&self, now: Instant) -> Option<String> {
         let state = self.state.lock();

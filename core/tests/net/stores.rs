@@ -127,7 +127,7 @@ impl Store for Memory {
 }
 
 async fn check_built_in(url: &str) {
-    let config = config(&cluster_name()).listen_ip("127.0.0.1").arbiter(url).defaults("0.6");
+    let config = config(&cluster_name()).listen_ip("127.0.0.1").arbiter(url);
     let settings = config.resolve().unwrap();
     let [one, other] = [(); 2].map(|()| open_store(&settings, None).unwrap().unwrap());
     check_store(&*one, &*other).await.unwrap();

@@ -34,17 +34,14 @@ impl Verifier {
     /// Reads the files that the options name.
     pub(super) fn new(options: &TlsOptions, provider: &Arc<CryptoProvider>) -> io::Result<Self> {
         let trusted = options.trusted()?;
-        // Unlike OpenSSL, rustls does not check the dates of a trusted certificate.
-        let is_valid =
-            |root: &CertificateDer<'_>| options.ignores_dates_of_roots() || is_valid_now(root);
-        // rustls also checks nothing above a trusted certificate, although its issuer in the same file may
-        // have expired, or revoked it.
+        // Unlike OpenSSL, rustls checks neither the dates of a trusted certificate nor anything above it,
+        // although its issuer in the same file may have expired, or revoked it.
         let checks_issuers = options.revocations.is_some()
-            || (options.roots.is_some() && !trusted.iter().all(is_valid));
+            || (options.roots.is_some() && !trusted.iter().all(is_valid_now));
         let (intermediates, anchors): (Vec<_>, Vec<_>) = (trusted.iter().cloned())
             .partition(|certificate| checks_issuers && has_issuer_in(certificate, &trusted));
         let mut roots = RootCertStore::empty();
-        roots.add_parsable_certificates(anchors.into_iter().filter(|root| is_valid(root)));
+        roots.add_parsable_certificates(anchors.into_iter().filter(is_valid_now));
         let mut standard = None;
         if !roots.is_empty() {
             let mut builder =
@@ -76,9 +73,7 @@ impl Verifier {
         let parsed = Certificate::parse(server).ok_or(CertificateError::BadEncoding);
         // OpenSSL marks a self-signed certificate as an authority, which a chain must not end in.
         if self.trusted.contains(server) && self.options.revocations.is_none() {
-            if !self.options.ignores_dates_of_roots() {
-                parsed?.check_validity(now)?;
-            }
+            parsed?.check_validity(now)?;
             return Ok(());
         }
         if parsed.is_ok_and(|parsed| parsed.is_version_1) {

@@ -1,6 +1,6 @@
 //! Extends the grants on the records to a table of names that a node has created without being asked.
 //!
-//! A setup for version 0.3.0 does not know that table, and grants a new role only the records. No node of the owner
+//! An administrator may not know that table, and grant a new role only the records. No node of the owner
 //! may be running then, so the first node leaves a function that runs as the owner. It takes no input, and only
 //! repeats what the owner has granted, so every role may call it.
 
@@ -12,7 +12,8 @@ use crate::postgres::migration::{Table, dollar_quoted};
 use crate::postgres::pool::Pool;
 
 /// Has a row if the function `$1` is that of the owner of the table `$2`, and would grant that table to this role
-/// because of its grant on `$3`. The function of version 0.4.0 skips each role that may update the table.
+/// because of its grant on `$3`. Databases keep the function that version 0.4.0 has stored, which skips each role
+/// that may update the table.
 const COVERS_ROLE: &str = "SELECT 1 FROM pg_proc p, pg_class names, pg_class records, aclexplode(records.relacl) \
     WHERE p.oid = to_regprocedure($1) AND names.oid = to_regclass($2) AND records.oid = to_regclass($3) \
     AND proowner = names.relowner AND has_function_privilege(p.oid, 'EXECUTE') AND privilege_type = 'UPDATE' \

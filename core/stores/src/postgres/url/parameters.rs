@@ -18,8 +18,9 @@ pub(super) enum Dialect {
 #[derive(Default)]
 pub(super) struct Parameters {
     pub(super) dialect: Dialect,
-    /// Whether `host` was repeated to list the servers of one database.
-    pub(super) repeats_host: bool,
+    /// The first schema in the last parameter of a URL that names schemas, with its quotes, capital
+    /// letters and plus signs.
+    pub(super) literal_schema: Option<String>,
     entries: Vec<Parameter>,
 }
 

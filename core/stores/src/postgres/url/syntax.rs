@@ -112,6 +112,10 @@ fn add_query(parameters: &mut Parameters, query: &str) -> Option<()> {
     for pair in query.split('&').filter(|pair| !pair.is_empty()) {
         let (name, value) = pair.split_once('=').unwrap_or((pair, ""));
         let name = decoded(name.trim_ascii());
+        if matches!(name.as_str(), "schema" | "currentSchema" | "search_path") {
+            parameters.literal_schema =
+                decoded(value).split(',').next().map(|first| first.trim().to_owned());
+        }
         let is_form = dialect != Dialect::Libpq || (name == "options" && has_plus_for_space(value));
         let value = decode(if is_form { value } else { value.trim_ascii() }, is_form);
         add(parameters, &name, &value)?;
@@ -124,7 +128,6 @@ fn add_query(parameters: &mut Parameters, query: &str) -> Option<()> {
     // libpq takes the last `host`, but accepts no port in it.
     let has_port = |host: &String| !split_port(host).1.is_empty();
     if hosts.len() > 1 && (dialect == Dialect::SqlAlchemy || hosts.iter().any(has_port)) {
-        parameters.repeats_host = true;
         parameters.set("host", &hosts.join(","));
     }
     if dialect == Dialect::SqlAlchemy {
@@ -170,13 +173,13 @@ fn decode(text: &str, is_form: bool) -> Zeroizing<String> {
 
 /// Returns whether `options` begins like `-c+name=`, which every server rejects if the plus sign stays.
 /// An old server can accept any name that has a dot.
-pub(super) fn has_plus_for_space(options: &str) -> bool {
+fn has_plus_for_space(options: &str) -> bool {
     let name = options.strip_prefix("-c+").and_then(|rest| rest.split(['=', '%']).next());
     name.is_some_and(|name| !name.contains('.'))
 }
 
 /// Returns whether the URL has the form of django-environ: `postgres://user@//DIRECTORY/DATABASE`.
-pub(super) fn is_socket_and_database(parameters: &Parameters) -> bool {
+fn is_socket_and_database(parameters: &Parameters) -> bool {
     let path = parameters.get("dbname").and_then(|path| path.strip_prefix('/'));
     !parameters.has("host") && path.is_some_and(|path| path.contains('/'))
 }

@@ -1,12 +1,10 @@
 //! `cli/tests/test_postgres_urls.py` compares URLs with psql and pgjdbc on a real server.
 #![cfg(unix)]
 
-use proptest::prelude::*;
-
 use super::*;
 
 /// A case is a URL, optionally after `VARIABLE=value | `. The only file is `/user/.postgresql/root.crt`.
-fn parse(case: &str, follows_driver: bool) -> Result<Options, String> {
+fn parse(case: &str) -> Result<Options, String> {
     let (variable, url) = case.split_once(" | ").unwrap_or(("", case));
     let variable = variable.to_owned();
     let environment = Environment {
@@ -16,15 +14,15 @@ fn parse(case: &str, follows_driver: bool) -> Result<Options, String> {
         user: || Some("me".to_owned()),
         exists: |path| path.as_os_str() == "/user/.postgresql/root.crt",
     };
-    Options::parse(url, &environment, follows_driver)
+    Options::parse(url, &environment)
 }
 
-fn accepted(case: &str, follows_driver: bool) -> Options {
-    parse(case, follows_driver).unwrap_or_else(|error| panic!("{case}: {error}"))
+fn accepted(case: &str) -> Options {
+    parse(case).unwrap_or_else(|error| panic!("{case}: {error}"))
 }
 
-fn rejected(case: &str, follows_driver: bool) -> String {
-    parse(case, follows_driver).err().unwrap_or_else(|| panic!("{case} is accepted"))
+fn rejected(case: &str) -> String {
+    parse(case).err().unwrap_or_else(|| panic!("{case} is accepted"))
 }
 
 fn destination(options: &Options) -> String {
@@ -48,104 +46,109 @@ fn urls_of_providers_and_drivers_reach_their_database() {
         ("postgres://u@:7/shop", "u /tmp/.s.PGSQL.7 shop"),
         ("postgres://u@/shop?host=a,b&port=1,2", "u a:1,b:2 shop"),
         ("postgres://u@/shop?host=a&host=b", "u b:5432 shop"),
-        ("postgres://u@/shop?host=a:1&host=b:2", "u b:2,a:1 shop"),
+        ("postgres://u@/shop?host=a:1&host=b:2", "u a:1,b:2 shop"),
         ("postgres://u@//cloudsql/p:r:i/shop", "u /cloudsql/p:r:i/.s.PGSQL.5432 shop"),
         ("postgres://u@db?options=-c+a%3D1.5", "u db:5432 u -c a=1.5"),
         ("postgres://u@db?options=-c%20a%3D+1", "u db:5432 u -c a=+1"),
         ("postgresql+asyncpg://u@/shop?host=/p:r:i", "u /p:r:i/.s.PGSQL.5432 shop"),
+        ("postgres://u@/shop", "u /tmp/.s.PGSQL.5432 shop"),
+        ("postgres://u@:7/shop?host=/run", "u /run/.s.PGSQL.7 shop"),
+        ("postgres://u@db:1?port=2", "u db:2 u"),
+        ("postgres://u@db?hostaddr=::1", "u [::1]:5432 u"),
+        ("jdbc:postgresql://db/a+b?user=u", "u db:5432 a b"),
+        ("PGPORT=7 | postgres://u@db", "u db:7 u"),
+        ("PGDATABASE=shop | postgres://u@db", "u db:5432 shop"),
+        ("PGOPTIONS=-csearch_path=a | postgres://u@db", "u db:5432 u -csearch_path=a"),
+        ("PGHOST=db | postgres://u@/shop", "u db:5432 shop"),
         ("PGHOST=db | postgres:///shop", "me db:5432 shop"),
         ("PGHOST=other | postgres://u@db", "u db:5432 u"),
         ("PGOPTIONS=-c jit=off | postgres://u@db", "u db:5432 u"),
         ("PGPORT=7 | jdbc:postgresql:shop?user=u", "u localhost:5432 shop"),
         ("host = db hostaddr=::1 dbname='a \\'b' user=c\\ d", "c d [::1]:5432 a 'b"),
     ] {
-        for follows_driver in [false, true] {
-            let options = accepted(case, follows_driver);
-            assert_eq!(destination(&options), expected, "{case}");
-            assert!(options.warnings.is_empty(), "{case}: {:?}", options.warnings);
-        }
+        assert_eq!(destination(&accepted(case)), expected, "{case}");
     }
 }
 
 #[test]
-fn a_url_that_0_2_reads_differently_keeps_its_destination_or_is_rejected() {
-    for (case, released, cause) in [
-        ("postgres://u@/shop", "u localhost:5432 shop", "the empty host"),
-        ("postgres://u@:7/shop?host=/run", "u /run/.s.PGSQL.5432 shop", "read port"),
-        ("postgres://u@db:1?port=2", "u db:1 u", "read port"),
-        ("postgres://u@db?hostaddr=::1", "u db:5432 u", "hostaddr"),
-        ("postgres://u:p@a/b@db/shop", "u db:5432 shop", "read dbname"),
-        ("postgres://u@db?service=shop", "u db:5432 u", "service"),
-        ("PGPORT=7 | postgres://u@db", "u db:5432 u", "PGPORT"),
-        ("PGDATABASE=shop | postgres://u@db", "u db:5432 u", "PGDATABASE"),
-        ("PGOPTIONS=-csearch_path=a | postgres://u@db", "u db:5432 u", "PGOPTIONS"),
-        ("jdbc:postgresql://db/a+b?user=u", "u db:5432 a+b", "read dbname"),
-        ("jdbc:postgresql:///a?user=u&socketFactory=x", "u localhost:5432 a", "socketFactory"),
+fn a_url_whose_destination_is_not_certain_is_rejected() {
+    for (case, cause) in [
+        ("postgres://u@db?service=shop", "service"),
+        ("PGSERVICE=shop | postgres://u@db", "PGSERVICE"),
+        ("jdbc:postgresql:///a?user=u&socketFactory=x", "socketFactory"),
+        ("postgres://u@db?schema=a&currentSchema=", "empty schema"),
     ] {
-        let options = accepted(case, false);
-        assert_eq!(destination(&options), released, "{case}");
-        assert!(options.warnings.concat().contains(cause), "{case}: {:?}", options.warnings);
-        assert!(rejected(case, true).contains(cause), "{case}");
+        assert!(rejected(case).contains(cause), "{case}");
     }
 }
 
 #[test]
-fn schemas_and_passwords_have_the_spelling_of_0_2_first() {
+fn a_password_is_decoded_as_its_driver_does() {
     for (case, expected) in [
-        ("postgres://u:a+b%2F@c@db?schema=App", "a+b/@c App"),
-        ("postgres://u:a/b@db?search_path=a,public", "a/b a"),
-        ("postgres://u:1?a=b@db?currentSchema=App", "1?a=b app"),
-        ("jdbc:postgresql://db/?user=u&password=a+b&currentSchema=App", "a+b|a b App|app"),
-        ("user=u password=a://b search_path='\"A,\"\"b\",c'", "a://b A,\"b"),
-        ("PGPASSWORD=p | postgres://u@db?currentSchema=$user", "p $user|u"),
-        ("postgres://u:p@db?currentSchema=$user,public", "p $user|u|public"),
+        ("postgres://u:a+b%2F@c@db", "a+b/@c"),
+        ("postgres://u:a/b@db", "a/b"),
+        ("postgres://u:1?a=b@db", "1?a=b"),
+        ("postgres://u@db?password=a+b", "a+b"),
+        ("jdbc:postgresql://db/?user=u&password=a+b%2B", "a b+"),
+        ("user=u password=a://b", "a://b"),
+        ("PGPASSWORD=p | postgres://u@db", "p"),
     ] {
-        let options = accepted(case, true);
-        let passwords: Vec<_> = options.passwords.iter().map(|text| text.as_str()).collect();
-        assert_eq!(format!("{} {}", passwords.join("|"), options.schemas.join("|")), expected);
+        assert_eq!(*accepted(case).password.unwrap(), expected, "{case}");
     }
 }
 
 #[test]
-fn a_protection_is_obeyed_or_named_in_a_warning() {
+fn the_literal_spelling_of_a_schema_is_kept_if_the_driver_reads_another_name() {
+    for (case, literal, schemas) in [
+        ("postgres://u@db", None, ""),
+        ("postgres://u@db?currentSchema=a&schema=", None, ""),
+        ("postgres://u@db?schema=App", None, "App"),
+        ("postgres://u@db?currentSchema=App&schema=b", None, "b"),
+        ("postgres://u@db?search_path=a,public", None, "a"),
+        ("user=u search_path='\"A,\"\"b\",c'", None, "A,\"b"),
+        ("jdbc:postgresql://db/?user=u&currentSchema=App,public", Some("App"), "app"),
+        ("jdbc:postgresql://db/?user=u&schema=a+b", Some("a+b"), "a b"),
+        ("postgres://u@db?currentSchema=$user,public", Some("$user"), "u|public"),
+    ] {
+        let options = accepted(case);
+        assert_eq!(options.literal_schema.as_deref(), literal, "{case}");
+        assert_eq!(options.schemas.join("|"), schemas, "{case}");
+    }
+}
+
+#[test]
+fn a_protection_is_obeyed() {
     const FULL: &str = "Require IssuerAndName";
-    for (case, expected, ignored) in [
-        ("postgres://u@db", "Prefer Nothing", ""),
-        ("postgres://u@db?sslmode=disable", "Disable Nothing", ""),
-        ("postgres://u@db?sslrootcert=ca.pem", "Require Issuer", ""),
-        ("PGSSLCERT=missing.crt | postgres://u@db", "Prefer Nothing", ""),
-        ("postgres://u@db?sslcert=ca.pem", "Require Issuer", ""),
-        ("postgres://u@db?sslrootcert=system", FULL, ""),
-        ("postgres://u@db?sslmode=verify-ca", FULL, ""),
-        ("postgres://u@db?sslmode=disable&ssl=true", FULL, ""),
-        ("jdbc:postgresql://db/?user=u&sslmode=require&ssl=true", "Require Nothing", ""),
-        ("PGSSLMODE=verify-full | postgres://db", FULL, ""),
-        ("PGSSLMODE=verify-full | postgres://u@db", FULL, "PGSSLMODE"),
-        ("HOME=/user | postgres://u@db?sslmode=require", "Require Issuer", "root.crt"),
-        ("postgres://u@db?sslaccept=strict", FULL, "sslaccept"),
-        ("postgres://u@db?requiressl=1", "Require Nothing", "requiressl"),
-        ("postgres://u@db?sslmode=verify-full&ssl=false", FULL, "sslmode"),
-        ("jdbc:postgresql://db/?user=u&ssl", FULL, "ssl"),
+    for (case, expected) in [
+        ("postgres://u@db", "Prefer Nothing"),
+        ("postgres://u@db?sslmode=disable", "Disable Nothing"),
+        ("postgres://u@db?sslrootcert=ca.pem", "Require Issuer"),
+        ("PGSSLCERT=missing.crt | postgres://u@db", "Prefer Nothing"),
+        ("postgres://u@db?sslcert=ca.pem", "Require Issuer"),
+        ("postgres://u@db?sslrootcert=system", FULL),
+        ("postgres://u@db?sslmode=verify-ca", FULL),
+        ("postgres://u@db?sslmode=disable&ssl=true", FULL),
+        ("jdbc:postgresql://db/?user=u&sslmode=require&ssl=true", "Require Nothing"),
+        ("PGSSLMODE=verify-full | postgres://db", FULL),
+        ("PGSSLMODE=verify-full | postgres://u@db", FULL),
+        ("HOME=/user | postgres://u@db?sslmode=require", "Require Issuer"),
+        ("postgres://u@db?sslaccept=strict", FULL),
+        ("postgres://u@db?requiressl=1", "Require Nothing"),
+        ("postgres://u@db?sslmode=verify-full&ssl=false", FULL),
+        ("jdbc:postgresql://db/?user=u&ssl", FULL),
     ] {
-        let summary = |Options { protection, .. }: &Options| {
-            format!("{:?} {:?}", protection.encryption, protection.tls.verification)
-        };
-        assert_eq!(summary(&accepted(case, true)), expected, "{case}");
-        let lenient = accepted(case, false);
-        assert_eq!(summary(&lenient) == expected, ignored.is_empty(), "{case}");
-        assert_eq!(lenient.warnings.is_empty(), ignored.is_empty(), "{case}");
-        assert!(lenient.warnings.concat().contains(ignored), "{case}");
+        let Protection { encryption, tls, .. } = accepted(case).protection;
+        assert_eq!(format!("{encryption:?} {:?}", tls.verification), expected, "{case}");
     }
 }
 
 #[test]
-fn an_unsupported_protection_is_rejected_or_named_in_a_warning() {
+fn an_unsupported_protection_is_rejected() {
     let names = "gssencmode gssEncMode requirepeer sslcertmode sslcrldir sslidentity sslfactory \
         sslhostnameverifier sslMode require_auth ssl_min_protocol_version";
     for name in names.split(' ') {
         let url = format!("postgres://u@db?{name}=require");
-        assert!(rejected(&url, true).starts_with(name));
-        assert!(accepted(&url, false).warnings.concat().starts_with(name));
+        assert!(rejected(&url).starts_with(name));
     }
 }
 
@@ -161,25 +164,16 @@ fn errors_never_have_a_part_of_the_password() {
         "host=db password='hunter",
         "host=db;password=hunter",
     ] {
-        let error = rejected(url, false);
+        let error = rejected(url);
         assert!(!error.contains("hunter") && !error.contains("123"), "{error}");
     }
 }
 
-proptest! {
+proptest::proptest! {
     #[test]
-    fn no_url_of_0_2_gets_another_destination(
-        url in "(jdbc:)?postgresql(\\+x)?://(u@)?[ab1é:,/@+]{0,6}\\?((host|port|user|dbname|schema)=[ab1é:,/@+]{0,3}&){0,4}",
+    fn no_malformed_url_panics_or_shows_its_password(
+        url in "(jdbc:)?postgresql(\\+x)?://u:hunter@?[ab1é:,/@+]{0,6}\\?((host|port|user|dbname|schema)=[ab1é:,/@+]{0,3}&){0,4}",
     ) {
-        let (lenient, strict) = (parse(&url, false), parse(&url, true));
-        if let Some(old) = released::parse(&url).and_then(|read| Options::of(&read).ok()) {
-            for mut new in strict.into_iter().chain([lenient.unwrap()]) {
-                if url.matches("host=").count() > 1 {
-                    new.destination.hosts.truncate(old.destination.hosts.len());
-                }
-                prop_assert_eq!(destination(&new), destination(&old));
-                prop_assert_eq!(new.schemas.first(), old.schemas.first());
-            }
-        }
+        proptest::prop_assert!(!parse(&url).is_err_and(|error| error.contains("hunter")));
     }
 }
