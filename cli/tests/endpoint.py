@@ -23,18 +23,22 @@ def member(name: str, status: str = "alive", **more: object) -> Json:
     return {**fields, "age_millis": 360_000, "ping_millis": 0.3, "tags": {}, **more}
 
 
-def cluster(*members: Json, leader: Json | None = None, **more: Any) -> Json:  # noqa: ANN401
+def health(state: str, title: str, detail: str = "", leader: str | None = None) -> Json:
+    """Return the judgement in `GET /members`, with one headline."""
+    headline = {"check": "members", "state": state, "title": title, "detail": detail}
+    return {"state": state, "leader": leader, "headlines": [headline]}
+
+
+def cluster(*members: Json, **more: Any) -> Json:  # noqa: ANN401
     """Return the answers of the first member by their paths."""
-    quorum = {"state": "fallback", "basis": "none", "seen": [], "missing": [], "needed": 0}
-    quorum.update(more.pop("quorum", {}))
     table = {"local": members[0]["name"], "members": members, "links": {}, "stuck_groups": {}}
-    table["problems"] = []
+    table |= {"problems": [], "health": health("ok", "All is well"), "is_health_pending": False}
     why = {"since_millis": 12_000, "own_hint": "silent", "witness_hints": ["gone"]}
     return {
         "/members": {**table, **more},
-        "/leader": {"leader": leader},
-        "/quorum": quorum,
-        **{f"/members/{each['name']}": {**each, "why": why} for each in members},
+        **{
+            f"/members/{each['name']}": {**each, "why": why, "stuck_groups": []} for each in members
+        },
     }
 
 

@@ -22,10 +22,18 @@ signal.signal(signal.SIGINT, signal.default_int_handler)
 
 
 def environment(**more: str) -> dict[str, str]:
-    """Return the environment without configuration of the machine."""
+    """Return the environment without configuration of the machine.
+
+    The tests can run in a container, where a node on loopback leads only if `arbiter` is set.
+    """
     own = ("NO_COLOR", "COLUMNS", "LINES")
     kept = {name: text for name, text in clean_environment().items() if name not in own}
-    return {**kept, "SEAFOAM_MULTICAST_ENABLED": "false", **more}
+    return {**kept, "SEAFOAM_MULTICAST_ENABLED": "false", "SEAFOAM_ARBITER": "none", **more}
+
+
+def without_arbiter(env: Mapping[str, str]) -> dict[str, str]:
+    """Return an environment in which the variable of `arbiter` is not set."""
+    return {name: text for name, text in env.items() if name != "SEAFOAM_ARBITER"}
 
 
 def run(*words: str, stdin: str = "", env: Mapping[str, str] | None = None) -> tuple[int, str, str]:

@@ -25,15 +25,14 @@ IPV6 = "ip address add fd00:1::2/64 dev front nodad;"
 @pytest.mark.parametrize(
     ("network", "store", "option", "advertised"),
     [
-        (IPV4 + ROUTE, "10.2.0.9", "--defaults=0.3", "10.2.0.2"),
-        (IPV4 + ROUTE, "10.2.0.9", "--defaults=0.2", "10.1.0.2"),
-        (IPV4 + ROUTE, "127.0.0.1", "--defaults=0.3", "10.1.0.2"),
-        (IPV4, "10.1.0.9", "--defaults=0.2", "10.1.0.2"),
-        (IPV4 + ROUTE + IPV6, "[fd00:1::9]", "--defaults=0.3", "10.1.0.2"),
-        (IPV6, "[fd00:1::9]", "--defaults=0.2", "[fd00:1::2]"),
-        (IPV6, "127.0.0.1", "--defaults=0.2", "[fd00:1::2]"),
+        (IPV4 + ROUTE, "10.2.0.9", "", "10.2.0.2"),
+        (IPV4 + ROUTE, "127.0.0.1", "", "10.1.0.2"),
+        (IPV4, "10.1.0.9", "", "10.1.0.2"),
+        (IPV4 + ROUTE + IPV6, "[fd00:1::9]", "", "10.1.0.2"),
+        (IPV6, "[fd00:1::9]", "", "[fd00:1::2]"),
+        (IPV6, "127.0.0.1", "", "[fd00:1::2]"),
         (IPV6, "[fd00:1::9]", "--listen-ip=0.0.0.0", "127.0.0.1"),
-        ("", "[::1]", "--defaults=0.3", "127.0.0.1"),
+        ("", "[::1]", "", "127.0.0.1"),
     ],
 )
 def test_the_address_follows_the_route_to_the_store(

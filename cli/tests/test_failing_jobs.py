@@ -83,7 +83,6 @@ class Shop:
 @contextlib.contextmanager
 def open_shop(directory: Path, *options: str, **variables: str) -> Iterator[Shop]:
     port, admin = free_port(), f"127.0.0.1:{free_port()}"
-    variables.setdefault("SEAFOAM_DEFAULTS", "0.6")
     variables |= {
         "SEAFOAM_CLUSTER_NAME": f"shop-{uuid.uuid4()}",
         "SEAFOAM_LIGHTHOUSES": f"agent=127.0.0.1:{port}",
@@ -128,24 +127,11 @@ def test_a_job_that_fails_in_every_replica_is_a_problem_until_it_succeeds(shop):
     shop.await_status("ok")
 
 
-def test_a_failing_job_changes_no_exit_code_with_older_defaults(tmp_path):
-    with open_shop(tmp_path, SEAFOAM_DEFAULTS="0.5") as shop:
-        shop.start("south", "work", "backup")
-        shop.start("north", "fail", "mailer")
-        until("failures", lambda: (tmp_path / "north").read_text().count("OSError: no") >= 3)
-        # Between two attempts, the job can be moving, for which `work` exits with 1.
-        work = until("a worker", lambda: (it := shop.ask("work"))[0] == 0 and it)
-        results = [work, shop.ask("status"), shop.ask("doctor", "--time=0.1")]
-        assert [code for code, _ in results] == [0, 0, 0], results
-        assert json.loads(shop.get("/members"))["problems"] == []
-        assert all("The job mailer keeps failing" in output for _, output in results)
-
-
 @pytest.mark.skipif(sys.platform == "win32", reason="needs SIGSTOP")
 @pytest.mark.parametrize("path", ["/members", "/metrics", "/status?cached=true"])
 def test_a_request_does_not_wait_for_a_paused_member_with_failures(tmp_path, path):
     def is_quick():
-        shop.await_status("ok")
+        shop.await_status("problem: The job mailer keeps failing on north")
         time.sleep(0.6)  # after which the node asks again
         north.send_signal(signal.SIGSTOP)
         try:
@@ -155,7 +141,7 @@ def test_a_request_does_not_wait_for_a_paused_member_with_failures(tmp_path, pat
         finally:
             north.send_signal(signal.SIGCONT)
 
-    with open_shop(tmp_path, SEAFOAM_DEFAULTS="0.5") as shop:
+    with open_shop(tmp_path) as shop:
         north = shop.start("north", "fail", "mailer")
         until("a failure", lambda: "OSError" in (tmp_path / "north").read_text())
         assert any(is_quick() for _ in range(3))
@@ -217,7 +203,7 @@ def test_a_job_that_is_granted_to_a_blocked_application_is_a_problem(shop):
 
 def test_only_a_client_with_a_key_reads_the_error_of_the_leader(tmp_path):
     key = new_key()
-    with open_shop(tmp_path, "--admin-requires-key=true", SEAFOAM_KEYS=key) as shop:
+    with open_shop(tmp_path, SEAFOAM_KEYS=key) as shop:
         shop.start("north", "fail")
         shop.await_status("problem: The function of the leader keeps failing on north")
         for path in ("/status", "/members", "/work", "/metrics"):

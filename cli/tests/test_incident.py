@@ -9,7 +9,7 @@ import uuid
 from pathlib import Path
 
 from fleet import Agents
-from program import environment, errors_of, run, running
+from program import environment, errors_of, run, running, without_arbiter
 
 from harness import free_port, until
 
@@ -81,7 +81,7 @@ def test_the_doctor_tests_the_running_node_from_its_own_port(made: Agents) -> No
 
 
 def test_the_doctor_does_not_judge_defaults_that_no_node_uses(made: Agents) -> None:
-    env = made.environment("none")
+    env = without_arbiter(made.environment("none"))
     del env["SEAFOAM_MULTICAST_ENABLED"]
     [problem] = problems(run("doctor", "--json", env=env)[1])
     assert problem.startswith("problem subject: nothing was tested")
@@ -120,11 +120,11 @@ def test_nodes_start_beside_the_one_that_the_variable_names(made: Agents, tmp_pa
 def test_status_names_a_seed_that_has_never_responded(made: Agents, tmp_path: Path) -> None:
     hosts = tmp_path / "hosts"
     seed = f"file:{hosts}"
-    for name, defaults, code, state in (("north", "0.5", 0, "ok"), ("south", "0.6", 1, "warning")):
-        made.start(name, f"--initial-hosts={seed}", SEAFOAM_DEFAULTS=defaults)
+    for name in ("north", "south"):
+        made.start(name, f"--initial-hosts={seed}")
         made.await_output(f"The seed {seed} has never responded", "status", node=name)
-        result = made.ask("status", node=name)
-        assert (result[0], result[1].partition(":")[0]) == (code, state)
+        code, status, _ = made.ask("status", node=name)
+        assert (code, status.partition(":")[0]) == (1, "warning")
         address = made.addresses.pop(name)
     hosts.write_text(address)
     until("it responds", lambda: made.ask("status")[1].startswith("ok: All 2 members are healthy"))

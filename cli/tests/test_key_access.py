@@ -1,4 +1,4 @@
-"""`admin_requires_key` and `--hide-keys`: what a process without the key can do."""
+"""`admin_requires_key` and `--pass-keys`: what a process without the key can do."""
 
 from __future__ import annotations
 
@@ -71,7 +71,7 @@ def agent(log: Path, *options: str, port: int = 0, **variables: str) -> Iterator
 @pytest.fixture
 def guarded(tmp_path: Path) -> Iterator[Agent]:
     keys = f"--keys-file={key_file(tmp_path / 'keys', new_key())}"
-    with agent(tmp_path / "log", keys, "--admin-requires-key=true") as started:
+    with agent(tmp_path / "log", keys) as started:
         yield started
 
 
@@ -105,7 +105,7 @@ def test_the_command_finds_the_key_without_an_option(guarded: Agent) -> None:
 
 def test_a_key_from_the_environment_must_be_given_to_the_command(tmp_path: Path) -> None:
     key = new_key()
-    with agent(tmp_path / "log", SEAFOAM_KEYS=key, SEAFOAM_ADMIN_REQUIRES_KEY="true") as node:
+    with agent(tmp_path / "log", SEAFOAM_KEYS=key) as node:
         assert "neither SEAFOAM_KEYS nor SEAFOAM_KEYS_FILE" in node.ask("tags", "a=b")[2]
         code, _, errors = node.ask("tags", "a=b", SEAFOAM_KEYS=f"{new_key()},{key}")
         assert code == 0, errors
@@ -144,7 +144,7 @@ def test_a_user_who_cannot_read_the_key_sees_members_but_changes_nothing(guarded
 
 def test_a_token_ends_with_its_key_and_with_its_process(tmp_path: Path) -> None:
     old, new = new_key(), new_key()
-    variables = {"SEAFOAM_KEYS": f"{new},{old}", "SEAFOAM_ADMIN_REQUIRES_KEY": "true"}
+    variables = {"SEAFOAM_KEYS": f"{new},{old}"}
     with agent(tmp_path / "first", port=0, **variables) as node:
         tokens = [node.token(SEAFOAM_KEYS=key) for key in (old, new)]
         assert [node.status("GET", "/events", token) for token in tokens] == [200, 200]
@@ -177,11 +177,11 @@ def test_a_process_on_another_port_gets_no_token_by_repeating_the_challenge(
     assert received == [None]
 
 
-def test_the_endpoint_is_open_by_default_and_the_log_says_so(tmp_path: Path) -> None:
-    with agent(tmp_path / "log", SEAFOAM_KEYS=new_key()) as node:
+def test_the_endpoint_can_be_opened(tmp_path: Path) -> None:
+    with agent(tmp_path / "log", "--admin-requires-key=false", SEAFOAM_KEYS=new_key()) as node:
         assert node.status("GET", "/events") == 200
         assert node.ask("keys", "token")[0] == 1
-    assert "admin_requires_key" in (tmp_path / "log").read_text()
+        assert "every user of the node's machine" in " ".join(node.ask("doctor")[1].split())
 
 
 def test_the_setting_needs_a_key() -> None:
@@ -190,12 +190,12 @@ def test_the_setting_needs_a_key() -> None:
 
 
 @pytest.mark.parametrize("words", [("lead",), ("once", "tonight")], ids=lambda words: words[0])
-@pytest.mark.parametrize("hides", [False, True])
-def test_an_option_keeps_the_key_from_the_command(
-    tmp_path: Path, words: tuple[str, ...], hides: bool
+@pytest.mark.parametrize("option", [[], ["--hide-keys"], ["--pass-keys"]], ids="".join)
+def test_the_command_gets_the_key_only_on_request(
+    tmp_path: Path, words: tuple[str, ...], option: list[str]
 ) -> None:
     key = new_key()
     env = environment(SEAFOAM_KEYS=key, SEAFOAM_CLUSTER_NAME=f"hidden-{os.getpid()}", OTHER="kept")
-    options = ("--listen-port=0", f"--state-dir={tmp_path / 'state'}", *["--hide-keys"][:hides])
+    options = ("--listen-port=0", f"--state-dir={tmp_path / 'state'}", *option)
     code, shown, errors = run(*words, *options, "--", "env", env=env)
-    assert (code, "OTHER=kept" in shown, key in shown) == (0, True, not hides), errors
+    assert (code, "OTHER=kept" in shown, key in shown) == (0, True, "--pass-keys" in option), errors

@@ -116,7 +116,7 @@ def test_replicas_survive_a_deleted_lease_a_new_token_and_a_restart(
 def node(url: str, cluster_name: str) -> Cluster:
     """Start a node in this process."""
     return Cluster.start(
-        arbiter=url, cluster_name=cluster_name, listen_ip="127.0.0.1", listen_port=0, defaults="0.3"
+        arbiter=url, cluster_name=cluster_name, listen_ip="127.0.0.1", listen_port=0
     )
 
 
@@ -158,14 +158,8 @@ def test_the_metadata_of_others_survives(kubernetes: Kubernetes) -> None:
 
 
 def test_new_processes_share_the_write_budget(kubernetes: Kubernetes) -> None:
-    def claim(defaults: str) -> str:
-        return once(
-            kubernetes.url(),
-            "5",
-            SEAFOAM_CLUSTER_NAME="budget",
-            SEAFOAM_DEFAULTS=defaults,
-            SEAFOAM_LOG_LEVEL="warn",
-        )
+    def claim() -> str:
+        return once(kubernetes.url(), "5", SEAFOAM_CLUSTER_NAME="budget", SEAFOAM_LOG_LEVEL="warn")
 
     def replace_rows() -> None:
         """Replace the claim by 2,000 others, and keep the other fields of its record."""
@@ -181,15 +175,12 @@ def test_new_processes_share_the_write_budget(kubernetes: Kubernetes) -> None:
 
     # A claim in such a record takes the budget of 43 s, and 60 s are saved up.
     for _ in range(3):
-        assert re.fullmatch(r"ran(\n.*the claim table is .* full.*)?", claim("0.3"))
+        assert re.fullmatch(r"ran(\n.*the claim table is .* full.*)?", claim())
         replace_rows()
     with node(kubernetes.url(), "budget") as cluster:
         with pytest.raises(seafoam.SeafoamError, match="etcd") as caught:
             cluster.claim("job", timeout=2)
         assert str(caught.value.code) == "busy"
-    unlimited = claim("0.2")
-    assert unlimited.startswith("ran")
-    assert 'with defaults = "0.3"' in unlimited
 
 
 @pytest.mark.parametrize("retry_after", ["3", "Thu, 01 Jan 2026 00:00:03 GMT"])
@@ -252,7 +243,6 @@ def test_an_untrusted_certificate_is_reported_while_the_connection_works(
         "north",
         SEAFOAM_ARBITER=url,
         SEAFOAM_CLUSTER_NAME="roots",
-        SEAFOAM_DEFAULTS="0.6",
         SEAFOAM_LISTEN_IP="127.0.0.1",
     )
     made.await_output("north leads", "status")
@@ -291,12 +281,10 @@ def test_claims_are_decided_by_a_server_that_throttles(kubernetes: Kubernetes) -
         kubernetes.kubectl("delete", "--filename=-", stdin=THROTTLE)
 
 
-def test_with_the_new_defaults_doctor_tests_the_rights_and_changes_nothing(
-    kubernetes: Kubernetes,
-) -> None:
+def test_doctor_tests_the_rights_and_changes_nothing(kubernetes: Kubernetes) -> None:
     def doctor(url: str) -> str:
         own = {"SEAFOAM_CLUSTER_NAME": "examined", "SEAFOAM_LISTEN_IP": "127.0.0.1"}
-        env = environment(SEAFOAM_ARBITER=url, SEAFOAM_DEFAULTS="0.3", **own)
+        env = environment(SEAFOAM_ARBITER=url, **own)
         return " ".join(run("doctor", "--time=0.1", env=env)[1].split())
 
     assert "grants all that a node needs" in doctor(kubernetes.url())

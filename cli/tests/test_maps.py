@@ -85,7 +85,7 @@ def test_a_process_that_starts_during_a_pause_does_not_create_the_map_again() ->
         assert holder.read_line() == "1"
         holder.send_signal(signal.SIGSTOP)
         os.waitpid(holder.pid, os.WUNTRACED)  # until then, its other threads can respond
-        with blocking.Cluster(cluster_name=name) as cluster:
+        with blocking.Cluster(cluster_name=name, arbiter="none") as cluster:
             shop = cluster.map("shop")
             with pytest.raises(SeafoamError, match="lock of this machine"):
                 shop.ready(8)

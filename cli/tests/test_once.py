@@ -12,9 +12,9 @@ from pathlib import Path
 
 import pytest
 from nights import NAMES, Hosts, ends, no_agent
-from program import environment, run, running
+from program import environment, run, running, without_arbiter
 
-from harness import free_port, until
+from harness import until
 
 
 @pytest.fixture
@@ -30,6 +30,8 @@ def home(folder: Path) -> dict[str, str]:
 
 
 def test_late_hosts_learn_that_two_jobs_have_run(hosts: Hosts) -> None:
+    # A voter with an empty directory decides nothing while an absent one may store claims.
+    assert ends([hosts.start(host, "first") for host in NAMES]) == [(0, "")] * 3
     jobs = ("report", "backup")
     started = [hosts.start(host, job) for host in NAMES[:2] for job in jobs]
     until("both jobs have run", lambda: all(hosts.runs(job) for job in jobs))
@@ -39,7 +41,7 @@ def test_late_hosts_learn_that_two_jobs_have_run(hosts: Hosts) -> None:
     assert ends([hosts.start("c", "report", "--linger=0")]) == [(0, "")]
     [(code, errors)] = ends([hosts.start("c", "cleanup", "--timeout=0.2")])
     assert (code, "a was not found" in errors, "did not run" in errors) == (124, True, True), errors
-    assert [hosts.runs(job) for job in (*jobs, "cleanup")] == [1, 1, 0]
+    assert [hosts.runs(job) for job in ("first", *jobs, "cleanup")] == [1, 1, 1, 0]
 
 
 @pytest.mark.slow
@@ -95,6 +97,7 @@ class Unconfigured:
 
 
 RAN, SKIPPED = (0, "ran\n"), (0, "")
+BEYOND_LOOPBACK = ("--listen-ip=0.0.0.0", "--insecure=true", "--multicast-enabled=false")
 
 
 def test_other_nodes_on_the_machine_do_not_decide_for_a_user(tmp_path: Path) -> None:
@@ -109,13 +112,19 @@ def test_other_nodes_on_the_machine_do_not_decide_for_a_user(tmp_path: Path) -> 
 def test_a_node_beyond_loopback_also_decides_and_is_then_required(tmp_path: Path) -> None:
     one, other = Unconfigured(tmp_path, "one"), Unconfigured(tmp_path, "other")
     assert one.once("before") == RAN
-    beyond = ("--listen-ip=0.0.0.0", "--insecure=true", "--multicast-enabled=false")
-    with one.agent("--cluster-name=shop", *beyond):
+    with one.agent("--cluster-name=shop", *BEYOND_LOOPBACK):
         assert [one.once("before"), one.once("meanwhile")] == [SKIPPED, RAN]
         assert other.once("meanwhile") == SKIPPED
     assert one.once("after") == (125, "")
     with one.agent():
         assert one.once("after") == (125, "")
+
+
+def test_a_container_runs_the_command_that_a_node_beyond_loopback_grants(tmp_path: Path) -> None:
+    user = Unconfigured(tmp_path, "user")
+    user.env = without_arbiter(user.env) | {"container": "podman"}
+    with user.agent("--cluster-name=shop", *BEYOND_LOOPBACK):
+        assert [user.once("nightly"), user.once("nightly")] == [RAN, SKIPPED]
 
 
 def test_signals_reach_the_command(tmp_path: Path) -> None:
@@ -136,20 +145,6 @@ def test_a_running_node_decides_if_it_is_named(tmp_path: Path) -> None:
         until("the endpoint is open", socket.exists)
         assert [run(*once, env=env) for _ in range(2)] == [(0, "ran\n", ""), (0, "", "")]
     assert run(*once, env=env)[:2] == (125, "")
-
-
-@pytest.mark.parametrize(("defaults", "expected"), [("0.5", (125, "")), ("0.6", (0, "ran\n"))])
-def test_the_defaults_decide_whether_an_absent_endpoint_is_an_error(tmp_path, defaults, expected):
-    port, socket = free_port(), tmp_path / "socket"
-    env = home(tmp_path) | {
-        "SEAFOAM_DEFAULTS": defaults,
-        "SEAFOAM_LIGHTHOUSES": f"voter=127.0.0.1:{port}",
-    }
-    agent = ("agent", "--name=voter", f"--listen-port={port}", f"--admin-address=unix:{socket}")
-    with running(*agent, f"--state-dir={tmp_path / 'voter'}", log=tmp_path / "log", env=env):
-        until("the endpoint is open", socket.exists)
-        absent = {"SEAFOAM_ADMIN_ADDRESS": f"127.0.0.1:{free_port()}"}
-        assert run("once", "nightly", "--", "echo", "ran", env=env | absent)[:2] == expected
 
 
 def test_hosts_without_voters_do_not_decide_alone(tmp_path: Path) -> None:

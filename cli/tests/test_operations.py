@@ -189,7 +189,7 @@ def test_a_rollout_waits_for_a_voter_that_misses_the_quorum(voters: Voters) -> N
 
 def test_once_asks_the_voters_if_no_node_has_the_endpoint_of_the_variable(voters: Voters) -> None:
     voters.start("a", "a")
-    config = voters.configure("b", "a", defaults="0.6")
+    config = voters.configure("b", "a")
     once = ("once", "job", f"--config={config}", "--", "echo", "ran")
     results = [voters.agents.ask(*once, node="absent") for _ in range(2)]
     assert results == [(0, "ran\n", ""), (0, "", "")]

@@ -13,20 +13,22 @@ import struct
 import termios
 from collections.abc import Callable
 
-from endpoint import Json, cluster, member, serving
+from endpoint import Json, cluster, health, member, serving
 from program import PROGRAM, environment, run
 
 from harness import LONG_S, Process, until
 
-ABOUT = {"program": "shop 2.1", "host": "rack7", "pid": 4711, "version": "0.2.0", "language": "go"}
+ABOUT = {"program": "shop 2.1", "host": "rack7", "pid": 4711, "version": "0.6.0", "language": "go"}
 
 
 def large() -> Json:
     """Return 150 members, of which the last ones by name are in trouble."""
     statuses = ["alive"] * 144 + ["dead"] * 5 + ["suspected"]
     tags = {"role": "api", "zone": "north-1"}
+    dead = "n144, n145, n146, n147 and n148 do not respond, and their work has moved."
     return cluster(
-        *(member(f"n{at:03}", it, about=ABOUT, tags=tags) for at, it in enumerate(statuses))
+        *(member(f"n{at:03}", it, about=ABOUT, tags=tags) for at, it in enumerate(statuses)),
+        health=health("problem", "5 of 150 members are dead", dead),
     )
 
 
@@ -47,64 +49,9 @@ def on_terminal(words: list[str], env: dict[str, str], is_done: Callable[[str], 
     return output.decode(errors="replace")
 
 
-def test_status_applies_the_rules_of_the_endpoint_to_older_nodes() -> None:
-    a, b = member("a"), member("b")
-    voters = {"state": "valid", "basis": "listed", "seen": ["a", "b"], "needed": 2}
-    lost = [member(name, "dead", datacenter=1) for name in "xy"]
-    slow = {"state": "warning", "title": "Slow", "detail": "Cause.", "fix": None}
-    blocking = {
-        **slow,
-        "state": "problem",
-        "title": "Blocked",
-        "fix": "Fix.",
-        "blocks_election": True,
-    }
-    arbiter = {"basis": "listed", "missing": ["(arbiter)"], "needed": 1}
-    clusters = {
-        "ok: a is alone": cluster(a),
-        "ok: All 2 members are healthy": cluster(
-            a, b, member("c", "left"), leader=a, quorum=voters
-        ),
-        "ok: b is alone": cluster(b, quorum={**voters, "basis": "learned"}),
-        "problem: Nobody leads": cluster(a, b, quorum=voters),
-        "problem: c is dead; 1 voter missing": cluster(
-            a, b, member("c", "dead"), leader=a, quorum={**voters, "missing": ["c"]}
-        ),
-        "problem: The quorum is lost": cluster(
-            a, quorum={**voters, "state": "invalid", "seen": ["a"], "missing": ["b", "c"]}
-        ),
-        "warning: Waiting for a quorum": cluster(a, quorum={**voters, "state": "forming"}),
-        "warning: The quorum is being restored": cluster(a, quorum={**voters, "state": "invalid"}),
-        "problem: No member leads by the arbiter": cluster(
-            a, quorum={**arbiter, "state": "invalid"}
-        ),
-        "problem: Blocked; Slow": cluster(a, b, quorum=voters, problems=[slow, blocking]),
-        "problem: Nobody leads; Slow": cluster(a, b, quorum=voters, problems=[slow]),
-        "problem: Datacenter 1 is lost; w is dead": cluster(
-            a, *lost, member("z", "left", datacenter=1), member("w", "dead", datacenter=2)
-        ),
-        "problem: 2 of 4 members are dead; z does not answer": cluster(
-            a, *lost, member("z", "suspected", datacenter=1)
-        ),
-        "warning: b, c and 2 others do not answer": cluster(
-            a, *(member(name, "suspected") for name in "bcde")
-        ),
-        "warning: b does not read from a group; 1 one-way link": cluster(
-            a, b, stuck_groups={"b": ["chat"]}, links={"b": "inbound"}
-        ),
-    }
-    for expected, answers in clusters.items():
-        with serving(answers) as env:
-            code, out, _ = run("status", "--json", env=env)
-        health = json.loads(out)
-        titles = "; ".join(headline["title"] for headline in health["headlines"])
-        assert (code == 0, f"{health['state']}: {titles}") == (expected.startswith("ok"), expected)
-
-
 def test_status_shows_the_judgement_of_a_newer_node() -> None:
-    headline = {"check": "new", "state": "grave", "title": "Unheard of", "detail": "Cause."}
-    health = {"state": "grave", "leader": "a", "headlines": [headline]}
-    with serving(cluster(member("a"), health=health)) as env:
+    judgement = health("grave", "Unheard of", "Cause.", leader="a")
+    with serving(cluster(member("a"), health=judgement)) as env:
         assert run("status", env=env)[:2] == (1, "problem: Unheard of (Cause); a leads\n")
 
 
@@ -127,7 +74,7 @@ def test_a_pipe_gets_all_members_in_the_stable_table() -> None:
         everything = run("members", "--all", env=env)[1].splitlines()
     assert heading.split() == ["NAME", "STATUS", "ADDRESS", "PING", "HEARD", "TAGS"]
     assert [row.split()[0] for row in rows] == [f"n{at:03}" for at in range(150)]
-    assert (len(everything), "0.2.0 go  role=api,zone=north-1" in everything[-1]) == (152, True)
+    assert (len(everything), "0.6.0 go  role=api,zone=north-1" in everything[-1]) == (152, True)
 
 
 def test_watch_fits_the_terminal_and_updates_its_durations() -> None:

@@ -103,7 +103,7 @@ def test_status_and_doctor_show_an_outage_and_its_end(postgres: Postgres, made: 
     until("it leads again", lambda: made.ask("status")[0] == 0)
     fresh = environment(**variables, SEAFOAM_LISTEN_PORT="0", SEAFOAM_NAME="new")
     trial = run("doctor", "--time=0.1", env=fresh)[1]
-    assert "has decided a claim" in trial
+    assert "grants all that a node needs" in trial
     assert "no member has suspected the trial member" in trial
     assert "The arbiter has failed" in made.log("north")
     assert "s3cret" not in made.log("north") + doctor + trial

@@ -14,6 +14,7 @@ from pathlib import Path
 
 import pytest
 from fleet import Agents
+from program import run
 from seafoam.blocking import Cluster
 from test_postgres_neighbours import leading, privileges, session
 
@@ -66,7 +67,7 @@ def postgres(server: Postgres) -> Postgres:
 
 
 def node(url: str, **more: object) -> Cluster:
-    return Cluster(arbiter=url, defaults="0.6", peers_enabled=False, **more)
+    return Cluster(arbiter=url, peers_enabled=False, **more)
 
 
 def logged(postgres: Postgres, text: str, server: str = "postgres") -> int:
@@ -155,14 +156,14 @@ def test_a_missing_password_is_paced_like_a_wrong_one(postgres: Postgres) -> Non
         until("the pause", is_paced)
 
 
-def test_with_older_defaults_the_login_owns_the_table_and_the_log_explains_records(
+def test_the_log_explains_why_a_new_cluster_uses_records(
     postgres: Postgres, caplog: pytest.LogCaptureFixture
 ) -> None:
-    url = postgres.url(user="shop_clone")
-    with Cluster(arbiter=url, defaults="0.5", peers_enabled=False) as cluster:
+    postgres.ask("SET ROLE shop;" + run("sql")[1])
+    with node(postgres.url()) as cluster:
         assert cluster.claim("invoices", timeout=40)
         until("the warning", lambda: "this cluster uses records" in caplog.text)
-    assert postgres.ask(OWNERS) == "shop_clone"
+    assert "seafoam_names does not exist" in caplog.text
 
 
 def test_a_locked_table_causes_no_error_about_prepared_statements(postgres: Postgres) -> None:
@@ -200,18 +201,15 @@ def test_a_rejected_password_is_retried_rarely_until_its_file_changes(
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize(
-    ("cause", "defaults"),
-    [("password authentication failed", "0.6"), ("invalid peer certificate", "0.5")],
-)
+@pytest.mark.parametrize("cause", ["password authentication failed", "invalid peer certificate"])
 def test_a_node_that_could_not_log_in_again_reports_it_and_keeps_leading(
-    postgres: Postgres, made: Agents, tmp_path: Path, cause: str, defaults: str
+    postgres: Postgres, made: Agents, tmp_path: Path, cause: str
 ) -> None:
     password, roots, directory = tmp_path / "password", tmp_path / "ca", postgres.servers.directory
     password.write_text(PASSWORD)
     shutil.copy(directory / "ca.crt", roots)
     url = postgres.url(f"sslmode=verify-full&sslrootcert={roots}")
-    settings = {"SEAFOAM_LEADER_LEASE_MILLIS": "10000", "SEAFOAM_DEFAULTS": defaults}
+    settings = {"SEAFOAM_LEADER_LEASE_MILLIS": "10000"}
     leading(made, url, SEAFOAM_ARBITER_PASSWORD_FILE=str(password), **settings)
     endpoint = made.environment("north")["SEAFOAM_ADMIN_ADDRESS"]
     assert "seafoam_arbiter_login_failing 0" in metrics(endpoint)
@@ -223,7 +221,7 @@ def test_a_node_that_could_not_log_in_again_reports_it_and_keeps_leading(
 
     until("the warning", lambda: cause in made.log("north"), 90)
     code, status, _ = made.ask("status")
-    assert (code, status.split(":")[0]) == ((1, "warning") if defaults == "0.6" else (0, "ok"))
+    assert (code, status.split(":")[0]) == (1, "warning")
     assert "This node cannot log in" in status
     assert cause in made.ask("status", "--json")[1]
     assert "north leads" in status

@@ -9,7 +9,6 @@ import time
 import uuid
 from collections.abc import Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
-from typing import Literal
 
 import pytest
 from fleet import Agents
@@ -25,7 +24,6 @@ pytestmark = [
 ]
 
 needs_pooler = pytest.mark.skipif(not find("pgbouncer"), reason="PgBouncer is not installed")
-NEW = {"SEAFOAM_DEFAULTS": "0.3"}
 SCHEMAS = "SELECT schemaname FROM pg_tables WHERE tablename = 'seafoam_records' ORDER BY 1"
 BACKENDS = "SELECT count(*) FROM pg_stat_activity WHERE application_name = 'seafoam'"
 
@@ -121,11 +119,10 @@ def use_locks(cluster: Cluster) -> None:
         list(pool.map(use, (str(uuid.uuid4()) for _ in range(30))))
 
 
-@pytest.mark.parametrize("defaults", ["0.2", "0.3"], ids=["records", "rows"])
-def test_a_busy_process_has_one_connection(
-    postgres: Postgres, defaults: Literal["0.2", "0.3"]
-) -> None:
-    with Cluster(arbiter=postgres.url(), peers_enabled=False, defaults=defaults) as cluster:
+@pytest.mark.parametrize("form", ["records", "rows"])
+def test_a_busy_process_has_one_connection(postgres: Postgres, form: str) -> None:
+    assert run("store", form, env=environment(SEAFOAM_ARBITER=postgres.url()))[0] == 0
+    with Cluster(arbiter=postgres.url(), peers_enabled=False) as cluster:
 
         def has_one() -> bool:
             use_locks(cluster)
@@ -141,7 +138,7 @@ def test_a_connection_outlasts_a_stall_at_the_limit(postgres: Postgres, is_poole
     if is_pooled and not find("pgbouncer"):
         pytest.skip("PgBouncer is not installed")
     url = postgres.pooler("default_pool_size = 1\n") if is_pooled else postgres.url()
-    with Cluster(arbiter=url, peers_enabled=False, defaults="0.3") as cluster:
+    with Cluster(arbiter=url, peers_enabled=False) as cluster:
         use_locks(cluster)
         until("it leads", cluster.is_leader)
         postgres.ask("ALTER DATABASE shop CONNECTION LIMIT 0")
@@ -164,7 +161,7 @@ def test_further_calls_and_processes_add_no_statement_statistics(postgres: Postg
     pooled, counts = postgres.pooler(), []
     entries = "SELECT count(*) FROM pg_stat_statements WHERE userid = 'shop'::regrole"
     for _ in range(6):
-        with Cluster(arbiter=pooled, peers_enabled=False, defaults="0.3") as cluster:
+        with Cluster(arbiter=pooled, peers_enabled=False) as cluster:
             use_locks(cluster)
         counts.append(postgres.ask(entries))
     # A rare statement can have its first use in any round.
@@ -216,16 +213,16 @@ def test_the_search_path_of_a_pooled_connection_never_selects_a_second_table(
         until("the pooler runs", lambda: succeeds(*leak))
         return pooled
 
-    fails_with("Add schema=NAME", leaking(), **NEW)
-    assert "Add schema=NAME" in once(leaking(), SEAFOAM_LOG_LEVEL="warn")
-    postgres.ask("DROP TABLE reports.seafoam_records")
+    fails_with("Add schema=NAME", leaking())
+    assert postgres.ask(SCHEMAS) == ""
     assert once(postgres.url(), "invoices") == "ran"
     assert once(leaking(), "invoices") == ""
     assert postgres.ask(SCHEMAS) == "public"
-    # Version 0.2.0 creates the table there, if the pooler always sets that path.
-    postgres.ask("ALTER TABLE seafoam_records SET SCHEMA reports")
+    # The table belongs there if the pooler always sets that path.
+    for table in ("seafoam_records", "seafoam_names"):
+        postgres.ask(f"ALTER TABLE {table} SET SCHEMA reports")
     assert once(leaking(), "invoices") == ""
-    fails_with('has records in the schema "reports"', postgres.url(), **NEW)
+    fails_with('has records in the schema "reports"', postgres.url())
     assert postgres.ask(SCHEMAS) == "reports"
 
 
@@ -244,23 +241,20 @@ def privileges(postgres: Postgres, role: str, table: str = "seafoam_records") ->
 
 def test_default_privileges_do_not_open_the_table(postgres: Postgres) -> None:
     postgres.ask("ALTER DEFAULT PRIVILEGES FOR ROLE shop GRANT ALL ON TABLES TO anon, worker")
-    assert once(postgres.url(), **NEW) == "ran"
-    assert (privileges(postgres, "anon"), privileges(postgres, "worker")) == ([], ["SELECT"])
-    postgres.ask("DROP TABLE seafoam_records")
-    log = once(postgres.url(), SEAFOAM_LOG_LEVEL="warn")
-    assert 'change the new table "public".seafoam_records: worker' in log
-    assert privileges(postgres, "anon") == []
-    assert once(postgres.url(user="worker")) == "ran"
+    assert once(postgres.url()) == "ran"
+    for table in ("seafoam_records", "seafoam_names"):
+        assert privileges(postgres, "anon", table) == []
+        assert privileges(postgres, "worker", table) == ["SELECT"]
 
 
 @pytest.mark.slow
 def test_no_advice_opens_a_table_to_an_anonymous_role(postgres: Postgres) -> None:
     postgres.ask("ALTER DEFAULT PRIVILEGES FOR ROLE shop GRANT ALL ON TABLES TO anon")
-    errors = (once(postgres.url(user="worker"), timeout=str(2**n), **NEW) for n in range(6))
+    errors = (once(postgres.url(user="worker"), timeout=str(2**n)) for n in range(6))
     assert "CREATE TABLE" not in next(error for error in errors if "`seafoam sql`" in error)
-    # Version 0.2.0 leaves the default privileges on its table.
+    # A table that version 0.2.0 has stored still has the default privileges.
     postgres.ask(f"SET ROLE shop; {run('sql')[1]} GRANT ALL ON seafoam_records TO anon")
-    code, _, advice = run("store", "rows", env=environment(**settings(postgres.url(), **NEW)))
+    code, _, advice = run("store", "rows", env=environment(**settings(postgres.url())))
     assert code == 0, advice
     assert privileges(postgres, "anon", "seafoam_names") == []
 
@@ -288,9 +282,9 @@ def test_no_table_is_created_that_would_stop_a_subscriber(postgres: Postgres, ta
     assert once(postgres.url()) == "ran"
 
 
-def test_with_the_new_defaults_doctor_changes_nothing(postgres: Postgres) -> None:
+def test_doctor_changes_nothing(postgres: Postgres) -> None:
     def doctor(user: str) -> str:
-        variables = settings(postgres.url(user=user), SEAFOAM_LISTEN_PORT="0", **NEW)
+        variables = settings(postgres.url(user=user), SEAFOAM_LISTEN_PORT="0")
         return run("doctor", "--time=0.1", env=environment(**variables))[1]
 
     # Before version 15, every role may create tables in this schema.
@@ -316,7 +310,7 @@ def test_a_node_does_not_disturb_a_restore_in_place(postgres: Postgres, made: Ag
     assert once(postgres.url(), "invoices") == "ran"
     sections = [f"--section={name}" for name in ("pre-data", "data", "post-data")]
     table, rows, key = (call(*client(postgres, "pg_dump"), name) + "\n" for name in sections)
-    postgres.ask("DROP TABLE seafoam_records")
+    postgres.ask("DROP TABLE seafoam_records, seafoam_names; DROP FUNCTION seafoam_copy_grants")
     made.await_output("somebody may be restoring it", "status")
     with session(postgres) as execute:
         made.await_output("psql may be restoring it", "status")

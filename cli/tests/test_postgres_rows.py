@@ -58,21 +58,17 @@ def node(url: str, name: str) -> blocking.Cluster:
     return blocking.Cluster(arbiter=url, cluster_name=CLUSTER, name=name, listen_ip="127.0.0.1")
 
 
-def start_with_new_defaults(url: str) -> bool:
+def wins_the_first_claim(url: str) -> bool:
     """Return whether a node wins a claim. A wait for a recovery would outlast its timeout."""
     with blocking.Cluster(
-        arbiter=url,
-        cluster_name=CLUSTER,
-        defaults="0.3",
-        peers_enabled=False,
-        leader_lease_millis=120_000,
+        arbiter=url, cluster_name=CLUSTER, peers_enabled=False, leader_lease_millis=120_000
     ) as cluster:
         assert cluster.try_lock(cluster.local_node().name, timeout=40)
         return cluster.claim("first", timeout=40)
 
 
 def doctor(url: str) -> str:
-    words = ("--defaults=0.3", "--listen-ip=127.0.0.1", "--listen-port=0", "--time=0.1")
+    words = ("--listen-ip=127.0.0.1", "--listen-port=0", "--time=0.1")
     return run("doctor", *words, f"--admin-address=127.0.0.1:{free_port()}", env=variables(url))[1]
 
 
@@ -82,11 +78,10 @@ def test_a_new_cluster_starts_with_rows_and_without_a_wait(
     postgres: Postgres, nodes: int, *, is_migrated: bool
 ) -> None:
     url = postgres.url()
-    postgres.ask("REVOKE CONNECT ON DATABASE shop FROM PUBLIC")  # other tests leave roles
     if is_migrated:
         postgres.ask("SET ROLE shop;" + run("sql")[1] + run("sql", "--rows")[1])
     with ThreadPoolExecutor(nodes) as pool:
-        assert sum(pool.map(start_with_new_defaults, [url] * nodes)) == 1
+        assert sum(pool.map(wins_the_first_claim, [url] * nodes)) == 1
     assert "uses rows" in store(url)
     assert postgres.ask("SELECT name FROM seafoam_names WHERE kind = 'claim'") == "first"
     assert "seafoam store rows" not in doctor(url)
@@ -97,24 +92,19 @@ def test_a_cluster_stays_with_records_and_doctor_recommends_rows(
     postgres: Postgres, cause: str
 ) -> None:
     url, names = postgres.url(), "" if cause == "one table" else run("sql", "--rows")[1]
-    postgres.ask("SET ROLE shop;" + run("sql")[1] + names)
+    postgres.ask("SET ROLE shop;" + run("sql")[1])
     if cause == "existing cluster":
         with node(url, "north") as north:
             assert north.claim("earlier")
-    elif cause == "missing grants":
+    postgres.ask(f"SET ROLE shop;{names}")
+    if cause == "missing grants":
         postgres.ask("CREATE ROLE cron LOGIN;" + run("sql", "--role=cron")[1])
     elif cause == "command":
         assert "uses records" in store(url, "records")
-    assert start_with_new_defaults(url)
+    assert wins_the_first_claim(url)
     assert "uses records" in store(url)
     assert bool(postgres.ask("SELECT to_regclass('seafoam_names')")) == bool(names)
     assert "seafoam store rows" in doctor(url)
-
-
-def test_a_new_cluster_keeps_records_if_another_role_may_get_a_grant(postgres: Postgres) -> None:
-    postgres.ask("CREATE ROLE reports LOGIN")
-    assert start_with_new_defaults(postgres.url())
-    assert "uses records" in store(postgres.url())
 
 
 @pytest.mark.parametrize(
@@ -123,11 +113,9 @@ def test_a_new_cluster_keeps_records_if_another_role_may_get_a_grant(postgres: P
 def test_a_later_role_needs_only_a_grant_on_the_records(
     postgres: Postgres, role: str, tables: str
 ) -> None:
-    postgres.ask("REVOKE CONNECT ON DATABASE shop FROM PUBLIC")  # other tests leave roles
-    assert start_with_new_defaults(postgres.url())
+    assert wins_the_first_claim(postgres.url())
     postgres.ask(
         f"CREATE ROLE {role} LOGIN PASSWORD '{PASSWORD}'; CREATE ROLE {role}_reader LOGIN;"
-        f"GRANT CONNECT ON DATABASE shop TO {role};"
         f"GRANT SELECT ON seafoam_records TO {role}_reader;"
         f"GRANT SELECT, INSERT, UPDATE ON {tables} TO {role}"
     )
@@ -139,7 +127,7 @@ def test_a_later_role_needs_only_a_grant_on_the_records(
     url = postgres.url(user=role)
     assert "lacks" not in doctor(url)
     assert not may(role, "DELETE")  # doctor changes nothing
-    assert not start_with_new_defaults(url)  # it finds the first claim
+    assert not wins_the_first_claim(url)  # it finds the first claim
     with node(url, "north") as north, north.lock("migrate"):
         until("the role may delete", lambda: may(role, "DELETE"))
     assert "uses rows" in store(postgres.url())
@@ -164,6 +152,7 @@ def test_a_lock_without_a_timeout_reports_a_rejected_login(
 
 def test_claims_tasks_and_locks_become_readable_rows_and_return(postgres: Postgres) -> None:
     url, scheduled, odd = postgres.url(), time.time(), "caf\u00e9 \"'\\{,}"
+    assert "uses records" in store(url, "records")
     with node(url, "north") as north, node(url, "south") as south:
         assert north.claim("before")
         assert north.run_task("report", scheduled, lambda _: None)
@@ -210,8 +199,8 @@ def test_a_lock_has_one_holder_through_interrupted_conversions(
                     stopping.wait(0.01)
                     assert lock.token == tokens[name][-1]
 
+    assert "uses records" in store(url, "records")
     with node(url, "north") as north, node(url, "south") as south, ThreadPoolExecutor(8) as pool:
-        assert north.claim("creates the table")
         loops = [pool.submit(contend, own, name) for own in (north, south) for name in tokens]
         try:
             for target in ("rows", "records", "rows"):

@@ -29,7 +29,6 @@ pytestmark = [
 
 PGJDBC = TOP / ".tools" / "java" / "postgresql.jar"
 CURRENT_SCHEMA = "SELECT quote_ident(current_schema())"
-RELEASED = {"SEAFOAM_DEFAULTS": "0.2"}
 AUTHORITY_CONFIG = """
 [ca]
 default_ca = own
@@ -148,20 +147,18 @@ def variables(url: str, **more: str) -> dict[str, str]:
         "HOME": "/nonexistent",
         "SEAFOAM_ARBITER": url,
         "SEAFOAM_CLUSTER_NAME": uuid.uuid4().hex,
-        "SEAFOAM_DEFAULTS": "0.3",
         "SEAFOAM_LISTEN_IP": "127.0.0.1",
         "SEAFOAM_LOG_LEVEL": "warn",
     }
     return kept | own | more
 
 
-def assert_connects(url: str, **more: str) -> str:
-    """Make a claim, and return the log."""
+def assert_connects(url: str, **more: str) -> None:
+    """Make a claim."""
     words = ("once", "job", "--timeout=20", "--", "echo", "ran")
     _, output, log = run(*words, env=variables(url, **more))
     assert output == "ran\n", (url, log)
     assert "s3cret" not in log
-    return log
 
 
 def assert_rejects(url: str, cause: str, **more: str) -> None:
@@ -213,6 +210,9 @@ def test_connection_strings_mean_the_same_as_in_psql(postgres: Postgres) -> None
         assert_like_psql(postgres, url)
     where = {"PGHOST": "127.0.0.1", "PGPORT": str(port), "PGOPTIONS": "-csearch_path=billing"}
     assert_like_psql(postgres, "postgres://", PGUSER="shop", PGPASSWORD=PASSWORD, **where)
+    assert_like_psql(postgres, "postgres://shop@/shop", PGPASSWORD=PASSWORD, **where)
+    url = f"postgres://by_md5:{ENCODED_PASSWORD}@127.0.0.1"
+    assert_like_psql(postgres, url, PGPORT=str(port), PGDATABASE="shop")
 
 
 def test_pgpass_is_read_as_in_psql(postgres: Postgres, tmp_path: Path) -> None:
@@ -251,6 +251,20 @@ def test_urls_mean_the_same_as_in_pgjdbc(postgres: Postgres) -> None:
             assert_uses(postgres, schema, url)
 
 
+def test_a_cluster_keeps_its_schema_if_the_url_can_mean_two(postgres: Postgres) -> None:
+    postgres.ask('CREATE SCHEMA "Twin" AUTHORIZATION shop; CREATE SCHEMA twin AUTHORIZATION shop')
+    url = postgres.url("currentSchema=Twin")
+    assert_uses(postgres, '"Twin"', url)
+    for schema in ("Twin", "twin"):
+        env = variables(postgres.url(f"schema={schema}"))
+        claim = ("once", "job", "--timeout=20", "--", "echo", "ran")
+        assert run(*claim, env=env)[:2] == (0, "ran\n")
+        assert run(*claim, env=env | {"SEAFOAM_ARBITER": url})[:2] == (0, "")
+    for schema in ("Twin", "twin"):
+        assert_connects(postgres.url(f"schema={schema}"), SEAFOAM_CLUSTER_NAME="split")
+    assert_rejects(url, "the URL can mean either", SEAFOAM_CLUSTER_NAME="split")
+
+
 def test_urls_of_frameworks_work(postgres: Postgres) -> None:
     directory, port = postgres.servers.directory, postgres.port
     alchemy = f"postgresql+psycopg://shop:{ENCODED_PASSWORD}@/shop"
@@ -263,7 +277,7 @@ def test_urls_of_frameworks_work(postgres: Postgres) -> None:
         postgres.url(f"sslcert={directory}/ca.crt&sslaccept=strict"): "public",
         postgres.url(f"{client}.key", user="by_cert"): "public",
         postgres.url(f"{client}.pk8", user="by_cert"): "public",
-        f"jdbc:postgresql://127.0.0.1:{port}/shop?user=signs&password=s3cret?+:": "public",
+        f"jdbc:postgresql://127.0.0.1:{port}/shop?user=signs&password=s3cret?%2B:": "public",
     }
     for url, schema in schemas.items():
         assert_uses(postgres, schema, url)
@@ -277,6 +291,7 @@ def test_urls_of_frameworks_work(postgres: Postgres) -> None:
         ("server", "db.test", "verify-ca", "ca", ""),
         ("server", "db.test", "verify-ca", "other", "UnknownIssuer"),
         ("expired", "127.0.0.1", "verify-full", "expired", "Expired"),
+        ("expired", "127.0.0.1", "verify-ca", "expired", "Expired"),
         ("orphan", "127.0.0.1", "verify-full", "expired", "has expired"),
         ("db.test", "DB.test", "verify-full", "ca", ""),
         ("db.test", "db.test", "verify-full", "other", "UnknownIssuer"),
@@ -322,7 +337,7 @@ def test_files_with_several_entries_are_judged_as_in_psql(
         assert_like_psql(postgres, url, cause)
 
 
-def test_a_protection_is_obeyed_or_named_in_a_warning(postgres: Postgres) -> None:
+def test_a_protection_is_obeyed_or_rejected(postgres: Postgres) -> None:
     directory = postgres.servers.directory
     assert_like_psql(postgres, f"{postgres.url()}&sslcrl={directory}/empty.crl")
     assert_connects(postgres.url("require_auth=scram-sha-256"))
@@ -337,18 +352,8 @@ def test_a_protection_is_obeyed_or_named_in_a_warning(postgres: Postgres) -> Non
     with presenting(postgres, "server", newest="TLSv1.2"):
         for url, cause in causes.items():
             assert_rejects(url, cause)
-            assert "node ignores" in assert_connects(url, **RELEASED)
     demand = {"PGSSLMODE": "verify-full", "PGSSLROOTCERT": f"{directory}/other.crt"}
     assert_like_psql(postgres, postgres.url(""), "UnknownIssuer", **demand)
-    assert "ignores PGSSLMODE" in assert_connects(postgres.url(""), **demand, **RELEASED)
-
-
-def test_only_verify_ca_of_0_2_accepts_an_expired_certificate(postgres: Postgres) -> None:
-    url = postgres.url(f"sslrootcert={postgres.servers.directory}/expired.crt&sslmode=verify")
-    with presenting(postgres, "expired"):
-        assert_rejects(f"{url}-full", "Expired", **RELEASED)
-        assert_rejects(f"{url}-ca", "Expired")
-        assert "trusts an expired" in assert_connects(f"{url}-ca", **RELEASED)
 
 
 def test_a_wrong_signature_in_the_handshake_is_rejected(postgres: Postgres) -> None:

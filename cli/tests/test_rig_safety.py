@@ -32,7 +32,7 @@ def site(tmp_path: Path, decider: str) -> Iterator[Site]:
     if lack := missing(decider):
         pytest.skip(lack)
     # With this seed, the short run cuts the leader off from the store for more than a lease.
-    conditions = Conditions(decider, seed=28, round_trip_ms=30, lease_s=3, has_new_defaults=True)
+    conditions = Conditions(decider, seed=28, round_trip_ms=30, lease_s=3)
     with Site(conditions, tmp_path).opened() as site:
         site.start(site.size)
         site.await_progress()

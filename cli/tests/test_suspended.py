@@ -53,8 +53,6 @@ def start(request, tmp_path):
     """Yield a function that starts a node with the kernel names of Linux, or of other systems."""
     common = {
         "SEAFOAM_CLUSTER_NAME": f"suspended-{uuid.uuid4()}",
-        "SEAFOAM_DEFAULTS": "0.6",
-        "SEAFOAM_ARBITER": "none",
         "SEAFOAM_LISTEN_PORT": "0",
         "SEAFOAM_MULTICAST_ENABLED": "true",
         "SEAFOAM_HEARTBEAT_MILLIS": "200",
@@ -124,23 +122,6 @@ def test_idle_and_unrelated_processes_block_nobody(start):
     for node in [*others, left, idle]:
         node.suspend()
     winner(start)
-
-
-def test_older_defaults_only_warn(start):
-    first = winner(start)
-    first.suspend()
-    second = start(SEAFOAM_DEFAULTS="0.5")
-    assert second.ask(CLAIM) == "True"
-    second.await_log(f'unless defaults is "0.6": process {first.process.pid} ')
-
-
-def test_a_node_with_older_defaults_does_not_end_the_wait_of_another_one(start):
-    first = winner(start)
-    first.suspend()
-    older = start(SEAFOAM_DEFAULTS="0.5")
-    assert older.ask("cluster.claim('other')") == "True"
-    older.await_log("unless defaults")
-    assert f"process {first.process.pid} " in start().ask(f"cluster.ready(2) or {BRIEF_CLAIM}")
 
 
 def test_an_idle_namesake_does_not_stand_for_a_suspended_process(start):

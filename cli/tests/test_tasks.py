@@ -80,8 +80,8 @@ def test_a_failed_command_is_retried_and_its_runs_are_shown(agent: dict[str, str
     assert run("tasks", "--json", env=agent)[1] == "[]\n"
 
 
-@pytest.mark.parametrize("arbiter", [None, "in-process"])
-def test_a_lock_is_listed_and_taken_from_its_holder(arbiter: str | None) -> None:
+@pytest.mark.parametrize("arbiter", ["none", "in-process"])
+def test_a_lock_is_listed_and_taken_from_its_holder(arbiter: str) -> None:
     address, name = f"127.0.0.1:{free_port()}", "a b&c"
     env = environment(SEAFOAM_ADMIN_ADDRESS=address)
 
@@ -125,7 +125,7 @@ def test_the_retry_starts_after_the_lost_command_and_its_child_have_ended(
         f"if [ $SEAFOAM_ATTEMPT = 1 ]; then {first}; else for _ in 1 2 3 4 5; do {write}; done; fi"
     )
     at = f"--at={int(time.time())}"
-    once = ("once", "--task", "report", at, "--retries=1", "--", "sh", "-c", script)
+    once = ("once", "--task", "report", at, "--retries=1", "--lease=3s", "--", "sh", "-c", script)
     with running(*once, log=tmp_path / "first.log", env=agent) as victim:
         until("the first attempt runs", lines.exists)
         victim.send_signal(blow)

@@ -53,7 +53,7 @@ def site(tmp_path: Path) -> Iterator[Site]:
     """Yield a rig whose replicas get only the variables of compose.yaml."""
     if lack := missing("postgres"):
         pytest.skip(lack)
-    conditions = Conditions("postgres", seed=1, round_trip_ms=30, lease_s=5, has_new_defaults=True)
+    conditions = Conditions("postgres", seed=1, round_trip_ms=30, lease_s=5)
     with Site(conditions, tmp_path, BILLING).opened() as site:
         site.database.execute("SET ROLE shop", (EXAMPLE / "schema.sql").read_text())
         variables = SERVICE["environment"]

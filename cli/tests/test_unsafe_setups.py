@@ -1,4 +1,4 @@
-"""The setting `defaults`, and the warnings of fallbacks to a weaker guarantee."""
+"""Setups that would weaken a guarantee or expose a secret."""
 
 from __future__ import annotations
 
@@ -11,60 +11,46 @@ from pathlib import Path
 import pytest
 from endpoint import get
 from fleet import Agents
-from program import PROGRAM, environment, errors_of, run, running
+from program import PROGRAM, environment, errors_of, run, running, without_arbiter
 
 from harness import until
 
 KEY = "ab" * 32
-NEW = "--defaults=0.3"
 
 
+@pytest.mark.parametrize("command", [["agent"], ["once", "name"]])
 @pytest.mark.parametrize("place", ["variable", "option", "file"])
-def test_an_empty_arbiter_warns_or_is_rejected(made: Agents, tmp_path: Path, place: str) -> None:
+def test_an_empty_arbiter_is_rejected(tmp_path: Path, place: str, command: list[str]) -> None:
     file = tmp_path / "seafoam.toml"
     file.write_text('arbiter = " "')
     options = {"option": ["--arbiter="], "file": [f"--config={file}"]}.get(place, [])
-    variables = {} if options else {"SEAFOAM_ARBITER": ""}
-    assert "is set but empty" in errors_of(
-        run("agent", NEW, *options, env=environment(**variables)), code=2
-    )
-    made.start("north", *options, **variables)
-    made.await_log("north", "is set but empty")
-    for command in ("status", "doctor"):
-        code, out, _ = made.ask(command)
-        assert (code, "The setting arbiter is empty" in out) == (1, True), out
+    env = without_arbiter(environment()) if options else environment(SEAFOAM_ARBITER="")
+    child = ["--", "true"] if "once" in command else []
+    assert "is set but empty" in errors_of(run(*command, *options, *child, env=env), code=2)
 
 
 IN_CONTAINER = "arbiter is set inside a container"
 
 
-@pytest.mark.parametrize(("options", "is_reported"), [([], True), ([NEW, "--arbiter=none"], False)])
-def test_the_kernel_lock_in_a_container_is_reported(
-    made: Agents, options: list[str], *, is_reported: bool
+@pytest.mark.parametrize(("command", "failure"), [(["lead"], 2), (["once", "name"], 124)])
+def test_a_command_in_a_container_runs_only_if_arbiter_is_set(
+    tmp_path: Path, command: list[str], failure: int
 ) -> None:
-    words = ("lead", f"--cluster-name={uuid.uuid4().hex}", "--listen-port=0", *options)
-    env = made.environment("north", container="podman")
-    with running(*words, "--", "sleep", "600", log=made.folder / "north", env=env):
-        made.await_log("north", "starts sleep")
-        assert made.log("north").count(IN_CONTAINER) == is_reported
+    own = (f"--cluster-name={uuid.uuid4().hex}", "--listen-port=0", f"--state-dir={tmp_path}")
+    env = without_arbiter(environment(container="podman"))
+    code, out, errors = run(*command, *own, "--", "echo", "ran", env=env)
+    assert (code, out, IN_CONTAINER in errors) == (failure, "", True), errors
+    assert run(*command, *own, "--arbiter=none", "--", "echo", "ran", env=env)[:2] == (0, "ran\n")
+
+
+def test_status_and_doctor_report_a_claim_that_a_container_has_prevented(made: Agents) -> None:
+    env = without_arbiter(made.environment("north", container="podman"))
+    with running("agent", "--listen-port=0", log=made.folder / "north", env=env):
+        until("the endpoint", lambda: run("status", env=env)[0] == 0)
+        assert IN_CONTAINER in errors_of(run("once", "name", "--", "true", env=env), code=124)
         for command in ("status", "doctor"):
-            code, out, _ = made.ask(command)
-            assert (code, IN_CONTAINER in out) == (0, is_reported), out
-
-
-def test_nodes_switch_one_by_one_and_the_doctor_lists_the_rest(made: Agents) -> None:
-    made.start("north", NEW, SEAFOAM_KEYS=KEY)
-    made.start("south", "--wait-for-name=false", SEAFOAM_KEYS=KEY)
-    made.await_output("All 2", "status")
-
-    def pending(node: str, *options: str) -> list[str]:
-        return re.findall(
-            r'with defaults = "0.3", (\w+) =', made.ask("doctor", *options, node=node)[1]
-        )
-
-    assert pending("north") == []
-    assert pending("south") == ["admin_requires_key", "forget_dead_after_seconds"]
-    assert pending("none", "--name=west") == ["wait_for_name"]
+            code, out, _ = run(command, env=env)
+            assert (code, IN_CONTAINER in out) == (1, True), out
 
 
 @pytest.mark.parametrize(
@@ -76,20 +62,27 @@ def test_nodes_switch_one_by_one_and_the_doctor_lists_the_rest(made: Agents) -> 
         ("postgres://shop@{}/shop", 0o644, False),
     ],
 )
-def test_a_public_file_with_a_password_warns_or_is_rejected(
+def test_a_public_file_with_a_password_is_rejected(
     made: Agents, arbiter: str, mode: int, *, is_exposed: bool
 ) -> None:
     file = made.folder / "seafoam.toml"
-    file.write_text(
-        f'arbiter = "{arbiter.format(closed_port(made))}"\nlisten_ip = "127.0.0.1"\ndefaults = 0.3'
-    )
+    file.write_text(f'arbiter = "{arbiter.format(closed_port(made))}"\nlisten_ip = "127.0.0.1"')
     file.chmod(mode)
-    made.start("north", f"--config={file}", *(["--defaults=0.2"] if is_exposed else []))
-    made.await_log("north", "listens on")
-    assert ("chmod 600" in made.log("north")) == is_exposed
+    words, env = ("agent", f"--config={file}", "--listen-port=0"), made.environment("north")
     if is_exposed:
-        code, _, errors = run("agent", f"--config={file}")
+        code, _, errors = run(*words, env=without_arbiter(env))
         assert (code, "chmod 600" in errors, "sesame" in errors) == (2, True, False)
+    else:
+        with running(*words, log=made.folder / "north", env=without_arbiter(env)):
+            made.await_log("north", "listens on")
+
+
+def test_the_file_of_the_manual_of_0_6_0_is_accepted(made: Agents) -> None:
+    file = made.folder / "seafoam.toml"
+    file.write_text("defaults = 0.6")
+    made.start("north", f"--config={file}")
+    assert made.ask("status")[0] == 0
+    assert "no effect" not in made.log("north")
 
 
 def closed_port(made: Agents) -> str:
@@ -99,21 +92,15 @@ def closed_port(made: Agents) -> str:
     return f"127.0.0.1:{reserved.getsockname()[1]}"
 
 
-def test_the_doctor_names_the_protection_that_a_url_loses(made: Agents) -> None:
+def test_the_doctor_names_the_protection_that_a_url_cannot_get(made: Agents) -> None:
     url = f"postgres://shop:sesame@{closed_port(made)}/shop?gssencmode=require"
-    made.start("north", "--listen-ip=127.0.0.1", f"--arbiter={url}")
-    out = made.ask("doctor", "--json")[1]
-    assert ("gssencmode" in out, "sesame" in out) == (True, False), out
+    options = ("--json", "--listen-ip=127.0.0.1", "--listen-port=0", f"--arbiter={url}")
+    code, out, _ = made.ask("doctor", *options)
+    assert (code, "gssencmode" in out, "sesame" in out) == (1, True, False), out
 
 
 def test_trouble_with_the_arbiter_fails_the_status_but_no_probe(made: Agents) -> None:
-    words = (
-        "agent",
-        NEW,
-        "--listen-ip=127.0.0.1",
-        "--listen-port=0",
-        "--admin-address=127.0.0.1:0",
-    )
+    words = ("agent", "--listen-ip=127.0.0.1", "--listen-port=0", "--admin-address=127.0.0.1:0")
     arbiter = f"--arbiter=postgres://shop@{closed_port(made)}/shop"
     with running(*words, arbiter, log=made.folder / "north"):
         [address] = until(
@@ -132,14 +119,8 @@ def test_trouble_with_the_arbiter_fails_the_status_but_no_probe(made: Agents) ->
 @pytest.mark.parametrize("command", [["lead"], ["once", "name"]])
 def test_commands_inherit_no_secrets(command: list[str]) -> None:
     env = environment(SEAFOAM_KEYS=KEY, SEAFOAM_ARBITER="in-process")
-    words = (*command, "--defaults=0.3", "--listen-port=0")
+    words = (*command, "--listen-port=0")
     code, out, errors = run(*words, "--", "sh", "-c", 'env; exec "$0" agent', str(PROGRAM), env=env)
     assert (code, KEY in out, "is set but empty" in errors) == (2, False, True), errors
+    assert "SEAFOAM_DEFAULTS=0.6" in out.split(), "a child of version 0.6.0 would lead alone"
     assert KEY in run(*words, "--pass-keys", "--", "env", env=env)[1]
-
-
-def test_once_shows_the_warnings_about_its_configuration(tmp_path: Path) -> None:
-    words = ("once", "name", "--timeout=0.1", f"--state-dir={tmp_path}", "--listen-ip=127.0.0.1")
-    url = f"postgres://shop@/shop?host={tmp_path}&require_auth=scram-sha-256"
-    for arbiter, warning in (("", "is set but empty"), (url, "ignores require_auth")):
-        assert warning in run(*words, "--", "true", env=environment(SEAFOAM_ARBITER=arbiter))[2]

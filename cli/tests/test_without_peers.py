@@ -17,7 +17,7 @@ from pathlib import Path
 import pytest
 import seafoam
 from machine import replicas
-from program import environment, run
+from program import environment, errors_of, run
 from seafoam.blocking import Cluster
 
 from harness import Process, free_port, until
@@ -89,7 +89,7 @@ def test_calls_that_need_peers_fail_immediately() -> None:
         Cluster.start(peers_enabled=False)
 
 
-def test_the_commands_need_only_the_url(url: str) -> None:
+def test_the_commands_need_no_running_node(url: str) -> None:
     name = f"shop-{uuid.uuid4()}"
     env = environment(
         SEAFOAM_ARBITER=url,
@@ -116,6 +116,9 @@ def test_the_commands_need_only_the_url(url: str) -> None:
         assert "report" in table, errors
         (listed,) = json.loads(run("locks", "--json", env=env)[1])
         assert (listed["name"], HOST in listed["holder"]) == ("migrate", True)
+        # A change needs the key of the running cluster.
+        assert "other keys" in errors_of(run("locks", "--release=migrate", env=env), code=1)
+        env["SEAFOAM_KEYS"] = key
         assert run("locks", "--release=migrate", env=env)[0] == 0
         until("the holder stops", lambda: not lock.held())
         assert run("tasks", "--remove=report", env=env) == (0, "removed\n", "")

@@ -157,7 +157,7 @@ def test_only_faults_raise_alerts(
     setup: str, tmp_path: Path, caplog: pytest.LogCaptureFixture
 ) -> None:
     ports, has_peers = {name: free_port() for name in NODES}, setup != "without peers"
-    common: dict[str, Any] = {"defaults": "0.3", "cluster_name": "shop", "peers_enabled": has_peers}
+    common: dict[str, Any] = {"cluster_name": "shop", "peers_enabled": has_peers}
     common |= {"keys": seafoam.generate_key(), "listen_ip": "127.0.0.1", "multicast_enabled": False}
     with servers() as running:
         if setup == "voters":

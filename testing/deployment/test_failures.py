@@ -72,7 +72,6 @@ class Service:
         self.database = site.start_database(site.network.ip("db"))
         self.variables = {
             "PYTHONPATH": os.environ.get("PYTHONPATH", ""),
-            "SEAFOAM_DEFAULTS": "0.3",
             "SEAFOAM_ARBITER": self.database.url(),
             "SEAFOAM_KEYS": secrets.token_hex(32),
         }

@@ -42,7 +42,6 @@ class Service:
             "HOME": str(self.project),
             "PATH": f"{self.project}/bin:{Path(sys.executable).parent}:{os.environ['PATH']}",
             "PYTHONPATH": f"{self.project}:{os.environ.get('PYTHONPATH', '')}",
-            "SEAFOAM_DEFAULTS": "0.3",
             "SEAFOAM_ARBITER": self.database.url(),
             "SEAFOAM_KEYS": secrets.token_hex(32),
         }

@@ -49,7 +49,6 @@ class Project:
             PGPASSWORD=PASSWORD,
             DATABASE_URL=self.database.url(),
             SEAFOAM_ARBITER=self.database.url(),
-            SEAFOAM_DEFAULTS="0.3",
             SEAFOAM_PEERS_ENABLED="false",
             MAVEN_OPTS=f"-XX:TieredStopAtLevel=1 -Dmaven.repo.local={TOP}/.tools/maven",
             CHECKPOINT_DISABLE="1",  # Prisma's telemetry

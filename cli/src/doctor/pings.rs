@@ -110,7 +110,7 @@ mod tests {
     use super::*;
 
     fn cure(fields: &str) -> String {
-        let member = format!(r#"{{"name": "b", "status": "dead", {fields}}}"#);
+        let member = format!(r#"{{"name": "b", "status": "dead", "stuck_groups": [], {fields}}}"#);
         let member = serde_json::from_str(&member).expect("a member");
         explain(String::new(), Some(&member), Some(false), (1, 2)).cure.expect("a cure")
     }

@@ -108,10 +108,10 @@ pub async fn run(attempts: &Attempts<'_>, signals: &mut PassedOn) -> Outcome {
         }
         let Some(run) = runner.start()? else { continue }; // the offer has expired
         outcome = run_command(attempts, &run, signals).await;
-        if signals.has_ended() {
+        let is_stopped = signals.has_ended();
+        if is_stopped {
             run.note_stop(); // the command has received the signal, and may have exited early with 0
         }
-        let is_stopped = signals.has_ended() && run.fails_if_stopped();
         let failure = match &outcome {
             Ok(0) => None,
             Ok(code) => Some(format!("exit code {code}")),

@@ -228,7 +228,8 @@ async def main() -> None:
         sys.exit(lack)
     with distant_server() as (postgres, link):
         url = postgres.url()
-        convert_store("rows", SEAFOAM_ARBITER=url, SEAFOAM_CLUSTER_NAME="rows")
+        for name in ("records", "rows"):
+            convert_store(name, SEAFOAM_ARBITER=url, SEAFOAM_CLUSTER_NAME=name)
         records, rows = (
             seafoam.Cluster(arbiter=url, cluster_name=name, name="replica-1", listen_ip="127.0.0.1")
             for name in ("records", "rows")

@@ -167,7 +167,10 @@ def measure(table: Table, turns: int) -> None:
     """Run all rows. The failovers mostly wait, so they run concurrently."""
     etcd, redis = _etcd(), _redis(26_000)
     seeds = [f"127.0.0.1:{25_050 + i}" for i in range(3)]
-    machine = Service("seafoam", [], {"listen_port": "25050-25059", "initial_hosts": seeds})
+    ports = "25050-25059"
+    machine = Service(
+        "seafoam", [], {"arbiter": "none", "listen_port": ports, "initial_hosts": seeds}
+    )
     kinds = [
         ("", _voters(25_000, last_will=False)),
         ("", etcd),

@@ -86,8 +86,6 @@ def one_worker(history: History) -> Iterator[Finding]:
     leaders_terms = {hold.token for hold in history.all(Hold) if hold.kind == "lead"}
 
     def guaranteed_until(hold: Hold) -> float:
-        if hold.kind == "lead" and not history.conditions.has_new_defaults:
-            return hold.held_until
         for loss in losses:
             # A leader's permits end with its lease. It can warn a little later.
             ends_permit = (

@@ -24,16 +24,15 @@ class Conditions:
     seed: int
     round_trip_ms: int
     lease_s: float
-    has_new_defaults: bool
     has_peers: bool = True
 
     @classmethod
     def of(cls, decider: str, seed: int, lease_s: float | None = None) -> Conditions:
-        """Any five consecutive seeds have all distances, and both kinds of defaults."""
+        """Any five consecutive seeds have all distances."""
         round_trip_ms = ROUND_TRIPS_MS[seed % len(ROUND_TRIPS_MS)] if decider in ARBITERS else 0
         shortest_s = ROUND_TRIPS_PER_LEASE * round_trip_ms / 1000
         lease_s = max(lease_s or DEFAULT_LEASES_S[decider], shortest_s)
-        return cls(decider, seed, round_trip_ms, lease_s, seed % 3 != 0)
+        return cls(decider, seed, round_trip_ms, lease_s)
 
     @property
     def has_default_leases(self) -> bool:
@@ -43,8 +42,7 @@ class Conditions:
     @property
     def task_lease_s(self) -> float:
         """The time for which a crashed run blocks its task."""
-        is_longer = self.has_default_leases and self.has_new_defaults
-        return self.lease_s + TASK_LEASE_BONUS_S * is_longer
+        return self.lease_s + TASK_LEASE_BONUS_S * self.has_default_leases
 
     @property
     def has_rows(self) -> bool:

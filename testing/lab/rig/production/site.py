@@ -68,8 +68,6 @@ class Site:
             self.variables["SEAFOAM_LEADER_LEASE_MILLIS"] = f"{self.lease_s * 1000:.0f}"
         if not conditions.has_peers:
             self.variables["SEAFOAM_PEERS_ENABLED"] = "false"
-        if conditions.has_new_defaults:
-            self.variables["SEAFOAM_DEFAULTS"] = "0.3"
         self._vacant = deque(HOSTS[: self.size] if self.has_voters else HOSTS)
         self._subjects = [it for it in workload.subjects if conditions.has_peers or it not in KEYS]
         self._kubernetes: Kubernetes | None = None
@@ -113,10 +111,10 @@ class Site:
         self.database = Database(running, is_pooled=self.conditions.decider == "pgbouncer")
         self.application = Application(self.database, self.history)
         self.variables["SEAFOAM_ARBITER"] = self.database.url
-        if self.conditions.has_rows != self.conditions.has_new_defaults:
-            convert_store("rows" if self.conditions.has_rows else "records", **self.variables)
         if self.conditions.has_rows:
             self.application.tables.append("seafoam_names")
+        else:
+            convert_store("records", **self.variables)
         self._subjects += ["query", "login"]
         self._in_background(self.application.keep_querying)
         self._in_background(self.application.keep_logging_in)
