@@ -172,12 +172,14 @@ def test_a_locked_table_causes_no_error_about_prepared_statements(postgres: Post
         before = logged(postgres, "lock timeout")
         execute("BEGIN; LOCK seafoam_records, seafoam_names")
         with ThreadPoolExecutor() as pool:
-            calls = [
+            claim, lock = (
                 pool.submit(call, "order", timeout=60) for call in (cluster.claim, cluster.try_lock)
-            ]
+            )
             until("requests fail", lambda: logged(postgres, "lock timeout") > before + 8)
             execute("COMMIT")
-            assert all(call.result() for call in calls)
+            assert claim.result()
+            with lock.result() as held:
+                assert held
     assert logged(postgres, "prepared statement") == 0
 
 

@@ -63,7 +63,8 @@ def wins_the_first_claim(url: str) -> bool:
     with blocking.Cluster(
         arbiter=url, cluster_name=CLUSTER, peers_enabled=False, leader_lease_millis=120_000
     ) as cluster:
-        assert cluster.try_lock(cluster.local_node().name, timeout=40)
+        with cluster.try_lock(cluster.local_node().name, timeout=40) as lock:
+            assert lock
         return cluster.claim("first", timeout=40)
 
 
@@ -222,6 +223,7 @@ def test_a_role_with_the_grants_for_records_prevents_the_conversion(postgres: Po
     postgres.ask(f"CREATE ROLE worker LOGIN PASSWORD '{PASSWORD}'")
     postgres.ask("SET ROLE shop;" + run("sql", "--role=worker")[1])
     url = postgres.url(user="worker")
+    assert wins_the_first_claim(url)
     assert "seafoam sql --rows" in store(url, "rows")
     assert "seafoam_names TO worker" in store(postgres.url(), "rows")
     assert "uses records" in store(url)
@@ -268,7 +270,8 @@ def test_expired_rows_are_removed_and_leave_their_token(server: Postgres) -> Non
         until("the rows are removed", lambda: postgres.ask(kinds) == "header lock")
         header = "SELECT token FROM seafoam_names WHERE kind = 'header'"
         assert postgres.ask(header) == str(max(tokens))
-        assert north.try_lock("no recovery", timeout=2)
+        with north.try_lock("no recovery", timeout=2) as lock:
+            assert lock
 
 
 @pytest.mark.slow
@@ -301,8 +304,12 @@ def test_a_locked_row_delays_only_its_own_name(postgres: Postgres) -> None:
     block = "SELECT FROM seafoam_names WHERE name = 'blocked' FOR UPDATE; SELECT pg_sleep(300)"
     sleepers = "FROM pg_stat_activity WHERE wait_event = 'PgSleep'"
     expiry = "SELECT held_until FROM seafoam_names WHERE name = 'other'"
-    with node(url, "north") as north, ThreadPoolExecutor() as pool:
-        held = [north.try_lock(name, lease=300, timeout=60) for name in ("blocked", "other")]
+    with (
+        node(url, "north") as north,
+        north.try_lock("blocked", lease=300, timeout=60) as blocked,
+        north.try_lock("other", lease=300, timeout=60) as other,
+        ThreadPoolExecutor() as pool,
+    ):
         pool.submit(postgres.ask, block)
         try:
             until("the row is locked", lambda: postgres.ask(f"SELECT pid {sleepers}"))
@@ -313,10 +320,12 @@ def test_a_locked_row_delays_only_its_own_name(postgres: Postgres) -> None:
                 return len(expiries) > 4
 
             until("the other lock is renewed", is_renewed)
-            assert north.try_lock("new", timeout=60)
+            with north.try_lock("new", timeout=60) as new:
+                assert new
         finally:
             postgres.ask(f"SELECT pg_cancel_backend(pid) {sleepers}")
-        assert all(lock.held() for lock in held)
+        assert blocked.held()
+        assert other.held()
 
 
 @pytest.mark.slow

@@ -83,9 +83,10 @@ class Reader:
 
     def two_terminals(self, program: str) -> None:
         mailer = replace(BILLING, arguments=[TOP / program])
-        first = self.site.spawn(HOSTS[-1], mailer, {})
+        variables = {"SEAFOAM_ARBITER": "none"}  # this test can itself run in a container
+        first = self.site.spawn(HOSTS[-1], mailer, variables)
         await_line(first, "sends mail")
-        second = self.site.spawn(HOSTS[-1], mailer, {})
+        second = self.site.spawn(HOSTS[-1], mailer, variables)
         await_line(second, "waits for the job")
         assert "sends mail" not in second.log.read_text()
         first.process.send_signal(signal.SIGINT)
