@@ -132,6 +132,7 @@ pub(super) fn decoded(text: &str) -> String {
 }
 
 /// Returns the names and values of a URL's query, or `None` if it has another form.
+#[cfg(feature = "kubernetes")]
 pub(super) fn parameters(query: &str) -> Option<Vec<(&str, String)>> {
     let pairs = query.split('&').filter(|pair| !pair.is_empty());
     let pairs = pairs.map(|pair| pair.split_once('=').unwrap_or((pair, "")));
