@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"reflect"
 	"strings"
 )
 
@@ -36,18 +35,12 @@ func (e *Error) Unwrap() []error {
 
 // ErrNotFound is the error of Node, Leader, Lease and Owner if there is none, and of a [Map] for a
 // missing entry. It is no code of an *Error.
-//
-// If a program imports this package as `seafoam`, its path before it could be installed with go get,
-// the first four return nil without an error.
 var ErrNotFound = errors.New("not_found")
-
-// isOldPath reports whether the program imports this package as `seafoam`.
-var isOldPath = reflect.TypeFor[Cluster]().PkgPath() == "seafoam"
 
 // orNotFound returns the error of a call that returns a pointer: its own, or ErrNotFound if it found
 // nothing.
 func orNotFound[T any](found *T, err error, nothing string) (*T, error) {
-	if found != nil || err != nil || isOldPath {
+	if found != nil || err != nil {
 		return found, err
 	}
 	return nil, fmt.Errorf("seafoam: %s (%w)", nothing, ErrNotFound)

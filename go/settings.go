@@ -117,10 +117,6 @@ type ConfigKey struct {
 	Accepts string
 	// Live reports whether Set can change the key while the cluster runs.
 	Live bool
-	// Available is always true.
-	//
-	// Deprecated: every key is available.
-	Available bool
 	// Secret reports whether Get hides the value.
 	Secret bool
 	// Doc describes the key.

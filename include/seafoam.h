@@ -4757,7 +4757,7 @@ void seafoam_run_progress(const seafoam_run *run);
  * Returns whether a wrapper for another language should treat a panic of the work like any failure, and continue
  * with `seafoam_run_next`. Otherwise it ends the run as failed, and passes the panic to its caller.
  *
- * The result is true for `seafoam_cluster_run_as_leader` with the recommended `defaults`.
+ * The result is true for `seafoam_cluster_run_as_leader`.
  *
  * Threads: any.
  */

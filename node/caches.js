@@ -85,10 +85,6 @@ class Invalidator {
 
   #open(cluster) {
     if (this.#link !== null) return
-    if (cluster[OPEN_LINK] === undefined) {
-      const text = 'an older copy of seafoam has started the cluster: use its invalidator, or update it'
-      throw new SeafoamError('not_available', text)
-    }
     const names = namesInUse.get(cluster) ?? new Set()
     if (names.has(this.name)) {
       throw new SeafoamError('conflict', `this node already has an invalidator for the cache ${this.name}`)

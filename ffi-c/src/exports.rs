@@ -5170,25 +5170,6 @@ pub unsafe extern "C" fn seafoam_flat_shared_check(
     }) }
 }
 
-/// Waits until events are waiting in a subscription, without reading them, or for `timeout_millis`
-/// (a negative value waits without limit). Returns at once for NULL.
-///
-/// It remains for the packages of version 0.1.0, which can load a newer library.
-///
-/// Only one thread can wait for a subscription, and `seafoam_events_fd` must not be used for it.
-///
-/// cbindgen:ignore
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_flat_wait(
-    events: *const seafoam_events,
-    timeout_millis: i64,
-) {
-    // SAFETY: the caller passes the pointers that the header describes.
-    unsafe { abi::guard(|| {
-        Some(crate::flat_wait::seafoam_flat_wait(events.as_ref()?, abi::timeout(timeout_millis)))
-    }) }
-}
-
 /// Starts a call that completes when a subscription should be read.
 ///
 /// cbindgen:ignore
@@ -6134,7 +6115,7 @@ pub unsafe extern "C" fn seafoam_run_progress(
 /// Returns whether a wrapper for another language should treat a panic of the work like any failure, and continue
 /// with `seafoam_run_next`. Otherwise it ends the run as failed, and passes the panic to its caller.
 ///
-/// The result is true for `seafoam_cluster_run_as_leader` with the recommended `defaults`.
+/// The result is true for `seafoam_cluster_run_as_leader`.
 ///
 /// Threads: any.
 #[unsafe(no_mangle)]

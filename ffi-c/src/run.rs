@@ -280,7 +280,7 @@ pub(crate) fn seafoam_run_progress(run: &seafoam_run) {
 /// Returns whether a wrapper for another language should treat a panic of the work like any failure, and continue
 /// with `seafoam_run_next`. Otherwise it ends the run as failed, and passes the panic to its caller.
 ///
-/// The result is true for `seafoam_cluster_run_as_leader` with the recommended `defaults`.
+/// The result is true for `seafoam_cluster_run_as_leader`.
 ///
 /// Threads: any.
 pub(crate) fn seafoam_run_retries_after_panic(run: &seafoam_run) -> Option<bool> {

@@ -113,7 +113,7 @@ class Cluster {
       await this.#settle(this.ready, (handle) => handle.ready(least, valid, timeout), signal)
       return
     }
-    // In version 0.1.0 this form never timed out, so programs do not expect that error.
+    // The documentation promises that this form also resolves at the timeout.
     await this.#settle(this.ready, (handle) => handle.settled(timeout), signal).catch((error) => {
       if (error?.code !== 'timeout' || signal?.aborted) throw error
     })

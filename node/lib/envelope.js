@@ -6,7 +6,7 @@
 //   version (1 byte) | length of the JSON (u32, little-endian) | JSON | attachments
 //
 // The JSON is `[value, attachments]`. Each attachment has its path in the value, its length, and whether it is text.
-// A third element can list the path and time of each date. Version 0.1.0 ignores it, and keeps them as text.
+// A third element can list the path and time of each date. Without it, dates arrive as text.
 
 const { isAnyArrayBuffer, isDate } = require('node:util').types
 

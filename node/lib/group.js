@@ -251,11 +251,6 @@ class Group {
     return complete(from, () => keeping(this, start()), signal)
   }
 
-  /** For the integrations, which can belong to another copy of this package. */
-  [Symbol.for('seafoam.includeOlderMembers')]() {
-    run(undefined, () => this.#native.includeOlderMembers())
-  }
-
   /** Declares that the work on exclusive keys has stopped as soon as no loop reads the events any more. */
   static skipIfIdle(group) {
     group.#isEnding = true

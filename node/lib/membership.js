@@ -37,7 +37,6 @@ class Membership {
     this.group = allRooms ? cluster[Symbol.for('seafoam.groupWithAllSubjects')](name) : cluster.group(name)
     this.rooms = new Rooms(this.group)
     if (allRooms) this.rooms.addAll()
-    this.group[Symbol.for('seafoam.includeOlderMembers')]()
     const handlers = {
       message: (sender, bytes) => this.#tellAll((user) => user.message(sender, bytes)),
       subjectMessage: (sender, _, bytes) => handlers.message(sender, bytes),

@@ -23,13 +23,13 @@ async function shared(config) {
     return start(reusesConfig ? state.config : given)
   }
   const cluster = await state.started
-  state.check?.(given)
+  state.check(given)
   return cluster
 }
 
 function start(config) {
-  const state = { config, environment: { ...process.env }, cluster: null, hasFailed: false }
-  // Only the addon that has started the cluster can check it. A copy of version 0.1.0 reads `environment` instead.
+  const state = { config, cluster: null, hasFailed: false }
+  // Only the addon that has started the cluster can check it.
   state.check = (given) => check(state, given)
   state.started = Cluster.start({ ...config, [FOR_WORKERS]: true }).then(
     (cluster) => {

@@ -217,21 +217,6 @@ impl ClusterBase {
         Some(Pending::nothing(closing))
     }
 
-    /// Returns whether replicas share the extra run of a cron job that they add at their start.
-    fn _shares_startup_runs(&self) -> PyResult<bool> {
-        self.call(|cluster| Ok(cluster.all_settings()?.policy().share_startup_runs))
-    }
-
-    /// Returns whether the cluster closes by itself, after a function of `to_thread`.
-    fn _defer_close(&self) -> bool {
-        self.running.get().is_some_and(|cluster| cluster.defer_close())
-    }
-
-    /// Returns whether the end of a block ignores cancel scopes.
-    fn _shields_exits(&self) -> bool {
-        self.running.get().and_then(Cluster::policy).is_some_and(|policy| policy.shield_exits)
-    }
-
     #[allow(clippy::needless_pass_by_value)] // PyO3 creates an owned list
     fn _join(&self, addresses: Vec<String>, timeout: Option<f64>) -> PyResult<Pending> {
         let timeout = seconds(timeout)?;

@@ -94,10 +94,8 @@ pub(crate) fn leave_at_exit(number: u64) {
 pub(crate) fn close_all(py: Python<'_>) {
     let running = std::mem::take(&mut *lock(&RUNNING));
     // A node that has stayed for work first records its end, unless Ctrl-C is pressed. Work that is still running, on
-    // a daemon thread, does not delay the exit, except for a function of `to_thread` with older defaults.
-    while running.iter().any(|(_, cluster)| cluster.defer_close() || cluster.is_finishing())
-        && py.check_signals().is_ok()
-    {
+    // a daemon thread, does not delay the exit.
+    while running.iter().any(|(_, cluster)| cluster.is_finishing()) && py.check_signals().is_ok() {
         py.detach(|| std::thread::sleep(CLOSE_ALL_TIMEOUT / 50));
     }
     py.detach(|| {

@@ -119,15 +119,6 @@ impl NativeRunner {
         self.0.stop();
     }
 
-    fn retries_after_panic(&self) -> bool {
-        self.0.retries_after_panic()
-    }
-
-    /// Returns whether the end of a block ignores cancel scopes.
-    fn shields_exits(&self) -> bool {
-        self.0.cluster().policy().is_some_and(|policy| policy.shield_exits)
-    }
-
     fn close(&self) {
         self.0.close();
     }
@@ -161,10 +152,6 @@ impl NativeRun {
 
     fn note_stop(&self) {
         self.0.note_stop();
-    }
-
-    fn forwards_cancellations(&self) -> bool {
-        self.0.runner().cluster().policy().is_some_and(|policy| policy.forward_cancellations)
     }
 
     fn can_complete(&self) -> bool {

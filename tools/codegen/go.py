@@ -181,7 +181,7 @@ def _config(api: Row) -> str:
     text += "\nvar configKeys = []ConfigKey{\n"
     for key in keys:
         columns = [key[each] for each in ("name", "environment", "default", "accepts", "live")]
-        text += f"\t{{{', '.join(map(_literal, [*columns, True, key['secret'], key['doc']]))}}},\n"
+        text += f"\t{{{', '.join(map(_literal, [*columns, key['secret'], key['doc']]))}}},\n"
     live = [key for key in keys if key["live"] and key["name"] != "tags"]
     return text + "}\n" + "".join(map(_option, keys)) + "".join(map(_setter, live))
 

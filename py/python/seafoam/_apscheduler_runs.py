@@ -46,7 +46,11 @@ class Occurrence:
     deadline: float
     """The wall clock time until which it may wait for a decision."""
     claims: tuple[str, ...]
-    """The names by which processes of version 0.1.0 exclude each other."""
+    """The names that a process must win before it calls the job.
+
+    They alone decide a run that is no task, as that of a date trigger, and a run whose task is
+    rejected with `busy`. A task claims them too, because another process may have got that error.
+    """
     remember: float
     is_task: bool
     """Whether it runs as a task of the cluster, with a record. Otherwise only the claims decide."""
@@ -90,24 +94,22 @@ def _stable_repr(value: object) -> str:
     return repr(value)
 
 
-def names(job: Job) -> tuple[str, ...]:
-    """Return the job's name in all processes, then its name in version 0.1.0 if that differs.
+def shared_name(job: Job) -> str:
+    """Return the job's name in all processes.
 
     A job without an id of its own is named by a hash of its function, arguments and trigger.
     """
     if not GENERATED_ID.fullmatch(job.id):
-        return (str(job.id),)
+        return str(job.id)
     call = (job.func_ref, job.args, sorted(job.kwargs.items()))
-    # Version 0.1.0 uses the plain `repr`. The dict drops that text if both are equal.
-    texts = dict.fromkeys(f"{show(call)} {job.trigger}" for show in (_stable_repr, repr))
     # The memory addresses in a default `repr` differ between processes.
-    digests = (hashlib.sha256(_ADDRESS.sub("", text).encode()).hexdigest() for text in texts)
-    return tuple(f"{job.name[:200]} {digest[:16]}" for digest in digests)
+    text = _ADDRESS.sub("", f"{_stable_repr(call)} {job.trigger}")
+    return f"{job.name[:200]} {hashlib.sha256(text.encode()).hexdigest()[:16]}"
 
 
 def startup_claim(job: Job) -> str:
     """Return the name that the replicas claim for a run at their startup."""
-    return f"apscheduler {names(job)[0]} at startup"
+    return f"apscheduler {shared_name(job)} at startup"
 
 
 def ambiguity(job: Job, *, is_immediate: bool) -> str | None:
@@ -162,7 +164,7 @@ def _task_name(name: str) -> str:
 
 def occurrence(job: Job, run_time: datetime, *, is_on_demand: bool) -> Occurrence:
     """Return the identity of the run that is due at this time."""
-    due, now, all_names = run_time.timestamp(), time.time(), names(job)
+    due, now, name = run_time.timestamp(), time.time(), shared_name(job)
     slot, scheduled, length = str(due), due, 0.0
     if isinstance(job.trigger, IntervalTrigger):
         # Each process counts the intervals from its own start, so their due times differ. They
@@ -171,7 +173,7 @@ def occurrence(job: Job, run_time: datetime, *, is_on_demand: bool) -> Occurrenc
         slot, scheduled = str(int(due // length)), due // length * length
     grace = job.misfire_grace_time or _UNLIMITED_GRACE_SECONDS
     deadline = max(due + grace, now + _DECISION_SECONDS)
-    task = _task_name(all_names[0])
+    task = _task_name(name)
     if is_on_demand:
         deadline = min(deadline, now + _UNLIMITED_GRACE_SECONDS)
         return Occurrence(task, None, deadline, claims=(), remember=0.0, is_task=True)
@@ -180,7 +182,7 @@ def occurrence(job: Job, run_time: datetime, *, is_on_demand: bool) -> Occurrenc
         and due <= now + 1
         and deadline - scheduled < _LONGEST_GRACE_SECONDS
     )
-    claims = tuple(f"apscheduler {name} {slot}" for name in all_names)
+    claims = (f"apscheduler {name} {slot}",)
     remember = length + grace + _MARGIN_SECONDS
     return Occurrence(task, scheduled, deadline, claims, remember, is_task)
 

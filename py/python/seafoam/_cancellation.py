@@ -22,13 +22,13 @@ def _anyio() -> Any:  # noqa: ANN401 - AnyIO is optional
     return sys.modules.get("anyio") if "anyio._backends._asyncio" in sys.modules else None
 
 
-def shielded(is_enabled: bool) -> AbstractContextManager[object]:
-    """Return a context in which a cancel scope of AnyIO has no effect, if `is_enabled`.
+def shielded() -> AbstractContextManager[object]:
+    """Return a context in which a cancel scope of AnyIO has no effect.
 
     AnyIO repeats its cancellation at each `await`, which would end every wait of a cleanup. A
     second cancellation by asyncio, such as a second Ctrl-C, still arrives.
     """
-    anyio = _anyio() if is_enabled else None
+    anyio = _anyio()
     return nullcontext() if anyio is None else anyio.CancelScope(shield=True)
 
 
@@ -43,7 +43,7 @@ async def wait_despite_cancellation(
     """
     while not all(future.done() for future in futures):
         try:
-            with shielded(cancellation is not None):
+            with nullcontext() if cancellation is None else shielded():
                 await asyncio.wait(futures)
         except asyncio.CancelledError as error:
             if cancellation is not None:

@@ -76,7 +76,7 @@ class Router(Link):
         self._late: dict[str, Pending] = {}
         """An unanswered request for each process that calls no longer wait for."""
         self._is_server: dict[str, bool] = {}
-        """Whether each other process is a server. Version 0.1.0 does not say so."""
+        """Whether each other process is a server. Its greeting says so."""
         self._with_all_rooms: set[str] = set()
         """The other processes that are known to get the messages of all groups."""
         self._numbers = itertools.count(time.time_ns())  # a later process can have this name
@@ -145,8 +145,7 @@ class Router(Link):
                 raise
             return False
         # The receiver may yet reject the request. `keep` then makes it store the message anyway.
-        # A process of version 0.1.0 lacks that frame, and is never in `_is_server`.
-        if answer is None and node in self._is_server:
+        if answer is None:
             return self._try_post(packb(("keep", *head[1:], number)), [node])
         return answer != _FULL
 
@@ -387,10 +386,18 @@ class Router(Link):
                 self.rooms.expect_join(group)
             case ["reads", str(channel), bool(reads), *_]:
                 self._set_reader(sender, channel, reads)
-            case ["hello", list(channels), list(changes), bool(wants_reply), *more]:
+            case [
+                "hello",
+                list(channels),
+                list(changes),
+                bool(wants_reply),
+                bool(is_server),
+                bool(has_all_rooms),
+                *_,
+            ]:
                 # A process that is gone has no entry, and must not get a new one.
                 if sender in self._readers:
-                    self._note_role(sender, more)
+                    self._note_role(sender, is_server=is_server, has_all_rooms=has_all_rooms)
                     self._readers[sender] = set(map(str, channels[:MAX_CHANNELS]))
                     self._forward_to_readers()
                 for change in changes:
@@ -410,15 +417,13 @@ class Router(Link):
             if len(self._rejected) > _MAX_REJECTIONS:
                 del self._rejected[next(iter(self._rejected))]
 
-    def _note_role(self, sender: str, fields: list[object]) -> None:
-        """Store a greeting's optional fields: whether the sender is a server, and has all rooms."""
-        # A greeting without the second field is from a version that does not route by room.
-        if fields[1:2] != [False]:
+    def _note_role(self, sender: str, *, is_server: bool, has_all_rooms: bool) -> None:
+        """Store what a greeting says about its sender."""
+        if has_all_rooms:
             self._with_all_rooms.add(sender)
-        if fields:
-            self._is_server[sender] = fields[0] is True
-            # A process without readers needs no message, and may be a job that has just exited.
-            self._unawaited[sender] = 0.0 if self._is_server[sender] else math.inf
+        self._is_server[sender] = is_server
+        # A process without readers needs no message, and may be a job that has just exited.
+        self._unawaited[sender] = 0.0 if is_server else math.inf
 
     def _apply(self, fields: object) -> None:
         match fields:

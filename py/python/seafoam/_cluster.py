@@ -152,14 +152,13 @@ class Cluster(OwnLogger, LiveSetters):
         trace: TracebackType | None,
     ) -> None:
         """Leave and close the cluster."""
-        with left_to_parent(), shielded(self._shields_exits()):
+        with left_to_parent(), shielded():
             try:
                 await self.leave()
             except SeafoamError as error:
                 records.debug("leaving before close: %s", error)
             finally:
-                if not self._work.defer_close(self):
-                    await self.close()
+                await self.close()
 
     async def ready(
         self,
@@ -719,10 +718,7 @@ class Cluster(OwnLogger, LiveSetters):
 
         Raises `busy` if too many subscriptions and callbacks are open.
         """
-        call = _callbacks.status_call(callback)
-        if initial:
-            return self.on_event(call, _callbacks.STATUS, initial=True)
-        return self.on_event(call, _callbacks.STATUS)  # an override from 0.4.0 lacks `initial`
+        return self.on_event(_callbacks.status_call(callback), _callbacks.STATUS, initial=initial)
 
     def on_broadcast(self, callback: Callable[[Node, bytes], object]) -> CallbackHandle:
         """Call a function for each broadcast of another member.

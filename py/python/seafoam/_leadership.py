@@ -74,7 +74,7 @@ class Leadership:
         # A job that was lost moves sooner if the node reports that its work has stopped.
         resigns = self._job is not None if was_lost else self._resign
         if resigns:
-            with left_to_parent(), shielded(self._cluster._shields_exits()):
+            with left_to_parent(), shielded():
                 await block.tenure.resign()
         else:
             block.tenure._role._work_returned(block.tenure.term)

@@ -116,7 +116,6 @@ class Link(ABC):
             link = _links[name] = cls(cluster, group, reads)
             if all_rooms:
                 link.rooms.add_all()
-            link.group._native.include_older_members()
             link.start()
             _shared.before_leave(link._leaving)
             return link

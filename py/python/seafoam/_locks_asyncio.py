@@ -43,7 +43,7 @@ class Lock(BaseLock):
     def held(self) -> bool:
         """Return whether the caller still has the lock. Each call reads the clock.
 
-        With the recommended `defaults`, the function of a cancelled `to_thread` gets false too.
+        The function of a cancelled `to_thread` gets false too.
         """
         return self._threads.is_held()
 
@@ -90,7 +90,7 @@ class Lock(BaseLock):
 
     async def __aexit__(self, *_: object) -> None:
         """Release the lock."""
-        with left_to_parent(), shielded(self._runner.shields_exits()):
+        with left_to_parent(), shielded():
             await self.release()
 
 
@@ -144,7 +144,7 @@ class Locking:
         is_interrupted = is_interruption(error) and not is_cancelled_by_loss
         with closing(lock._runner), reporting_loss(error, is_interrupted=is_interrupted):
             await lock._threads.join()
-            with shielded(lock._runner.shields_exits()):
+            with shielded():
                 await result(lock._runner.unlock())
 
 

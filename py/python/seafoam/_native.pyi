@@ -65,12 +65,6 @@ class ClusterBase:
         r"""Returns None if the cluster is not running. If a start is in progress, the cluster closes
         when the start completes.
         """
-    def _shares_startup_runs(self) -> bool:
-        r"""Returns whether replicas share the extra run of a cron job that they add at their start."""
-    def _defer_close(self) -> bool:
-        r"""Returns whether the cluster closes by itself, after a function of `to_thread`."""
-    def _shields_exits(self) -> bool:
-        r"""Returns whether the end of a block ignores cancel scopes."""
     def _join(self, addresses: Sequence[str], timeout: float | None) -> Pending:
         ...
     def _elected(self, after_term: int) -> Pending:
@@ -813,8 +807,6 @@ class NativeGroup:
         ...
     def unwatch_presence(self, subject: str) -> None:
         ...
-    def include_older_members(self) -> None:
-        ...
     def ask(self, bytes: Payload, timeout: float | None) -> Subscription:
         ...
     def ask_blocking(self, bytes: Payload, timeout: float | None) -> Events:
@@ -1349,10 +1341,6 @@ class NativeRunner:
         ...
     def stop(self) -> None:
         ...
-    def retries_after_panic(self) -> bool:
-        ...
-    def shields_exits(self) -> bool:
-        r"""Returns whether the end of a block ignores cancel scopes."""
     def close(self) -> None:
         ...
 
@@ -1370,8 +1358,6 @@ class NativeRun:
     def watch(self) -> Pending:
         r"""Waits as `lost` does, but for the package. The function does not see the result."""
     def note_stop(self) -> None:
-        ...
-    def forwards_cancellations(self) -> bool:
         ...
     def can_complete(self) -> bool:
         ...

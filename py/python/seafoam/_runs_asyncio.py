@@ -36,7 +36,7 @@ class Run(BaseRun):
     def held(self) -> bool:
         """Return whether this run still excludes all others. Each call reads the clock.
 
-        With the recommended `defaults`, the function of a cancelled `to_thread` gets false too.
+        The function of a cancelled `to_thread` gets false too.
         """
         return self._threads.is_held()
 
@@ -47,9 +47,8 @@ class Run(BaseRun):
 
         A thread cannot be interrupted, so a cancellation and the end of the run wait for the
         function, and the run outlasts `leave`. The lease can still expire: a long function should
-        check `held()`. With the recommended `defaults`, a task that is told to stop still gets
-        the result of a function that has completed. The cancellation then arrives at the next
-        `to_thread`, or after 1 s.
+        check `held()`. A task that is told to stop still gets the result of a function that has
+        completed. The cancellation then arrives at the next `to_thread`, or after 1 s.
 
         Raises LeadershipLost, without calling the function, if the run is not held.
         """
@@ -73,10 +72,8 @@ async def call_while_held(function: Function, run: Run) -> None:
     lost = asyncio.create_task(result(run._native.watch()))
 
     def cancel_again() -> None:
-        # With older defaults, an application can rely on a cleanup that is never interrupted.
-        if run._native.forwards_cancellations():
-            withdraw(work)
-            work.cancel()
+        withdraw(work)
+        work.cancel()
 
     cancellation = None
     try:
@@ -191,7 +188,7 @@ class Worker:
 
     async def __aexit__(self, *_: object) -> None:
         """Stop the worker."""
-        with shielded(self._runner.shields_exits()):
+        with shielded():
             await self.stop()
 
 

@@ -5,12 +5,9 @@ from __future__ import annotations
 import sys
 import threading
 from collections.abc import Callable
-from contextlib import suppress
-from functools import partial
 from typing import TYPE_CHECKING
 
 from seafoam._duration import Duration, to_seconds
-from seafoam._log import records
 from seafoam._runs import BaseRun, describe, reject_coroutine, reporting_end
 
 if TYPE_CHECKING:
@@ -23,7 +20,7 @@ class Run(BaseRun):
     """One call of the function of a task or a leader.
 
     A thread cannot be interrupted. Check `held()`, and call `wait_lost` instead of sleeping.
-    With the recommended `defaults`, a task fails if it returns after either has shown its loss.
+    A task fails if it returns after either has shown its loss.
     """
 
     def wait_lost(self, timeout: Duration | None = None) -> bool:
@@ -77,20 +74,12 @@ def drive(runner: NativeRunner, function: Function) -> bool:
     return has_run
 
 
-def _is_failure_of_job(runner: NativeRunner, job: str | None, error: BaseException) -> bool:
+def _is_failure_of_job(error: BaseException) -> bool:
     """Return whether a worker continues after an exception.
 
-    Python would end the thread silently at SystemExit. GreenletExit is how gevent cancels it.
+    SystemExit is a failure too, because Python would end the thread silently. GreenletExit is how
+    gevent cancels the worker.
     """
-    if isinstance(error, SystemExit) and not runner.retries_after_panic():
-        # A released application can end its worker in this way.
-        records.warning(
-            "the function of %s has called sys.exit(%r), so it will not run again in this process. "
-            'With defaults = "0.6", it is retried: to end it, call `stop` on its worker',
-            "the leader" if job is None else f"the job {job}",
-            error.code,
-        )
-        return False
     greenlet = sys.modules.get("greenlet")
     return greenlet is None or not isinstance(error, greenlet.GreenletExit)
 
@@ -98,18 +87,17 @@ def _is_failure_of_job(runner: NativeRunner, job: str | None, error: BaseExcepti
 class Worker:
     """The result of `run_as_leader`. `with` stops it at the end of the block."""
 
-    def __init__(self, runner: NativeRunner, function: Function, job: str | None = None) -> None:
+    def __init__(self, runner: NativeRunner, function: Function) -> None:
         """Start the thread. Applications get a worker from `run_as_leader`."""
         self._runner = runner
-        self._job = job
         self._thread = threading.Thread(
             target=self._work, args=[function], name="seafoam-leads", daemon=True
         )
         self._thread.start()
 
     def _work(self, function: Function) -> None:
-        with reporting_end(), suppress(SystemExit):
-            _run_all(self._runner, function, partial(_is_failure_of_job, self._runner, self._job))
+        with reporting_end():
+            _run_all(self._runner, function, _is_failure_of_job)
 
     def stop(self) -> None:
         """End the run for the function, wait until that has returned, and give up the lead."""

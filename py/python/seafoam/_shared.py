@@ -106,8 +106,7 @@ def leave() -> None:
             if error.code is not ErrorCode.CLOSED:
                 records.warning("the node closes before its leave is complete: %s", error)
         finally:
-            if not running.cluster._work.defer_close(running.cluster):
-                running.cluster.close()
+            running.cluster.close()
 
 
 def _leave_at_exit() -> None:

@@ -16,7 +16,6 @@ from seafoam._cancellation import (
     wait_despite_cancellation,
 )
 from seafoam._runs import reject_coroutine
-from seafoam._work import is_in_blocking_function
 
 if TYPE_CHECKING:
     from seafoam._native import NativeRun
@@ -70,13 +69,8 @@ class Threads:
         run, call = self._run, _current_call.get(None)
         if run is None:
             return False
-        # Only the function of a cancelled call is told to stop, and only with newer `defaults`.
-        if (
-            call is not None
-            and call.run is run
-            and call.is_cancelled
-            and run.forwards_cancellations()
-        ):
+        # Only the function of a cancelled call is told to stop.
+        if call is not None and call.run is run and call.is_cancelled:
             call.has_seen_cancellation = True
             return False
         return run.is_held()
@@ -132,7 +126,6 @@ class Threads:
 
         def in_thread() -> T:
             _current_call.set(call)
-            is_in_blocking_function.set(True)
             if run is None or not run.begin_blocking():
                 raise lost
             try:

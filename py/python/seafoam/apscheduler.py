@@ -37,7 +37,7 @@ from seafoam.blocking import Cluster
 __all__ = ["AsyncIOExecutor", "ThreadPoolExecutor"]
 
 _WITHOUT_TASK = (ErrorCode.NOT_VALID, ErrorCode.BUSY)
-"""The errors after which the claims alone decide: voters of version 0.1.0, or too many tasks."""
+"""The errors after which the claims alone decide: an unreadable task, or too many tasks."""
 
 _STARTUP_SECONDS = 5.0
 """Time after a scheduler's start in which the first move of a job counts as part of the startup."""
@@ -114,7 +114,7 @@ class _ClaimingExecutor(base.BaseExecutor):  # type: ignore[misc]
 
     def start(self, scheduler: Any, alias: str) -> None:  # noqa: ANN401 - untyped
         """Start the shared cluster, so that it has found the others before the first run."""
-        self._shares_startup_runs = self._cluster()._shares_startup_runs()
+        self._cluster()
         self._startup_ends = monotonic() + _STARTUP_SECONDS
         super().start(scheduler, alias)
         events = EVENT_JOB_ADDED | EVENT_JOB_MODIFIED | EVENT_JOB_REMOVED
@@ -180,7 +180,7 @@ class _ClaimingExecutor(base.BaseExecutor):  # type: ignore[misc]
             if job.next_run_time and job.next_run_time <= datetime.now(timezone.utc):
                 self._immediate.add(job.id)
             # The time of an interval job falls into a slot, which the replicas share anyway.
-            if self._shares_startup_runs and isinstance(job.trigger, CronTrigger):
+            if isinstance(job.trigger, CronTrigger):
                 self._note_startup_run(job)
         else:
             self._note_startup_run(job)
@@ -204,7 +204,7 @@ class _ClaimingExecutor(base.BaseExecutor):  # type: ignore[misc]
     def _prepare(self, job: Job, run_times: list[datetime]) -> _Submission:
         """Check a job that is due, and return what identifies its runs. Raises ValueError."""
         runs.check_jitter(job)
-        name = runs.names(job)[0]
+        name = runs.shared_name(job)
         ambiguity = runs.ambiguity(job, is_immediate=job.id in self._immediate)
         is_generated = runs.GENERATED_ID.fullmatch(job.id) and ambiguity is None
         if is_generated and self._ids.get(name) != job.id:
@@ -401,13 +401,7 @@ class AsyncIOExecutor(_ClaimingExecutor, asyncio_executors.AsyncIOExecutor):  # 
                 await execute(task)
             _raise_if_failed(events)
 
-        async def while_held(task: _runs_asyncio.Run) -> None:
-            # With older defaults, a coroutine job continues after the loss of its lease.
-            if task._native.forwards_cancellations():
-                await _runs_asyncio.call_while_held(as_task, task)
-            else:
-                await as_task(task)
-
+        while_held = partial(_runs_asyncio.call_while_held, as_task)
         if run.is_task:
             try:
                 with suppress(_JobFailedError):

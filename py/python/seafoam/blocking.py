@@ -363,7 +363,7 @@ class Cluster(OwnLogger, LiveSetters):
         """
         progress_timeout = to_seconds("progress_timeout", progress_timeout)
         _runs_blocking.plain(function)
-        return Worker(NativeRunner.leader(self, job, progress_timeout), function, job)
+        return Worker(NativeRunner.leader(self, job, progress_timeout), function)
 
     def events(
         self,
@@ -392,9 +392,7 @@ class Cluster(OwnLogger, LiveSetters):
         subscriptions are open.
         """
         timeout = to_seconds("timeout", timeout)
-        events = self._subscribe_blocking(kinds, capacity, initial, timeout)
-        self._work.note_subscription(events)
-        return events
+        return self._subscribe_blocking(kinds, capacity, initial, timeout)
 
     def on_event(
         self,
@@ -458,8 +456,7 @@ class Cluster(OwnLogger, LiveSetters):
             except SeafoamError as error:
                 records.debug("leaving before close: %s", error)
             finally:
-                if not self._work.defer_close(self):
-                    self.close()
+                self.close()
 
     def ready(
         self,
@@ -759,10 +756,7 @@ class Cluster(OwnLogger, LiveSetters):
 
         Raises `busy` if too many subscriptions and callbacks are open.
         """
-        call = _callbacks.status_call(callback)
-        if initial:
-            return self.on_event(call, _callbacks.STATUS, initial=True)
-        return self.on_event(call, _callbacks.STATUS)  # an override from 0.4.0 lacks `initial`
+        return self.on_event(_callbacks.status_call(callback), _callbacks.STATUS, initial=initial)
 
     def on_broadcast(self, callback: Callable[[Node, bytes], object]) -> CallbackHandle:
         """Call a function for each broadcast of another member.

@@ -30,7 +30,7 @@ _LOCK_TIMEOUT = {
     "name": "seafoam.lock-timeout",
     "type": "java.time.Duration",
     "description": "Time for which a scheduler lock waits while the arbiter or the voters are "
-    "unavailable. Default: 5s, or 45s with the defaults of 0.3.",
+    "unavailable. Default: 45s.",
 }
 _MANIFEST = f"""\
 // {NOTICE}

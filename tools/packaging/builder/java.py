@@ -56,10 +56,10 @@ def build(
         "-javadoc.jar": _jar(_files(work / "javadoc"), work),
         ".pom": _pom("pom.xml.in"),
     }
-    group, released_group = names.read().maven_group, names.PLACEHOLDERS.maven_group
+    group, placeholder = names.read().maven_group, names.PLACEHOLDERS.maven_group
     files = {_stem(group) + ending: content for ending, content in parts.items()}
-    if group != released_group:
-        files[f"{_stem(released_group)}.pom"] = _pom("relocation.xml.in")
+    if group != placeholder:
+        files[f"{_stem(placeholder)}.pom"] = _pom("relocation.xml.in")
     jar, repository = dist / f"seafoam-{version()}.jar", dist / f"{REPOSITORY}-{version()}.zip"
     jar.write_bytes(parts[".jar"])
     if has_starter:

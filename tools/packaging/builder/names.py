@@ -18,7 +18,7 @@ FILE = "distribution.ini"
 class Names:
     """The values of the file. The defaults are the placeholders.
 
-    The placeholders are also the names that earlier releases installed from files and git URLs.
+    The placeholders are also the names that the manual uses for files and git URLs.
     """
 
     # The top-level domains .invalid and .internal are reserved, so nobody can register these.

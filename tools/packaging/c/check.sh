@@ -33,7 +33,7 @@ runs() { # program; seafoam, static, or nothing for one that needs no shared lib
   [[ $(LD_LIBRARY_PATH=$lib timeout 30 "$1" | tail -n 1) == "seafoam $version" ]]
 }
 
-DESTDIR=$root PREFIX=/usr/local ./install.sh >"$work/log" || { cat "$work/log"; echo "0 passed, 1 failed"; exit 1; }
+DESTDIR=$root PREFIX=/usr/local python3 ../install.py >"$work/log" || { cat "$work/log"; echo "0 passed, 1 failed"; exit 1; }
 version=$(sed -n 's/^#define SEAFOAM_VERSION "\(.*\)"$/\1/p' "$root/usr/local/include/seafoam.h")
 
 [[ $(readlink "$lib/libseafoam.so") == libseafoam.so.0 && $(readlink -f "$lib/libseafoam.so.0") == "$lib/libseafoam.so.$version" ]]
@@ -44,7 +44,7 @@ diff <(cd ../../../include && find . -name '*.h' -o -name '*.hpp' | sort) <(cd "
 count "every header and nothing else" $?
 ! grep -rn '@[A-Z_]*@' "$lib/pkgconfig" "$lib/cmake"
 count "templates are filled" $?
-! PREFIX=relative DESTDIR=$work ./install.sh 2>/dev/null
+! PREFIX=relative DESTDIR=$work python3 ../install.py 2>/dev/null
 count "a prefix that is relative is refused" $?
 # The list is that of the toolchain, but for the unwinder: `gcc_s` has no static form, so that a program would need
 # libgcc_s.so.1 and could not be linked with -static. `gcc_eh` is the same code as an archive.
@@ -82,7 +82,7 @@ for program in c-seafoam c-static cpp-seafoam cpp-static; do
   runs "build/$program" "${program#*-}"
   count "$program by CMake" $?
 done
-sed -i 's/seafoam 0.1 REQUIRED/seafoam 1.0 REQUIRED/' CMakeLists.txt
+sed -i 's/seafoam 0.6 REQUIRED/seafoam 1.0 REQUIRED/' CMakeLists.txt
 ! cmake -S . -B other -DCMAKE_PREFIX_PATH="$root/usr/local" >"$work/log" 2>&1 && grep -q 'compatible with requested version' "$work/log"
 count "CMake refuses another major version" $?
 

@@ -192,8 +192,7 @@ public final class Cluster extends LockCalls implements Leadership, AutoCloseabl
    * <p>Tenures end, which interrupts the work of {@link #onLeadership}, and groups lose their keys.
    * The call waits up to {@code work_timeout_millis} until that work has returned. Leaving then
    * takes 5 s at most. The work of a tenure can make this call itself, and then counts as stopped.
-   * With the recommended {@code defaults}, work that is still running keeps its lead, job, task or
-   * lock until it ends.
+   * Work that is still running keeps its lead, job, task or lock until it ends.
    */
   @Override
   public void close() {
@@ -214,8 +213,8 @@ public final class Cluster extends LockCalls implements Leadership, AutoCloseabl
   /**
    * Stops the node without leaving, so that the other members regard it as crashed. Waiting calls
    * fail with {@code CLOSED}, and subscriptions end with a {@link ClosedEvent}. Waits up to 1 s for
-   * callbacks, unless one of them makes this call. With the recommended {@code defaults}, a node
-   * whose lead, job, task or lock is in use keeps it, and leaves when that work has ended.
+   * callbacks, unless one of them makes this call. A node whose lead, job, task or lock is in use
+   * keeps it, and leaves when that work has ended.
    */
   public void abort() {
     Runnable stop = () -> Blocking.runUninterruptibly(() -> C.clusterClose(handle));

@@ -14,16 +14,15 @@ import seafoam.Invalidator;
  * <p>{@code @CacheEvict}, {@code @CachePut} and the corresponding methods of {@link Cache} also
  * remove the entry in the other processes, without waiting for them. Inside a transaction, they do
  * so again when it ends. Values are never sent. All caches are cleared whenever an invalidation may
- * have been missed: when a replica dies, and when this process has lost messages. Without the
- * defaults of 0.3, they are also cleared when one joins. After the cluster has closed, nothing is
- * cached.
+ * have been missed: when a replica dies, and when this process has lost messages. After the cluster
+ * has closed, nothing is cached.
  *
  * <p>The property {@code seafoam.invalidate-caches} puts it around the manager that Spring Boot
  * configures.
  */
 public final class ClusterCacheManager implements CacheManager, AutoCloseable {
   /** The name of the one invalidator of all caches. Its keys are encoded {@link Invalidation}s. */
-  static final String GROUP = "sf:spring-caches";
+  static final String NAME = "sf:spring-caches";
 
   private final CacheManager local;
   private final Invalidator invalidator;
@@ -33,7 +32,7 @@ public final class ClusterCacheManager implements CacheManager, AutoCloseable {
   public ClusterCacheManager(Cluster cluster, CacheManager local) {
     this.local = local;
     invalidator =
-        new Invalidator(cluster, GROUP, key -> apply(Invalidation.decode(key)), this::clearAll);
+        new Invalidator(cluster, NAME, key -> apply(Invalidation.decode(key)), this::clearAll);
   }
 
   @Override

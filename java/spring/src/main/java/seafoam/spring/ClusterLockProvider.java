@@ -24,16 +24,22 @@ import seafoam.SeafoamException;
 public final class ClusterLockProvider implements ExtensibleLockProvider {
   private static final Duration SHORTEST = Duration.ofMillis(1);
 
+  /**
+   * The 30 s for which HikariCP lets ShedLock's JDBC provider wait, and time to reconnect and for
+   * the lease in which a restarted arbiter grants nothing.
+   */
+  private static final Duration DEFAULT_TIMEOUT = Duration.ofSeconds(45);
+
   private final Cluster cluster;
   private final OpenLocks open;
   private final LockOptions options;
 
   /**
-   * Creates a provider whose timeout is 5 s, or 45 s with the defaults of 0.3. It logs a warning if
-   * the cluster has neither an arbiter nor voters.
+   * Creates a provider whose timeout is 45 s. It logs a warning if the cluster has neither an
+   * arbiter nor voters.
    */
   public ClusterLockProvider(Cluster cluster) {
-    this(cluster, Policy.of(cluster.get("defaults")).lockTimeout());
+    this(cluster, DEFAULT_TIMEOUT);
   }
 
   /**

@@ -18,7 +18,7 @@ import seafoam.SqlRelay;
  * The meaning of {@code seafoam.arbiter=datasource}.
  *
  * @param url the value of the engine's setting
- * @param source null if the engine's own client connects to the URL, as in version 0.2.0
+ * @param source null if no bean can be used, so that the engine's own client connects to the URL
  * @param isBorrowing whether the connection comes from the application's pool
  */
 record DataSourceArbiter(String url, JdbcSession.Source source, boolean isBorrowing) {
@@ -33,15 +33,10 @@ record DataSourceArbiter(String url, JdbcSession.Source source, boolean isBorrow
     var declared = Pool.ofProperties(binder);
     var bean = findBean(beans);
     var effective = bean.flatMap(Bean::hikari).orElse(declared);
-    // Version 0.2.0 did not start without such a URL.
-    var followsBean =
-        Settings.policy(binder).followsBean() || !DataSourceUrl.isPlain(declared.url());
     var hasSameUrl = declared.url() != null && declared.url().equals(effective.url());
     if (declared.url() != null && !hasSameUrl) {
       LOG.warn(
-          "The DataSource bean has another URL than spring.datasource.url. Seafoam uses the bean"
-              + " with seafoam.defaults=0.3, and otherwise the property. If these are different"
-              + " databases, stop all replicas before you change that setting.");
+          "The DataSource bean has another URL than spring.datasource.url. Seafoam uses the bean.");
     }
     // A schema that only the bean has must not move the table of running replicas.
     var keepsTable = hasSameUrl && DataSourceUrl.isPlain(declared.url());
@@ -50,14 +45,10 @@ record DataSourceArbiter(String url, JdbcSession.Source source, boolean isBorrow
           "Only the DataSource bean has the schema %1$s, so deployments that differ in it share"
               + " their locks. Add schema=%1$s to spring.datasource.url. If replicas are running,"
               + " stop them first, or name the schema that has seafoam_records now.";
-      rejectOrWarn(binder, text.formatted(effective.schema()));
+      throw new IllegalStateException(text.formatted(effective.schema()));
     }
-    if (bean.isEmpty() || !followsBean) {
-      if (bean.isPresent() && bean.get().hikari().isEmpty()) {
-        LOG.warn("Seafoam ignores the settings of the DataSource bean. Set seafoam.defaults=0.3.");
-      }
-      return new DataSourceArbiter(
-          DataSourceUrl.withLogin(declared, effective, followsBean), null, false);
+    if (bean.isEmpty()) {
+      return new DataSourceArbiter(DataSourceUrl.withLogin(declared), null, false);
     }
     var url = DataSourceUrl.location(keepsTable ? declared : effective);
     var source = bean.get().source();
@@ -100,19 +91,11 @@ record DataSourceArbiter(String url, JdbcSession.Source source, boolean isBorrow
   /** ShedLock's JDBC provider has separate locks for each target of a routing data source. */
   static void checkRouting(Binder binder, ListableBeanFactory beans) {
     if (Settings.usesDataSource(binder) && hasRouter(beans)) {
-      rejectOrWarn(
-          binder,
+      throw new IllegalStateException(
           "All targets of a routing DataSource share the locks of seafoam. If each tenant must run"
               + " a method, put the tenant into the name of its lock. To confirm that, declare the"
               + " bean `new ClusterLockProvider(cluster)`.");
     }
-  }
-
-  private static void rejectOrWarn(Binder binder, String problem) {
-    if (Settings.policy(binder).rejectsUnsafeSetup()) {
-      throw new IllegalStateException(problem);
-    }
-    LOG.warn(problem);
   }
 
   private static boolean hasRouter(ListableBeanFactory beans) {

@@ -6,13 +6,9 @@ import java.net.URLEncoder;
 import java.util.Map;
 import java.util.TreeMap;
 import java.util.regex.Pattern;
-import org.apache.commons.logging.Log;
-import org.apache.commons.logging.LogFactory;
 
 /** Turns the settings of a pool into a value of the engine's setting {@code arbiter}. */
 final class DataSourceUrl {
-  private static final Log LOG = LogFactory.getLog("seafoam");
-
   /** The properties of pgjdbc that protect a connection. The engine obeys or rejects each one. */
   private static final Pattern PROTECTION =
       Pattern.compile("ssl\\w*|channelBinding|gssEncMode|requireAuth|socketFactory");
@@ -58,7 +54,7 @@ final class DataSourceUrl {
   }
 
   /** Returns the URL for the engine's own client. */
-  static String withLogin(Pool declared, Pool effective, boolean followsBean) {
+  static String withLogin(Pool declared) {
     if (!isPlain(declared.url())) {
       throw new IllegalStateException(NO_POSTGRESQL);
     }
@@ -66,20 +62,13 @@ final class DataSourceUrl {
     append(url, "password", declared.password());
     append(url, "schema", declared.schema());
     append(url, "user", declared.user());
-    var protections = protections(effective, declared.url());
-    if (followsBean) {
-      protections.forEach((name, value) -> append(url, name, value));
-    } else if (!protections.isEmpty()) {
-      LOG.warn(
-          "The connections of seafoam ignore the data source properties "
-              + protections.keySet()
-              + ". Set seafoam.defaults=0.3 to apply them.");
-    }
+    protections(declared).forEach((name, value) -> append(url, name, value));
     return url.toString();
   }
 
   /** Leaves out the parameters of the URL, which take precedence in pgjdbc. */
-  private static Map<String, String> protections(Pool pool, String url) {
+  private static Map<String, String> protections(Pool pool) {
+    var url = pool.url();
     var found = new TreeMap<>(pool.driverProperties());
     found.keySet().removeIf(PROTECTION.asMatchPredicate().negate());
     found.keySet().removeIf(name -> Pattern.compile("[?&]" + name + "(=|&|$)").matcher(url).find());

@@ -79,10 +79,6 @@ final class Settings {
     return text(binder, "seafoam.arbiter").equals(Optional.of("datasource"));
   }
 
-  static Policy policy(Binder binder) {
-    return Policy.of(text(binder, "seafoam.defaults").orElse("0.2"));
-  }
-
   static Optional<Duration> lockTimeout(Binder binder) {
     return Optional.ofNullable(binder.bind("seafoam.lock-timeout", Duration.class).orElse(null));
   }
