@@ -19,7 +19,7 @@ import (
 	"context"
 	"fmt"
 
-	"seafoam"
+	"seafoam.internal/seafoam"
 )
 
 func main() {
@@ -29,9 +29,6 @@ func main() {
 		panic(err)
 	}
 	defer cluster.Close()
-	if leader, err := cluster.Leader(); leader != nil || err != nil {
-		panic(err) // with this path, no leader is no error
-	}
 	for event := range cluster.Events(context.Background(), seafoam.Initial()) {
 		fmt.Print(seafoam.Version(), " ", event.Kind())
 		break
@@ -39,14 +36,15 @@ func main() {
 }
 `
 
-// A program that imports the package as `seafoam`, with a go.mod that names no other module, loads the
+// A program that imports the package, with a go.mod that names no other module, loads the
 // library, or is linked with the one that pkg-config knows.
 func TestSlowAnotherModuleUsesThePackage(t *testing.T) {
 	skipUnlessSlow(t)
 	here := must1(filepath.Abs("."))(t)
 	folder := t.TempDir()
 	write := func(name, text string) { must(t, os.WriteFile(filepath.Join(folder, name), []byte(text), 0o600)) }
-	write("go.mod", "module stranger\n\ngo 1.23\n\nrequire seafoam v0.0.0\n\nreplace seafoam => "+here+"\n")
+	write("go.mod", "module stranger\n\ngo 1.23\n\nrequire seafoam.internal/seafoam v0.0.0\n\n"+
+		"replace seafoam.internal/seafoam => "+here+"\n")
 	write("main.go", strangersProgram)
 	// The folder with the library of `make -C go`, where the loader looks first.
 	library, _, _ := strings.Cut(os.Getenv("LD_LIBRARY_PATH"), ":")

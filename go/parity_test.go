@@ -142,7 +142,7 @@ func TestEveryConfigurationKey(t *testing.T) {
 	for index, row := range rows {
 		expected := seafoam.ConfigKey{
 			Name: row.Name, Environment: row.Environment, Default: row.Default, Accepts: row.Accepts,
-			Live: row.Live, Available: true, Secret: row.Secret, Doc: row.Doc,
+			Live: row.Live, Secret: row.Secret, Doc: row.Doc,
 		}
 		if keys[index] != expected {
 			t.Errorf("%+v, not %+v", keys[index], expected)
@@ -174,6 +174,7 @@ func TestTheEngineKnowsEveryKey(t *testing.T) {
 	for _, key := range seafoam.ConfigKeys() {
 		value := map[string]string{
 			seafoam.KeyListenPort: "0", seafoam.KeyMulticastEnabled: "false", seafoam.KeyLogLevel: "off",
+			seafoam.KeyArbiter: "none", // an empty value is rejected
 		}[key.Name]
 		if value == "" {
 			value = key.Default

@@ -70,6 +70,7 @@ func quiet(cluster string, more ...seafoam.Option) []seafoam.Option {
 		seafoam.WithMulticastEnabled(false), seafoam.WithHeartbeatMillis(50),
 		seafoam.WithMinPingTimeMillis(100), seafoam.WithSuspicionFloorMillis(400),
 		seafoam.WithLogLevel(seafoam.LevelOff),
+		seafoam.WithArbiter("none"), // in a container, exclusive calls need the setting
 	}, more...)
 }
 

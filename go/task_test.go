@@ -47,23 +47,21 @@ func TestTheFunctionOfALeaderIsRetriedAndEndsWithItsContext(t *testing.T) {
 
 func TestATaskThatReturnsAfterItsContextHasEndedFails(t *testing.T) {
 	t.Parallel()
-	for defaults, succeeds := range map[string]bool{"0.5": true, "0.6": false} {
-		cluster := start(t, seafoam.WithDefaults(defaults), seafoam.WithArbiter("in-process"), seafoam.WithClusterName(t.Name()+defaults))
-		ctx, cancel := context.WithCancel(soon(t))
-		ran, err := cluster.RunTask(ctx, "report", time.Time{}, seafoam.TaskOptions{}, func(context.Context, *seafoam.Run) error {
-			cancel()
-			return nil
-		})
+	cluster := start(t, seafoam.WithArbiter("in-process"))
+	ctx, cancel := context.WithCancel(soon(t))
+	defer cancel()
+	ran, err := cluster.RunTask(ctx, "report", time.Time{}, seafoam.TaskOptions{}, func(context.Context, *seafoam.Run) error {
 		cancel()
-		if ran != succeeds || errors.Is(err, context.Canceled) == succeeds || errors.Is(err, seafoam.ErrNotLeader) == succeeds {
-			t.Errorf("defaults %s: %v, %v", defaults, ran, err)
-		}
+		return nil
+	})
+	if ran || !errors.Is(err, context.Canceled) || !errors.Is(err, seafoam.ErrNotLeader) {
+		t.Errorf("%v, %v", ran, err)
 	}
 }
 
 func TestTheBodyOfATenureKeepsItsJobAfterClose(t *testing.T) {
 	t.Parallel()
-	options := []seafoam.Option{seafoam.WithDefaults("0.6"), seafoam.WithArbiter("none"), seafoam.WithLeaderLeaseMillis(600_000)}
+	options := []seafoam.Option{seafoam.WithArbiter("none"), seafoam.WithLeaderLeaseMillis(600_000)}
 	first := start(t, options...)
 	second := start(t, append(options, seededBy(t, first))...)
 	must(t, first.Ready(soon(t), 2))

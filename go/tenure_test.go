@@ -46,9 +46,11 @@ func TestEachIterationHoldsATenureAndResigns(t *testing.T) {
 		}
 		if len(terms) == 2 {
 			// Of the lost tenure nothing goes on, and giving it up again touches no other.
-			must(t, cluster.Resign(soon(t)))
+			resigned := make(chan error, 1)
+			go func() { resigned <- cluster.Resign(soon(t)) }() // it waits for this work
 			ended(t, tenure)
 			must(t, tenure.Resign(soon(t)))
+			must(t, <-resigned)
 		}
 		if len(terms) == 3 {
 			break
@@ -75,12 +77,14 @@ func TestATenureEndsByTransferByCloseAndByItsContext(t *testing.T) {
 	if heir == leader {
 		heir = clusters[1]
 	}
+	name, transferred := local(t, heir).Name, make(chan error, 1)
 	for tenure, err := range leader.Leadership(soon(t)) {
 		must(t, err)
-		must(t, leader.TransferLeadership(soon(t), local(t, heir).Name))
+		go func() { transferred <- leader.TransferLeadership(soon(t), name) }() // it waits for this work
 		ended(t, tenure)
 		break
 	}
+	must(t, <-transferred)
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
 	for tenure, err := range heir.Leadership(ctx) {

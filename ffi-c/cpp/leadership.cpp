@@ -160,13 +160,13 @@ static void a_tenure_of_a_job_ends_with_its_scope() {
     REQUIRE(first.has_value());
     const auto handle = job.on_leadership([&](const seafoam::Lease&) { elected.up(); },
                                           [&](std::uint64_t) { lost.up(); });
-    CHECK(elected.wait(1));
     {
       const Tenure moved = std::move(*first);
       first.reset();
       CHECK(moved.is_held() && !moved.wait_lost(Millis(0)));
+      CHECK(elected.count() == 0); // the second call for a job waits for the first one
     }
-    CHECK(lost.wait(1));
+    CHECK(elected.wait(1));
   }
   THROWS(invalid_config, "two words", nodes[0].job("two words"));
   THROWS(invalid_config, "NUL", nodes[0].claim(std::string("a\0b", 3)));

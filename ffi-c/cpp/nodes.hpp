@@ -27,6 +27,7 @@ inline Config config(const std::string& group, std::string_view name, std::strin
       .cluster_name(group_name(group))
       .listen_port(0)
       .multicast_enabled(false)
+      .arbiter("none") // in a container, exclusive calls need the setting
       .heartbeat_millis(100)
       .suspicion_floor_millis(300)
       .log_level(seafoam::LogLevel::warn)

@@ -269,7 +269,6 @@ static void jobs_and_claims_check_their_arguments(void) {
 /* Starts a node that stays after `close` for the lock that it has acquired. */
 static seafoam_cluster* start_with_lock(const char* group, seafoam_run** lock) {
   seafoam_config* config = test_config(group, "a", "");
-  set_key(config, SEAFOAM_KEY_DEFAULTS, "0.6");
   set_key(config, SEAFOAM_KEY_LIGHTHOUSES, "a=127.0.0.1:1");
   set_key(config, SEAFOAM_KEY_LEADER_LEASE_MILLIS, "3000");
   seafoam_cluster* cluster = start_with(config);

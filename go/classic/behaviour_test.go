@@ -62,8 +62,10 @@ func TestZeroValuesRestoreTheDefaults(t *testing.T) {
 
 func TestEmptyVariablesAreNotSet(t *testing.T) {
 	var environment []string
+	// The test sets the first three. An empty arbiter is an error, because each replica could lead.
+	others := []string{engine.KeyListenPort, engine.KeyMulticastEnabled, engine.KeyLogLevel, engine.KeyArbiter}
 	for _, key := range engine.ConfigKeys() {
-		if !slices.Contains([]string{engine.KeyListenPort, engine.KeyMulticastEnabled, engine.KeyLogLevel}, key.Name) {
+		if !slices.Contains(others, key.Name) {
 			environment = append(environment, key.Environment+"=")
 		}
 	}

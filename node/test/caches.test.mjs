@@ -18,7 +18,7 @@ import {
   until,
 } from './helpers.mjs'
 
-/** The group of all caches. Version 0.1.0 has one for each, such as `cache:prices`. */
+/** The group of all caches. */
 const COMMON = 'sf:caches'
 
 /** Returns an invalidator and the list of its calls. Evicting the key `fails` fails. */
@@ -34,7 +34,7 @@ const firstMessage = (group) => first(group, 'the message', ({ type }) => type =
 
 describe('an invalidator', { concurrency: true }, () => {
   testWithNode('sends what it got before the others were found, in order', async (one, t) => {
-    const group = one.group('cache:prices')
+    const group = one.group(COMMON)
     const seed = { clusterName: one.get('clusterName'), initialHosts: [addressOf(one)] }
     const { invalidator, calls } = recording(
       t,
@@ -49,19 +49,20 @@ describe('an invalidator', { concurrency: true }, () => {
     await first(
       group,
       'three messages',
-      ({ type, bytes }) => type === 'message' && messages.push([...bytes]) === 3,
+      ({ type, bytes }) => type === 'message' && messages.push(String(bytes)) === 3,
     )
-    assert.deepEqual(messages, [[1, 0xc3, 0xa4], [0], [1]])
+    assert.deepEqual(messages, ['prices\0\x01ä', 'prices\0\0', 'prices\0\x01'])
   })
 
   testWithPair('evicts keys, and clears whenever entries may be stale', async (one, two, t) => {
-    const group = one.group('cache:prices')
+    const group = one.group(COMMON)
     const { invalidator, calls } = recording(t, two)
     await invalidator.ready()
     assert.deepEqual(calls.splice(0), ['clear'])
     await group.ready(2)
-    for (const bytes of ['\x01ä', '\x00', '', '\x02later', Buffer.of(1, 0xff), '\x01fails', '\x01last'])
-      group.post(bytes)
+    group.post('') // it invalidates nothing
+    for (const bytes of ['\x01ä', '\x00', '\x02later', Buffer.of(1, 0xff), '\x01fails', '\x01last'])
+      group.post(Buffer.concat([Buffer.from('prices\0'), Buffer.from(bytes)]))
     await until('the last key', () => calls.includes('last'))
     assert.deepEqual(calls.splice(0), ['ä', 'clear', 'clear', 'clear', 'clear', 'last'])
     await one.close() // as in a crash
@@ -73,8 +74,8 @@ describe('an invalidator', { concurrency: true }, () => {
   testWithPair('repeats its invalidations for a member that it finds later', async (one, two, t) => {
     const { invalidator } = recording(t, one)
     await invalidator.invalidate('apple')
-    const { bytes } = await firstMessage(two.group('cache:prices'))
-    assert.equal(String(bytes), '\x01apple')
+    const { bytes } = await firstMessage(two.group(COMMON))
+    assert.equal(String(bytes), 'prices\0\x01apple')
   })
 })
 
@@ -103,16 +104,6 @@ describe('the caches of a process', { concurrency: true }, () => {
     all.at(-1).invalidator.invalidate('tea')
     const { bytes } = await firstMessage(group)
     assert.equal(String(bytes), `${many.at(-1)}\0\x01tea`)
-  })
-
-  testWithPair('find an old process, even for a cache without a bridge', async (one, two, t) => {
-    const { invalidator, calls } = (await caches(t, one, many)).at(-1)
-    await invalidator.invalidate('early')
-    const group = two.group(`cache:${many.at(-1)}`)
-    const { bytes } = await firstMessage(group)
-    assert.equal(String(bytes), '\x01early')
-    group.post('\x01tea')
-    await until('the key', () => calls.includes('tea'))
   })
 
   test('are cleared by the death of a writer only', async (t) => {

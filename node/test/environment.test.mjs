@@ -25,8 +25,8 @@ async function startWith(variables, config = {}) {
   return { name, log: lines.join('\n') }
 }
 
-test('the new defaults apply the copy, below the settings in code', async () => {
-  const variables = { SEAFOAM_DEFAULTS: 0.3, SEAFOAM_CLUSTER_NAME: 'shop' }
+test('the copy applies, below the settings in code', async () => {
+  const variables = { SEAFOAM_HEARTBEAT_MILLIS: 300, SEAFOAM_CLUSTER_NAME: 'shop' }
   const { name, log } = await startWith(variables)
   assert.equal(name, 'shop')
   assert.doesNotMatch(log, /ignored/)
@@ -34,12 +34,9 @@ test('the new defaults apply the copy, below the settings in code', async () => 
   await assert.rejects(startWith({ ...variables, SEAFOAM_PROFILE: 'x' }), /SEAFOAM_PROFILE/)
 })
 
-test('without them, each variable causes a warning that omits its value', async () => {
+test('a misspelled variable causes a warning that omits its value', async () => {
   const key = generateKey()
-  const { name, log } = await startWith({ SEAFOAM_CLUSTER_NAME: 'shop', SEAFOAM_KEYS: key, SEAFOAM_KEY: key })
-  assert.equal(name, 'seafoam')
-  assert.match(log, /SEAFOAM_CLUSTER_NAME in process.env is ignored.*SEAFOAM_DEFAULTS=0.3/)
-  assert.match(log, /SEAFOAM_KEYS in process.env is ignored/)
+  const { log } = await startWith({ SEAFOAM_KEY: key })
   assert.match(log, /SEAFOAM_KEY looks like a setting/)
   assert.ok(!log.includes(key))
 })
@@ -48,15 +45,14 @@ test('a variable that the copy lacks stays set, with a warning', async (t) => {
   process.env.SEAFOAM_CLUSTER_NAME = 'shop'
   t.after(() => delete process.env.SEAFOAM_CLUSTER_NAME)
   assert.doesNotMatch((await startWith({})).log, /ignored/)
-  const { name, log } = await startWith({ SEAFOAM_CLUSTER_NAME: undefined }, { defaults: '0.3' })
+  const { name, log } = await startWith({ SEAFOAM_CLUSTER_NAME: undefined })
   assert.equal(name, 'shop')
   assert.match(log, /absence of SEAFOAM_CLUSTER_NAME/)
-  assert.equal((await startWith({ SEAFOAM_CLUSTER_NAME: '' }, { defaults: '0.3' })).name, 'seafoam')
+  assert.equal((await startWith({ SEAFOAM_CLUSTER_NAME: '' })).name, 'seafoam')
 })
 
 test('the variables of PostgreSQL apply too', async () => {
   const config = {
-    defaults: '0.3',
     arbiter: 'postgres://shop@/shop?host=/nonexistent',
     keys: [generateKey()],
   }
@@ -70,6 +66,6 @@ test('a worker thread has its own variables', async () => {
       return cluster.close()
     })`
   const workerData = { path: fileURLToPath(new URL('..', import.meta.url)), config: ALONE }
-  const env = { SEAFOAM_DEFAULTS: '0.3', SEAFOAM_CLUSTER_NAME: 'worker' }
+  const env = { SEAFOAM_CLUSTER_NAME: 'worker' }
   assert.deepEqual(await once(new Worker(code, { eval: true, env, workerData }), 'message'), ['worker'])
 })

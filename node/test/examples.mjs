@@ -16,6 +16,7 @@ export function example(t, file, name, group, initialHosts = '', folder = exampl
   const settings = {
     SEAFOAM_NAME: name,
     SEAFOAM_CLUSTER_NAME: group,
+    SEAFOAM_ARBITER: 'none',
     SEAFOAM_LISTEN_PORT: '0',
     SEAFOAM_MULTICAST_ENABLED: 'false',
     SEAFOAM_INITIAL_HOSTS: initialHosts,

@@ -45,6 +45,7 @@ export const local = (clusterName, more = {}) => ({
   clusterName,
   listenPort: 0,
   multicastEnabled: false,
+  arbiter: 'none', // in a container, exclusive calls need the setting
   heartbeatMillis: 50,
   minPingTimeMillis: 50,
   suspicionFloorMillis: 300,

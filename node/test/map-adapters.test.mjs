@@ -80,7 +80,7 @@ testWithNode('only limiters with the same default prefix cause a warning', async
   assert.equal(lines.length, 1)
 })
 
-testWithNode('a limiter hashes keys as version 0.3.0 does', async (node) => {
+testWithNode('a limiter hashes keys as in the maps that users have stored', async (node) => {
   await limitStore(node, 5).increment('\0')
   const hash = createHash('sha256').update(`5/${HOUR}:\0`, 'utf16le').digest('hex')
   assert.ok(await node.map('express-rate-limit').get(`5/${HOUR}:sha256:${hash}`))

@@ -63,23 +63,17 @@ testWithNode('lock passes on results and errors, and its signal ends the wait an
   await assert.rejects(one.lock('migrate', lose, { atMostMillis: 60_000 }), { code: 'not_leader', cause })
 })
 
-for (const [defaults, outcome] of [
-  ['0.5', 'done'],
-  ['0.6', 'failed'],
-]) {
-  test(`a task that returns after its signal is ${outcome} with the defaults of ${defaults}`, async (t) => {
-    const [one] = await cluster(t, 1, { defaults, ...LONG_LEASE })
-    const stop = new AbortController()
-    const result = one.runTask('report', null, () => stop.abort(new Error('enough')), { signal: stop.signal })
-    if (outcome === 'done') assert.equal(await result, true)
-    else await assert.rejects(result, /enough/)
-    assert.equal((await one.tasks())[0].lastRun.outcome, outcome)
-  })
-}
+test('a task that returns after its signal has failed', async (t) => {
+  const [one] = await cluster(t, 1, LONG_LEASE)
+  const stop = new AbortController()
+  const result = one.runTask('report', null, () => stop.abort(new Error('enough')), { signal: stop.signal })
+  await assert.rejects(result, /enough/)
+  assert.equal((await one.tasks())[0].lastRun.outcome, 'failed')
+})
 
 for (const isWatched of [true, false]) {
   test(`a task that outlasts close and ${isWatched ? 'reads' : 'ignores'} its signal`, async (t) => {
-    const [one, other] = await cluster(t, 2, { defaults: '0.6', arbiter: 'in-process' })
+    const [one, other] = await cluster(t, 2, { arbiter: 'in-process' })
     const result = one.runTask('report', null, async (run) => {
       await one.close()
       if (isWatched) await until('the stop', () => run.signal.aborted)

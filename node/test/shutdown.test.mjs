@@ -47,7 +47,7 @@ test('leave does not wait for loops that have ended', async (t) => {
 })
 
 test('leave and resign do not wait for the loop that awaits them', async (t) => {
-  const [one] = await cluster(t, 1, { ...ALONE, defaults: '0.3' })
+  const [one] = await cluster(t, 1, ALONE)
   const work = async (options, end) => {
     for await (const _ of one.leadership(options)) return await end()
   }

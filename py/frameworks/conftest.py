@@ -20,6 +20,7 @@ def seed() -> Iterator[blocking.Cluster]:
         with blocking.Cluster(**own(name="seed")) as cluster:
             patch.setenv("SEAFOAM_CLUSTER_NAME", cluster.get("cluster_name"))
             patch.setenv("SEAFOAM_INITIAL_HOSTS", cluster.local_node().address)
+            patch.setenv("SEAFOAM_ARBITER", "none")  # the tests can run in a container
             patch.setenv("SEAFOAM_LISTEN_PORT", "0")
             patch.setenv("SEAFOAM_MULTICAST_ENABLED", "false")
             yield cluster

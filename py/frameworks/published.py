@@ -106,6 +106,7 @@ def pytest_configure() -> None:
     """Give each process of the run a shared cluster that meets no other."""
     os.environ["SEAFOAM_CLUSTER_NAME"] = f"suite-{uuid4()}"
     os.environ.pop("SEAFOAM_INITIAL_HOSTS", None)  # claims wait for a seed of another cluster
+    os.environ["SEAFOAM_ARBITER"] = "none"  # the tests can run in a container
     os.environ["SEAFOAM_LISTEN_PORT"] = "0"
     os.environ["SEAFOAM_MULTICAST_ENABLED"] = "false"
 

@@ -250,17 +250,16 @@ def test_only_the_moves_at_startup_are_merged(
     assert ("ran it at its startup" in caplog.text) == is_starting
 
 
-@pytest.mark.parametrize(("defaults", "expected"), [("0.5", [0, 1]), ("0.6", [0])])
-def test_replicas_share_the_first_run_of_a_cron_job(defaults, expected):
+def test_replicas_share_the_first_run_of_a_cron_job():
     done = subprocess.run(
         [sys.executable, "-c", CRON_AT_STARTUP],
-        env=os.environ | {"SEAFOAM_DEFAULTS": defaults, "SEAFOAM_ARBITER": "none"},
+        env=os.environ | {"SEAFOAM_ARBITER": "none"},
         capture_output=True,
         text=True,
         timeout=SECONDS,
         check=True,
     )
-    assert done.stdout == f"{expected}\n"
+    assert done.stdout == "[0]\n"
 
 
 CRON_AT_STARTUP = """

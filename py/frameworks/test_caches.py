@@ -25,8 +25,6 @@ class Cache:
 
     def __init__(self) -> None:
         self.name = uuid.uuid4().hex[:8]
-        self.group = f"cache:{self.name}"
-        """The group of version 0.1.0."""
         self.calls = queue.Queue[str]()
         self.invalidator = Invalidator(self.name, evict=self.evict, clear=self.clear)
 
@@ -41,13 +39,16 @@ class Cache:
     def next(self) -> str:
         return self.calls.get(timeout=SECONDS)
 
+    def frame(self, body: bytes) -> bytes:
+        return self.name.encode() + b"\0" + body
+
 
 @pytest.fixture
 def cache(seed: blocking.Cluster) -> Iterator[Cache]:
     cache = Cache()
     link = cache.invalidator._link()
     yield cache
-    _shared.leave()  # each test begins without a history and without bridges
+    _shared.leave()  # each test begins without a history
     link._thread.join(SECONDS)  # it clears all caches when it ends, even those of the next test
 
 
@@ -117,25 +118,26 @@ def test_a_member_that_is_found_later_gets_earlier_invalidations(
     for key in ("a", "b", "a"):
         cache.invalidator.invalidate(key)
     assert [cache.next() for _ in range(3)] == ["a", "b", "a"]
-    with other.group(cache.group) as group:
+    with other.group(GROUP) as group:
         received = messages(group)
-        assert [next(received), next(received)] == [b"\1a", b"\1b"]
+        assert [next(received), next(received)] == [cache.frame(b"\1a"), cache.frame(b"\1b")]
         cache.invalidator.invalidate_all()
-        assert (cache.next(), next(received)) == (ALL, b"\0")
+        assert (cache.next(), next(received)) == (ALL, cache.frame(b"\0"))
 
 
 def test_many_invalidations_are_repeated_as_one(cache: Cache, other: blocking.Cluster) -> None:
     for number in range(5000):
         cache.invalidator.invalidate(str(number))
-    with other.group(cache.group) as group:
-        assert next(messages(group)) == b"\0"
+    with other.group(GROUP) as group:
+        assert next(messages(group)) == cache.frame(b"\0")
 
 
 def test_each_doubt_empties_the_cache(cache: Cache, other: blocking.Cluster) -> None:
-    group = other.group(cache.group)
+    group = other.group(GROUP)
     group.ready(2)
-    for frame in (b"\1\xff", b"\7", b"\1fails", b"", b"\1tea"):
-        group.post(frame)
+    group.post(b"")  # it invalidates nothing
+    for body in (b"\1\xff", b"\7", b"\1fails", b"\1tea"):
+        group.post(cache.frame(body))
     assert [cache.next() for _ in range(4)] == [ALL, ALL, ALL, "tea"]
     other.close()  # without leaving
     assert cache.next() == ALL
@@ -176,18 +178,6 @@ def test_a_process_can_have_many_caches_and_other_groups(
         assert [each.next(), each.next()] == [f"for {each.name}", ALL]
     caches[-1].invalidator.invalidate("tea")
     assert next(messages(group)) == b"%s\0\1tea" % caches[-1].name.encode()
-
-
-def test_an_old_process_is_found_for_a_cache_without_a_bridge(
-    cache: Cache, other: blocking.Cluster
-) -> None:
-    last = [Cache() for _ in range(10)][-1]
-    assert last.group not in _shared.shared()._groups()
-    last.invalidator.invalidate("early")
-    group = other.group(last.group)
-    assert next(messages(group)) == b"\1early"
-    group.post(b"\1tea")
-    assert [last.next(), last.next()] == ["early", "tea"]
 
 
 def run_job(cache: Cache, action: str) -> None:

@@ -135,6 +135,7 @@ def own(**more: object) -> dict[str, Any]:
         "cluster_name": f"test-{uuid4()}",
         "listen_port": 0,
         "multicast_enabled": False,
+        "arbiter": "none",  # in a container, exclusive calls need the setting
         **more,
     }
 

@@ -372,27 +372,6 @@ def test_the_backlog_of_a_slow_callback_does_not_hold_up_another():
         assert seen.get(timeout=SECONDS) < 150
 
 
-def test_on_status_works_with_an_override_of_on_event_without_initial():
-    class Traced(blocking.Cluster):
-        def on_event(self, callback, kinds=None):
-            return super().on_event(callback, kinds)
-
-    class TracedInLoop(seafoam.Cluster):
-        def on_event(self, callback, kinds=None):
-            return super().on_event(callback, kinds)
-
-    seen = []
-
-    async def main():
-        async with TracedInLoop(**own()) as cluster:
-            cluster.on_status(lambda _, status: seen.append(status))
-
-    run(main())
-    with Traced(**own()) as cluster:
-        cluster.on_status(lambda _, status: seen.append(status))
-    assert seen == [NodeStatus.LEFT] * 2
-
-
 def test_a_filtered_callback_need_not_expect_the_closed_event():
     errors = []
     with blocking.Cluster(**own(on_callback_error=errors.append)) as cluster:

@@ -7,7 +7,7 @@ from contextlib import AbstractContextManager
 
 import pytest
 from seafoam import ErrorCode, SeafoamError, blocking
-from support import own, until
+from support import own
 
 MESSAGE = "no arbiter is set inside a container"
 
@@ -34,9 +34,9 @@ def in_container(monkeypatch: pytest.MonkeyPatch) -> None:
 
 
 @pytest.mark.parametrize("call", CALLS)
-def test_the_new_defaults_reject_each_exclusive_call(call: str) -> None:
+def test_each_exclusive_call_is_rejected(call: str) -> None:
     with (
-        blocking.Cluster(**own(defaults="0.3")) as cluster,
+        blocking.Cluster(**own(arbiter=None)) as cluster,
         pytest.raises(SeafoamError, match=MESSAGE) as caught,
     ):
         CALLS[call](cluster)
@@ -44,11 +44,5 @@ def test_the_new_defaults_reject_each_exclusive_call(call: str) -> None:
 
 
 def test_a_single_container_can_be_confirmed() -> None:
-    with blocking.Cluster(**own(defaults="0.3", arbiter="none")) as cluster:
+    with blocking.Cluster(**own(arbiter="none")) as cluster:
         assert cluster.claim("invoice")
-
-
-def test_the_earlier_defaults_warn(caplog: pytest.LogCaptureFixture) -> None:
-    with blocking.Cluster(**own(log_level="warn")) as cluster:
-        assert cluster.claim("invoice")
-        assert until(lambda: MESSAGE in caplog.text)

@@ -57,6 +57,7 @@ def program(name: str, words: list[str], peer: blocking.Cluster, **more: str) ->
         "SEAFOAM_NAME": name,
         "SEAFOAM_CLUSTER_NAME": peer.get("cluster_name"),
         "SEAFOAM_INITIAL_HOSTS": peer.local_node().address,
+        "SEAFOAM_ARBITER": "none",
         "SEAFOAM_LISTEN_PORT": "0",
         "SEAFOAM_MULTICAST_ENABLED": "false",
         **more,

@@ -59,4 +59,4 @@ def test_the_exit_waits_for_a_slow_voter_to_record_the_run():
                 voter.send_signal(signal.SIGCONT)
             assert worker.wait(SECONDS) == 0
         print(file=voter.stdin, flush=True)
-        assert voter.read_line() == "failed"
+        assert voter.read_line() == "done"

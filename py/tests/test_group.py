@@ -166,7 +166,7 @@ def test_serve_reports_why_the_cluster_closed_itself() -> None:
     settings = own()
     with blocking.Cluster(**settings) as cluster:
         me = cluster.local_node()
-        same = {**settings, "name": me.name, "initial_hosts": [me.address]}
+        same = {**settings, "name": me.name, "initial_hosts": [me.address], "wait_for_name": False}
         with (
             blocking.Cluster(**same) as other,
             other.group("jobs") as group,

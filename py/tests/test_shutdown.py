@@ -170,7 +170,7 @@ async def test_each_handover_waits_for_all_functions_of_the_leader(decider: dict
             await asyncio.sleep(stop_seconds)
             working.remove(cluster)
 
-    async with joined(2, defaults="0.3", **decider) as clusters:
+    async with joined(2, **decider) as clusters:
         for cluster in clusters:
             for stop_seconds in (0, 0.3):
                 cluster.run_as_leader(partial(work, cluster, stop_seconds))
@@ -192,7 +192,7 @@ async def test_each_handover_waits_for_all_functions_of_the_leader(decider: dict
 
 
 def test_resign_does_not_wait_for_the_thread_that_calls_it() -> None:
-    cluster = blocking.Cluster(**own(arbiter="in-process", defaults="0.3", **PATIENT))
+    cluster = blocking.Cluster(**own(arbiter="in-process", **PATIENT))
     with cluster, cluster.leadership() as tenure:
         cluster.resign()
         assert not tenure.held()
@@ -307,7 +307,9 @@ async def test_a_blocking_function_keeps_its_hold_after_leave(kind: str, checks:
             may_end.set()
         await until_true(lambda: "successor" in seen and voter.node("n1").status == "left")
         assert seen[:3] == ["begins", "ends", "successor"]
-        if kind == "task":  # it may have stopped early
+        if kind == "task" and not checks:  # it could not see its stop, so it has completed
+            assert await first is True
+        elif kind == "task":  # it may have stopped early
             with pytest.raises(seafoam.SeafoamError) as caught:
                 await first
             # The node closes when the run has ended, which can be before the call asks for a retry.
@@ -317,9 +319,8 @@ async def test_a_blocking_function_keeps_its_hold_after_leave(kind: str, checks:
         second.cancel()
 
 
-@pytest.mark.parametrize("defaults", ["0.5", "0.6"])
 @in_loop
-async def test_only_older_defaults_keep_the_cluster_open_for_a_function(defaults: str) -> None:
+async def test_the_cluster_closes_while_a_function_outlasts_its_block() -> None:
     began, may_end = threading.Event(), threading.Event()
     seen: list[object] = []
 
@@ -332,19 +333,18 @@ async def test_only_older_defaults_keep_the_cluster_open_for_a_function(defaults
         except seafoam.SeafoamError as error:
             seen.append(error.code)
 
-    config = own(defaults=defaults, work_timeout_millis=100, **LONG_LEASE)
+    config = own(work_timeout_millis=100, **LONG_LEASE)
     async with seafoam.Cluster(**config) as node:
         worker = node.run_as_leader(lambda run: run.to_thread(export, node.blocking), job="j")
         await until_true(began.is_set)
     may_end.set()
     await in_time(worker.wait())
-    assert seen == [1 if defaults == "0.5" else seafoam.ErrorCode.CLOSED]
+    assert seen == [seafoam.ErrorCode.CLOSED]
     await until_true(node.is_closed)
 
 
-@pytest.mark.parametrize("defaults", ["0.4", "0.6"])
 @in_loop
-async def test_a_blocking_function_that_reads_events_ends_with_the_block(defaults: str) -> None:
+async def test_a_blocking_function_that_reads_events_ends_with_the_block() -> None:
     began = threading.Event()
 
     def follow(cluster: blocking.Cluster) -> None:
@@ -353,7 +353,7 @@ async def test_a_blocking_function_that_reads_events_ends_with_the_block(default
         with suppress(seafoam.SeafoamError):
             list(cluster.events())  # a later subscription ends too
 
-    config = own(defaults=defaults, work_timeout_millis=100, **LONG_LEASE)
+    config = own(work_timeout_millis=100, **LONG_LEASE)
     async with seafoam.Cluster(**config) as node:
         worker = node.run_as_leader(lambda run: run.to_thread(follow, node.blocking), job="j")
         await until_true(began.is_set)
@@ -383,7 +383,7 @@ def test_a_hold_outlasts_close_until_its_work_ends(kind: str, leaves: bool) -> N
             began.set()
             may_end.wait(SECONDS)
 
-    config = {"defaults": "0.6", "arbiter": "in-process", "work_timeout_millis": 100}
+    config = {"arbiter": "in-process", "work_timeout_millis": 100}
     with (
         lease_is_renewed(LEASE_MILLIS),
         joined_blocking(2, leader_lease_millis=LEASE_MILLIS, **config) as (other, node),
@@ -412,7 +412,7 @@ def test_close_frees_the_state_dir_of_work_that_stops_quickly(tmp_path) -> None:
         time.sleep(0.05)
 
     def can_restart() -> bool:
-        config = own(defaults="0.6", state_dir=tempfile.mkdtemp(dir=tmp_path), **LONG_LEASE)
+        config = own(state_dir=tempfile.mkdtemp(dir=tmp_path), **LONG_LEASE)
         began.clear()
         with blocking.Cluster(**config) as first, first.run_as_leader(work, job="mailer"):
             assert began.wait(SECONDS)
@@ -433,7 +433,7 @@ async def test_a_block_that_outlasts_close_fails_only_if_it_could_see_its_stop(b
         time.sleep(0.1)  # for the cancellation of the block
         assert block != "checks" or not lock.held()
 
-    async with joined(1, defaults="0.6", **LONG_LEASE) as (node,):
+    async with joined(1, **LONG_LEASE) as (node,):
         with nullcontext() if block == "ignores" else pytest.raises(seafoam.LockLost):
             async with node.lock("migrate") as lock:
                 await lock.to_thread(migrate, lock)

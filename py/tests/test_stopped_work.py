@@ -48,19 +48,16 @@ class Step:
         self.may_end.set()
 
 
-@pytest.mark.parametrize(
-    ("defaults", "steps", "outcome"),
-    [("0.6", 1, "done"), ("0.6", 2, "failed"), ("0.5", 1, "failed")],
-)
+@pytest.mark.parametrize(("steps", "outcome"), [(1, "done"), (2, "failed")])
 @in_loop
-async def test_a_cancelled_task_is_done_if_its_last_step_has_completed(defaults, steps, outcome):
+async def test_a_cancelled_task_is_done_if_its_last_step_has_completed(steps, outcome):
     step = Step()
 
     async def work(run):
         for _ in range(steps):
             await run.to_thread(step)
 
-    async with joined(1, defaults=defaults, **LONG_LEASE) as (cluster,):
+    async with joined(1, **LONG_LEASE) as (cluster,):
         call = asyncio.create_task(cluster.run_task("report", None, work))
         await step.cancel_during_call(call.cancel)
         await asyncio.wait([call])
@@ -78,7 +75,7 @@ async def test_a_function_that_swallows_its_cancellation_has_failed(cancelled):
         with suppress(asyncio.CancelledError):
             await asyncio.Event().wait()
 
-    async with joined(1, defaults="0.6", **LONG_LEASE) as (cluster,):
+    async with joined(1, **LONG_LEASE) as (cluster,):
         tasks["call"] = asyncio.create_task(cluster.run_task("report", None, work))
         await began.wait()
         for name in cancelled:
@@ -116,7 +113,7 @@ async def test_one_cancellation_of_to_thread_does_not_interrupt_the_cleanup(kind
             await asyncio.sleep(0.05)
             seen.append("cleaned")
 
-    async with joined(1, defaults="0.6", **LONG_LEASE) as (cluster,):
+    async with joined(1, **LONG_LEASE) as (cluster,):
         call = start(cluster, kind, work)
         await step.cancel_during_call(call.cancel)
         await asyncio.wait([call])
@@ -133,7 +130,7 @@ async def test_a_cancellation_tells_the_function_of_to_thread_to_stop(kind):
         began.set()
         seen.append(until(lambda: not hold.held()))
 
-    async with joined(1, defaults="0.6", **LONG_LEASE) as (cluster,):
+    async with joined(1, **LONG_LEASE) as (cluster,):
         call = start(cluster, kind, lambda hold: hold.to_thread(loop, hold))
         await until_true(began.is_set)
         call.cancel()
@@ -156,7 +153,7 @@ async def test_the_timeout_of_one_step_stops_neither_the_task_nor_another_step()
             await asyncio.wait_for(run.to_thread(poll), 0.05)
         seen.append(await beside)
 
-    async with joined(1, defaults="0.6", **LONG_LEASE) as (cluster,):
+    async with joined(1, **LONG_LEASE) as (cluster,):
         assert await cluster.run_task("report", None, work)
         assert (seen, await outcome_of(cluster)) == ([True], "done")
 
@@ -165,7 +162,7 @@ async def test_the_timeout_of_one_step_stops_neither_the_task_nor_another_step()
 async def test_a_task_that_outlasts_the_block_of_its_cluster_raises_its_own_error():
     step = Step()
     async with joined(1, **LONG_LEASE, work_timeout_millis=100) as (cluster,):
-        call = start(cluster, "task", lambda run: run.to_thread(step))
+        call = start(cluster, "task", lambda run: run.to_thread(lambda: step() and run.held()))
         await until_true(lambda: step.calls)
     step.may_end.set()
     with pytest.raises(seafoam.LeadershipLost):
@@ -186,16 +183,15 @@ async def test_a_task_that_gets_its_postponed_cancellation_has_failed(source, mo
         with suppress(asyncio.CancelledError):
             await asyncio.Event().wait()
 
-    async with joined(1, defaults="0.6", **LONG_LEASE) as (cluster,):
+    async with joined(1, **LONG_LEASE) as (cluster,):
         call = start(cluster, "task", work)
         await step.cancel_during_call(call.cancel)
         await asyncio.wait([call])
         assert (call.cancelled(), seen, await outcome_of(cluster)) == (True, ["result"], "failed")
 
 
-@pytest.mark.parametrize(("defaults", "expected"), [("0.5", ["flushed"]), ("0.6", [])])
 @in_loop
-async def test_the_defaults_decide_whether_a_second_cancellation_ends_a_cleanup(defaults, expected):
+async def test_a_second_cancellation_ends_a_cleanup():
     started, cleans, may_end, seen = asyncio.Event(), asyncio.Event(), asyncio.Event(), []
 
     async def work(_):
@@ -207,7 +203,7 @@ async def test_the_defaults_decide_whether_a_second_cancellation_ends_a_cleanup(
             await may_end.wait()
             seen.append("flushed")
 
-    async with joined(1, defaults=defaults, **LONG_LEASE) as (cluster,):
+    async with joined(1, **LONG_LEASE) as (cluster,):
         call = start(cluster, "task", work)
         for event in (started, cleans):
             await event.wait()
@@ -216,7 +212,7 @@ async def test_the_defaults_decide_whether_a_second_cancellation_ends_a_cleanup(
             await asyncio.sleep(0)
         may_end.set()
         await asyncio.wait([call])
-        assert (call.cancelled(), seen) == (True, expected)
+        assert (call.cancelled(), seen) == (True, [])
 
 
 @pytest.mark.skipif(sys.version_info < (3, 11), reason="asyncio.timeout needs Python 3.11")
@@ -231,7 +227,7 @@ async def test_the_timeout_of_a_step_is_raised_and_hides_no_later_stop():
         with suppress(asyncio.CancelledError):
             await asyncio.Event().wait()
 
-    async with joined(1, defaults="0.6", **LONG_LEASE) as (cluster,):
+    async with joined(1, **LONG_LEASE) as (cluster,):
         seen, call = [], start(cluster, "task", work)
         await asyncio.wait([call])
         assert (seen, await outcome_of(cluster)) == (["timeout"], "failed")
@@ -250,7 +246,7 @@ async def test_a_task_keeps_its_completed_step_if_all_tasks_are_cancelled(first)
         for name in sorted(tasks, key=lambda name: name != first):
             tasks[name].cancel()
 
-    async with joined(1, defaults="0.6", **LONG_LEASE) as (cluster,):
+    async with joined(1, **LONG_LEASE) as (cluster,):
         tasks["call"] = start(cluster, "task", work)
         await step.cancel_during_call(cancel_all)
         await asyncio.wait(tasks.values())
@@ -304,7 +300,7 @@ async def test_a_second_cancellation_interrupts_the_cleanup_but_still_waits_for_
                 await asyncio.Event().wait()
             seen.append(run.held())
 
-    async with joined(1, defaults="0.6", **LONG_LEASE) as (cluster,):
+    async with joined(1, **LONG_LEASE) as (cluster,):
         task = asyncio.create_task(cluster.run_task("report", None, work))
         for event in began, cleans:
             await event.wait()
@@ -315,7 +311,7 @@ async def test_a_second_cancellation_interrupts_the_cleanup_but_still_waits_for_
 
 @in_loop
 async def test_a_cancel_scope_does_not_cut_the_leave_short():
-    config = own(defaults="0.6", **LONG_LEASE)
+    config = own(**LONG_LEASE)
     async with seafoam.Cluster(**config) as observer:
         seeds = [observer.local_node().address]
         with anyio.CancelScope() as scope:
@@ -328,29 +324,6 @@ async def test_a_cancel_scope_does_not_cut_the_leave_short():
         assert other.is_closed()
         await worker.wait()
         await until_true(lambda: observer.node("other").status == "left")
-
-
-@pytest.mark.parametrize("block", ["cluster", "worker"])
-@in_loop
-async def test_a_deadline_limits_the_end_of_a_block_with_older_defaults(block):
-    began, may_end = asyncio.Event(), asyncio.Event()
-
-    async def work(_):
-        began.set()
-        try:
-            await asyncio.Event().wait()
-        finally:
-            await asyncio.wait_for(may_end.wait(), SECONDS)
-
-    async with joined(1, defaults="0.5", **LONG_LEASE) as (cluster,):
-        worker = cluster.run_as_leader(work, job="mailer")
-        await began.wait()
-        with anyio.move_on_after(0.1) as scope:
-            async with cluster if block == "cluster" else worker:
-                pass
-        may_end.set()
-        await worker.wait()
-        assert scope.cancelled_caught
 
 
 def test_a_cancel_scope_does_not_make_the_loop_spin():
@@ -401,8 +374,8 @@ class Unusual(BaseException):
     pass
 
 
-@pytest.mark.parametrize(("error", "defaults"), [(SystemExit, "0.6"), (Unusual, "0.5")])
-def test_a_job_on_a_thread_is_retried_after_any_exception(error, defaults, caplog):
+@pytest.mark.parametrize("error", [SystemExit, Unusual])
+def test_a_job_on_a_thread_is_retried_after_any_exception(error, caplog):
     attempts = []
 
     def work(run):
@@ -411,28 +384,22 @@ def test_a_job_on_a_thread_is_retried_after_any_exception(error, defaults, caplo
             raise error(1)
         run.wait_lost()
 
-    config = own(defaults=defaults, **LONG_LEASE)
+    config = own(**LONG_LEASE)
     with blocking.Cluster(**config) as cluster, cluster.run_as_leader(work, job="j"):
         assert until(lambda: attempts == [1, 2] and error.__name__ in caplog.text)
 
 
-@pytest.mark.parametrize("defaults", ["0.5", "0.6"])
 @pytest.mark.parametrize("code", [0, 1, "text"])
-def test_an_exit_ends_a_worker_only_with_older_defaults(defaults, code, caplog):
+def test_no_exit_code_ends_a_worker(code):
     attempts = []
 
     def work(run):
         attempts.append(run.attempt)
         sys.exit(code)
 
-    with blocking.Cluster(**own(defaults=defaults, **LONG_LEASE)) as cluster:
-        worker = cluster.run_as_leader(work, job="j")
-        if defaults == "0.6":
-            assert until(lambda: attempts[:2] == [1, 2])
-        else:
-            worker.wait()
-            assert attempts == [1]
-            assert f"job j has called sys.exit({code!r}), so it will not run again" in caplog.text
+    with blocking.Cluster(**own(**LONG_LEASE)) as cluster:
+        cluster.run_as_leader(work, job="j")
+        assert until(lambda: attempts[:2] == [1, 2])
 
 
 @pytest.mark.parametrize("place", ["coroutine", "thread"])
@@ -448,13 +415,12 @@ async def test_a_job_in_asyncio_is_retried_after_an_unusual_exception(place):
             raise Unusual
         await run.wait_lost()
 
-    async with joined(1, defaults="0.6", **LONG_LEASE) as (cluster,):
+    async with joined(1, **LONG_LEASE) as (cluster,):
         cluster.run_as_leader(work, job="j")
         await until_true(lambda: attempts == [1, 2])
 
 
-@pytest.mark.parametrize("defaults", ["0.5", "0.6"])
-def test_a_second_call_for_a_job_waits_or_warns(defaults, caplog):
+def test_a_second_call_for_a_job_waits(caplog):
     caplog.set_level(logging.WARNING)
     running = []
 
@@ -463,15 +429,12 @@ def test_a_second_call_for_a_job_waits_or_warns(defaults, caplog):
         run.wait_lost()
         running.remove(run)
 
-    with blocking.Cluster(**own(defaults=defaults, **LONG_LEASE)) as cluster:
+    with blocking.Cluster(**own(**LONG_LEASE)) as cluster:
         first = cluster.run_as_leader(work, job="mailer")
         assert until(lambda: running)
         term = running[0].token
         cluster.run_as_leader(work, job="mailer")
         assert until(lambda: 'two calls for the job "mailer"' in caplog.text)
-        if defaults == "0.5":
-            assert until(lambda: len(running) == 2)
-            return
         with fails(seafoam.ErrorCode.TIMEOUT), cluster.leadership(job="mailer", timeout=0.2):
             pass
         assert len(running) == 1

@@ -118,7 +118,7 @@ async def test_leave_waits_for_a_run_and_a_run_without_its_voter_is_cancelled() 
         await leaving
 
         may_end.clear()
-        running = asyncio.create_task(other.run_task("report", None, work))
+        running = asyncio.create_task(other.run_task("report", None, work, lease=2))
         await started.get()
         await voter.close()
         with pytest.raises(seafoam.LeadershipLost):
@@ -240,16 +240,16 @@ def test_wrong_arguments_and_configurations_are_rejected_immediately() -> None:
 
 
 @pytest.mark.parametrize(
-    ("form", "expected"),
+    ("form", "outcome", "expected"),
     [
-        ("one call", ["exported"]),
-        ("failing call", []),
-        ("further steps", ["exported", "cleaned"]),
+        ("one call", "done", ["exported"]),
+        ("failing call", "failed", []),
+        # The cancellation arrives at the next `to_thread`, even in a `finally` clause.
+        ("further steps", "failed", ["exported", "a further step"]),
     ],
 )
 @in_loop
-async def test_a_task_that_is_cancelled_during_its_thread_has_failed(form, expected):
-    """The function may have returned early, at a stop flag of the application."""
+async def test_a_task_that_is_cancelled_during_its_thread_begins_no_other(form, outcome, expected):
     begun, may_end, steps = threading.Event(), threading.Event(), []
 
     def export():
@@ -282,7 +282,7 @@ async def test_a_task_that_is_cancelled_during_its_thread_has_failed(form, expec
         await cluster.run_task("other", None, lambda _: asyncio.sleep(0))
         last_run = (await cluster.tasks())[0].last_run
         assert last_run is not None
-        assert (last_run.outcome, steps) == ("failed", expected)
+        assert (last_run.outcome, steps) == (outcome, expected)
 
 
 @pytest.mark.parametrize("is_awaited", [True, False])

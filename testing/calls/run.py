@@ -10,9 +10,9 @@ from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "lab"))
 
-from sequence import DEFAULTS, ENDINGS, FORMS, TOP, Sequence, command_for, play
+from sequence import ENDINGS, FORMS, TOP, Sequence, command_for, play
 
-OVERRIDES = ("decider", "defaults", "ending", "steps", "cycles", "skip")
+OVERRIDES = ("decider", "ending", "steps", "cycles", "skip")
 
 
 def parse_arguments() -> argparse.Namespace:
@@ -21,7 +21,6 @@ def parse_arguments() -> argparse.Namespace:
     parser.add_argument("form", choices=FORMS)
     parser.add_argument("seeds", help="one seed, or a range without its end, such as 0..36")
     parser.add_argument("--decider", help="machine, voter, in-process or the URL of a database")
-    parser.add_argument("--defaults", choices=DEFAULTS)
     parser.add_argument("--ending", choices=sorted(set(ENDINGS)))
     parser.add_argument("--steps", type=int, help="number of calls of each caller")
     parser.add_argument("--cycles", type=int, help="number of nodes to start, use and close first")
@@ -44,7 +43,7 @@ def main() -> int:
         sequence = replace(Sequence.of_seed(options.form, seed), **overrides)
         log = directory / f"{options.form}-{seed}.log"
         judge = play(sequence, command, log)
-        settings = f"{sequence.decider.partition(':')[0]}, {sequence.defaults}, {sequence.ending}"
+        settings = f"{sequence.decider.partition(':')[0]}, {sequence.ending}"
         print(f"seed {seed} ({settings}): {judge.outcomes.total()} calls", flush=True)
         if judge.violations:
             has_failed = True

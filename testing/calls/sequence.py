@@ -21,7 +21,6 @@ PROGRAMS = Path(__file__).resolve().parent / "tests"
 
 FORMS = ("asyncio", "threads", "node", "c")
 DECIDERS = ("machine", "voter", "in-process")
-DEFAULTS = ("0.2", "0.5", "0.6")
 ENDINGS = ("close", "return", "close", "sigint")
 
 
@@ -33,7 +32,6 @@ class Sequence:
     seed: int
     decider: str
     """One of `DECIDERS`, or the URL of a database."""
-    defaults: str
     ending: str
     """With `close`, everything is closed and counted. Otherwise the process exits amid calls."""
     steps: int = 150
@@ -47,8 +45,8 @@ class Sequence:
 
     @classmethod
     def of_seed(cls, form: str, seed: int) -> Sequence:
-        """Choose the settings. Any 36 consecutive seeds have all combinations."""
-        return cls(form, seed, DECIDERS[seed % 3], DEFAULTS[seed // 3 % 3], ENDINGS[seed % 4])
+        """Choose the settings. Any 12 consecutive seeds have all combinations."""
+        return cls(form, seed, DECIDERS[seed % 3], ENDINGS[seed % 4])
 
     def environment(self) -> dict[str, str]:
         """Return the settings of all nodes, and the options of the program."""
@@ -57,7 +55,6 @@ class Sequence:
         # Without multicast and with a name of its own, a cluster needs no network namespace.
         settings = {
             "CLUSTER_NAME": f"calls-{uuid.uuid4().hex[:12]}",
-            "DEFAULTS": self.defaults,
             "LISTEN_IP": "127.0.0.1",
             "MULTICAST_ENABLED": "false",
             "WORK_TIMEOUT_MILLIS": "2000",

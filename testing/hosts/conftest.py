@@ -61,7 +61,6 @@ def stage(tmp_path: Path) -> Iterator[Stage]:
         name="observer",
         cluster_name=name,
         keys=key,
-        defaults="0.6",
         arbiter="none",
         listen_ip="127.0.0.1",
         listen_port=0,
@@ -74,7 +73,6 @@ def stage(tmp_path: Path) -> Iterator[Stage]:
         environment = clean_environment() | {
             "SEAFOAM_CLUSTER_NAME": name,
             "SEAFOAM_KEYS": key,
-            "SEAFOAM_DEFAULTS": "0.6",
             "SEAFOAM_ARBITER": "none",
             "SEAFOAM_LISTEN_IP": "127.0.0.1",
             "SEAFOAM_LISTEN_PORT": "0",

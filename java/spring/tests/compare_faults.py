@@ -21,7 +21,6 @@ from stores import Postgres
 OMITTED = ("resign", "last_will", "scale", "crowd", "blue_green", "new_key")
 EXEC = "import os, sys; os.execv(sys.argv[1], sys.argv[1:])"
 PROPERTIES = {
-    "seafoam.defaults": "0.3",
     "seafoam.cluster-name": "shop",
     "seafoam.listen-ip": "0.0.0.0",
     "seafoam.listen-port": "9999",

@@ -79,7 +79,7 @@ def orders(orders: Orders, store_format: str) -> Orders:
 @contextlib.contextmanager
 def running(orders: Orders, properties: dict[str, str]) -> Iterator[Locks]:
     orders.database.ask(SHEDLOCK_TABLE)
-    command = orders.command("Locks", {"seafoam.defaults": "0.3", **properties})
+    command = orders.command("Locks", properties)
     with Process(command, log=orders.home / "log") as process:
         locks = Locks(process)
         locks.do(f"lock seafoam {FIRST_LOCK}")

@@ -20,7 +20,7 @@ TOOLS = {
 
 @pytest.mark.parametrize("tool", TOOLS)
 def test_the_cluster_starts_after_the_migrations(orders: Orders, tool: str) -> None:
-    output = orders.run({**TOOLS[tool], "seafoam.defaults": "0.3"})
+    output = orders.run(TOOLS[tool])
     assert "migrated before the cluster: true" in output, output
     assert "claimed: true" in output, output
 
@@ -47,7 +47,6 @@ def test_the_server_is_verified_as_the_pool_demands(orders: Orders, authority: s
     prefix = "spring.datasource.hikari.data-source-properties"
     output = orders.run(
         {
-            "seafoam.defaults": "0.3",
             "spring.main.lazy-initialization": "true",  # so that only seafoam connects
             f"{prefix}.sslmode": "verify-full",
             f"{prefix}.sslrootcert": f"{orders.database.servers.directory}/{authority}.crt",

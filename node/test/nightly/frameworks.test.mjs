@@ -30,6 +30,7 @@ async function observe(t) {
   Object.assign(process.env, {
     SEAFOAM_CLUSTER_NAME: observer.get('clusterName'),
     SEAFOAM_INITIAL_HOSTS: observer.localNode().address,
+    SEAFOAM_ARBITER: 'none',
     SEAFOAM_LISTEN_PORT: '0',
     SEAFOAM_MULTICAST_ENABLED: 'false',
   })

@@ -93,29 +93,19 @@ const PRINT_NAME = `async function printName() {
 }
 `
 
-/** `output` runs an application that sets SEAFOAM_CLUSTER_NAME to `shop`, and SEAFOAM_DEFAULTS to its argument. */
-async function assertAppliedOrReported(output) {
-  assert.match(await output('0.3'), /cluster: shop/)
-  assert.match(await output(''), /SEAFOAM_CLUSTER_NAME in process.env is ignored/)
-}
-
-test('the variables that a Jest test sets are applied or reported', async () => {
+test('the variables that a Jest test sets apply', async () => {
   const project = await projectWith('jest-variables', 'jest@30')
-  await assertAppliedOrReported((defaults) => {
-    const variables = JSON.stringify({ SEAFOAM_CLUSTER_NAME: 'shop', SEAFOAM_DEFAULTS: defaults })
-    const code = `${PRINT_NAME}Object.assign(process.env, ${variables}); test('name', printName)`
-    writeFileSync(join(project, 'name.test.js'), code)
-    return succeed(project, 'npx', 'jest')
-  })
+  const code = `${PRINT_NAME}process.env.SEAFOAM_CLUSTER_NAME = 'shop'; test('name', printName)`
+  writeFileSync(join(project, 'name.test.js'), code)
+  assert.match(await succeed(project, 'npx', 'jest'), /cluster: shop/)
 })
 
-test("the variables of Bun's .env are applied or reported", async () => {
+test("the variables of Bun's .env apply", async () => {
   // The package `bun` only copies the executable from this one.
   const bun = `@oven/bun-${process.platform}-${process.arch.replace('arm64', 'aarch64')}`
   const project = await projectWith('bun', `${bun}@1`)
   writeFileSync(join(project, 'name.js'), `${PRINT_NAME}printName()`)
-  await assertAppliedOrReported((defaults) => {
-    writeFileSync(join(project, '.env'), `SEAFOAM_CLUSTER_NAME=shop\nSEAFOAM_DEFAULTS=${defaults}\n`)
-    return succeed(project, join(project, 'node_modules', bun, 'bin', 'bun'), 'name.js')
-  })
+  writeFileSync(join(project, '.env'), 'SEAFOAM_CLUSTER_NAME=shop\n')
+  const output = await succeed(project, join(project, 'node_modules', bun, 'bin', 'bun'), 'name.js')
+  assert.match(output, /cluster: shop/)
 })

@@ -26,7 +26,6 @@ const cluster = await Cluster.start({
   listenPort: 0,
   multicastEnabled: false,
   logLevel: 'warn',
-  defaults: '0.3',
   arbiter: 'none',
   workTimeoutMillis: 600_000,
 })

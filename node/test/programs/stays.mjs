@@ -6,7 +6,8 @@ import { startNode } from './start.mjs'
 
 const way = process.argv[2]
 const first = way === 'itself' ? await startNode({ name: 'twin' }) : undefined
-const cluster = await startNode({ name: 'twin', initialHosts: first && [first.localNode().address] })
+const initialHosts = first && [first.localNode().address]
+const cluster = await startNode({ name: 'twin', waitForName: false, initialHosts })
 cluster.on('closed', () => console.log('heard closed'))
 cluster.ref().unref().ref().ref()
 

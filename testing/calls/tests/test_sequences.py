@@ -6,7 +6,7 @@ from dataclasses import replace
 import pytest
 from sequence import FORMS, Sequence
 
-# Together, they have each decider and each value of `defaults`. All end with `close`.
+# Together, they have each decider. All end with `close`.
 QUICK_SEEDS = {"asyncio": 6, "threads": 4, "node": 2, "c": 8}
 # `make nightly` chooses a new one for each run.
 FIRST_SEED = int(os.environ.get("FIRST_SEED", "0"))
@@ -31,7 +31,7 @@ def test_a_short_sequence(judged, form):
 
 @each_form
 def test_a_leaked_lock_a_leaked_descriptor_and_a_slow_close_are_found(judged, form):
-    judge = judged(Sequence(form, 0, "in-process", "0.5", "close", steps=0, is_control=True))
+    judge = judged(Sequence(form, 0, "in-process", "close", steps=0, is_control=True))
     found = {text.partition(":")[0] for text in judge.violations}
     assert found == {"abandoned lock stays held", "descriptors remain", "slow close"}
 

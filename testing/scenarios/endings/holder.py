@@ -40,6 +40,10 @@ def work(run):
             run.wait_lost()
             say("quit")
             return
+        case "pretend":  # only for the control: it reports success without having done the work
+            await_cue()
+            say("quit")
+            return
         case "listen":
             list(cluster.events(["closed"]))
         case "hang":

@@ -33,7 +33,6 @@ class Machine:
         self.cell, self.stack = cell, stack
         self.common = {
             "cluster_name": uuid.uuid4().hex,
-            "defaults": cell.defaults,
             "multicast_enabled": "false",
             "listen_ip": "127.0.0.1",
             "listen_port": "0",

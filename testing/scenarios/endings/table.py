@@ -8,7 +8,7 @@ LANGUAGES = ("python-asyncio", "python-threads", "node", "go", "java", "c", "cpp
 KINDS = ("job", "task", "lock")
 ENDINGS = ("return", "fail", "throw", "exit", "heed", "ignore", "listen", "hang", "never")
 SITUATIONS = ("ordinary", "shutdown", "lost")
-COMPLETING = ("return", "ignore", "listen")
+COMPLETING = ("return", "ignore", "listen", "pretend")
 BREAKING = ("fail", "throw", "exit")
 # The short lease is the default with PostgreSQL. No story waits as long as the long one.
 SHORT_LEASE_S, LONG_LEASE_S = 5, 900
@@ -20,12 +20,10 @@ class Cell(NamedTuple):
     ending: str
     situation: str
     setup: str
-    defaults: str = "0.6"
     has_default_times: bool = False
 
     def __str__(self):
         words = [self.language, self.kind, self.ending, self.situation, self.setup]
-        words += [f"defaults{self.defaults}"] * (self.defaults != "0.6")
         return "-".join(words + ["migration"] * self.has_default_times)
 
     @property

@@ -42,11 +42,10 @@ QUICK_ROWS = (
     ("lock", "ignore", "shutdown"),
     ("task", "heed", "lost"),
 )
-# For each row: the harm that the released versions have, and the warning about it.
-RELEASED_ROWS = {
-    ("task", "heed", "shutdown"): ("work is lost", "the run counts as done"),
-    ("twins", "return", "ordinary"): ("overlap", "both run concurrently"),
-    ("lock", "ignore", "shutdown"): ("overlap", "the node keeps it until then"),
+# The stories must notice these harms, which the holder's own function causes.
+CONTROLS = {
+    Cell("python-threads", "watched", "hang", "ordinary", "machine"): "overlap",
+    Cell("python-threads", "task", "pretend", "ordinary", "machine"): "work is lost",
 }
 
 
@@ -65,14 +64,6 @@ def cells():
                 cell = Cell(language, *row, setup)
                 if not table.why_not(cell):
                     yield cell
-
-
-def released_cells():
-    for language in LANGUAGES if IS_SLOW else ("python-threads", "node"):
-        for row in RELEASED_ROWS:
-            # A function of `to_thread` keeps its lock with any defaults.
-            if (language, row[1]) != ("python-asyncio", "ignore"):
-                yield Cell(language, *row, "machine", "0.5")
 
 
 def compared_cells():
@@ -162,13 +153,11 @@ def test_the_ending_keeps_the_guarantees(stage, cell):
     fail_for(table.faults(cell, seen), seen)
 
 
-@pytest.mark.parametrize("cell", list(released_cells()), ids=str)
-def test_older_defaults_keep_the_released_behaviour_and_warn(stage, cell):
-    """This is also the control: the stories must notice an overlap and lost work."""
-    harm, warning = RELEASED_ROWS[cell.kind, cell.ending, cell.situation]
+@pytest.mark.parametrize("cell", CONTROLS, ids=str)
+def test_a_story_notices_the_harm(stage, cell):
     seen = stage.begin(cell).result()
-    faults = {f"differs in: {difference}" for difference in table.harms(cell, seen) ^ {harm}}
-    fail_for(faults if warning in seen.log else faults | {f"no warning has {warning!r}"}, seen)
+    differences = table.harms(cell, seen) ^ {CONTROLS[cell]}
+    fail_for({f"differs in: {difference}" for difference in differences}, seen)
 
 
 @pytest.mark.skipif(not IS_SLOW, reason="needs SLOW_TESTS=1")

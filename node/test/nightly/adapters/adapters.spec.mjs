@@ -11,7 +11,12 @@ import { RateLimitStore } from 'seafoam/express-rate-limit'
 import { KeyvStore } from 'seafoam/keyv'
 import * as vitest from 'vitest'
 
-const config = { clusterName: `adapters-${process.pid}`, listenPort: 0, multicastEnabled: false }
+const config = {
+  clusterName: `adapters-${process.pid}`,
+  arbiter: 'none',
+  listenPort: 0,
+  multicastEnabled: false,
+}
 const cluster = await shared(config)
 
 keyvTestSuite(vitest, Keyv, () => new KeyvStore())

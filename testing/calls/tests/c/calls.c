@@ -242,9 +242,6 @@ static seafoam_code abandon(Context* context) {
 }
 
 static seafoam_code close_under_a_lock(Context* context) {
-  if (!option_is("SEAFOAM_DEFAULTS", "0.6")) {
-    return SEAFOAM_NOT_AVAILABLE;
-  }
   context->node = start_node();
   char name[NAME_BYTES];
   snprintf(name, sizeof name, "kept%d", unique_number());

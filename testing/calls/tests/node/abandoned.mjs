@@ -47,22 +47,18 @@ call('abandon', { weight: 5, nests: false, bound: null }, async (context) => {
   world.checks.push(attempt({ name: 'checkRelease', run: check }, context))
 })
 
-call(
-  'closeUnderALock',
-  { weight: options.holdsOutlastClose ? 1 : 0, nests: false, bound: null },
-  async () => {
-    const { cluster } = await startNode({ workTimeoutMillis: 300 })
-    const name = unique('kept')
-    await cluster.ready(2)
-    const kept = await cluster.tryLock(name, { leaseMillis })
-    try {
-      await cluster[Symbol.asyncDispose]()
-      const second = await world.observer.tryLock(name)
-      if (kept.acquired && second.acquired) violation('close has released a lock', name)
-      await second.release()
-    } finally {
-      await kept.release()
-    }
-    await observerGets('lock', name)
-  },
-)
+call('closeUnderALock', { weight: 1, nests: false, bound: null }, async () => {
+  const { cluster } = await startNode({ workTimeoutMillis: 300 })
+  const name = unique('kept')
+  await cluster.ready(2)
+  const kept = await cluster.tryLock(name, { leaseMillis })
+  try {
+    await cluster[Symbol.asyncDispose]()
+    const second = await world.observer.tryLock(name)
+    if (kept.acquired && second.acquired) violation('close has released a lock', name)
+    await second.release()
+  } finally {
+    await kept.release()
+  }
+  await observerGets('lock', name)
+})

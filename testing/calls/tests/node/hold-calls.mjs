@@ -3,7 +3,7 @@
 import { once } from 'node:events'
 import { briefly, call, careless, MAX_DEPTH } from './driver.mjs'
 import { violation } from './report.mjs'
-import { options, world } from './world.mjs'
+import { world } from './world.mjs'
 
 const LOCKS = ['lock1', 'lock2', 'lock3']
 const holders = new Set()
@@ -43,8 +43,8 @@ call('tryLock', { weight: 3 }, async (context) => {
 call('job', { weight: 2, lasts: true, bound: 'end of a loop' }, (context) => {
   const { cluster, random, signal } = context
   const job = random.pick(undefined, 'job1', 'job2')
-  // Before the defaults of 0.6, the calls of one node share its tenure.
-  const isSharedInNode = !job || !options.holdsOutlastClose
+  // The calls of one node share the lead, but not a job.
+  const isSharedInNode = !job
   const runJob = async (run) => {
     await work(job ?? 'the lead', run, context, { isSharedInNode })
     if (!run.signal.aborted) await once(run.signal, 'abort')

@@ -12,7 +12,6 @@ export const options = {
   isControl: process.env.CALLS_CONTROL === '1',
   patienceMillis: Number(process.env.CALLS_PATIENCE_MILLIS),
   observerPort: Number(process.env.CALLS_OBSERVER_PORT),
-  holdsOutlastClose: process.env.SEAFOAM_DEFAULTS === '0.6',
 }
 
 /** Longer than any sequence, so that only a release frees a lock or a task. */

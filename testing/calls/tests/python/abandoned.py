@@ -83,7 +83,7 @@ async def abandon(context):
     expect_release(kind, name, context)
 
 
-@call(1 if world.HOLDS_OUTLAST_CLOSE else 0, nests=False, bound=None)
+@call(1, nests=False, bound=None)
 async def close_under_a_lock(context):
     node, name = world.Node(work_timeout_millis=300), world.unique("kept")
     async with enter(node.cluster):
@@ -131,7 +131,6 @@ async def close_under_a_thread(context):
         successor = spawn(observer_gets(kind, name, check=check_overlap))
         if context.chance(0.3):
             holder.cancel()
-    # With older defaults, the cluster closes after the function.
-    if not await until(cluster.is_closed, 0 if world.HOLDS_OUTLAST_CLOSE else world.PATIENCE_S):
+    if not cluster.is_closed():
         violation("open after its block", f"with a function of to_thread under a {kind}")
     await join([holder, successor])

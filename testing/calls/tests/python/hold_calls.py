@@ -52,8 +52,8 @@ async def try_lock(context):
 @call(2)
 async def start_job(context):
     job, inner, worker = context.pick(None, "job1", "job2"), context.fork(1), None
-    # Before the defaults of 0.6, the calls of one node share its tenure.
-    is_shared = job is None or not world.HOLDS_OUTLAST_CLOSE
+    # The calls of one node share the lead, but not a job.
+    is_shared = job is None
 
     async def function(run):
         await work(job or "the lead", run, inner, is_shared_in_node=is_shared)

@@ -14,7 +14,6 @@ EXIT_AFTER_S = int(os.environ["CALLS_EXIT_AFTER_MILLIS"]) / 1000
 IS_CONTROL = os.environ["CALLS_CONTROL"] == "1"
 PATIENCE_S = int(os.environ["CALLS_PATIENCE_MILLIS"]) / 1000
 OBSERVER_PORT = int(os.environ["CALLS_OBSERVER_PORT"])
-HOLDS_OUTLAST_CLOSE = os.environ["SEAFOAM_DEFAULTS"] == "0.6"
 
 # Longer than any sequence, so that only a release frees a lock or a task.
 LONG_LEASE_S = 300

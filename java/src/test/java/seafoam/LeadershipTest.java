@@ -38,15 +38,18 @@ class LeadershipTest extends Support {
   void theLeadIsHandedOverAndGivenUp() throws Exception {
     var a = startLeader();
     a.readyValid(1, PATIENCE);
-    var term = a.leadership(PATIENCE).term();
+    var tenure = a.leadership(PATIENCE);
     var b = start(config("b").lighthouses("a=127.0.0.1:1").leaderLeaseMillis(3000));
     b.readyValidAsync(2, PATIENCE).get();
     assertFails(ErrorCode.NOT_LEADER, b::resign);
     var events = a.events(EventKind.LEADER);
-    a.transferLeadershipAsync("b").get();
+    var transfer = a.transferLeadershipAsync("b");
+    assertTrue(tenure.awaitEnd(PATIENCE));
+    tenure.close(); // the transfer waits for the work
+    transfer.get();
     var elected = next(events, LeaderEvent.class, it -> it.leader().isPresent());
     assertEquals("b", elected.leader().orElseThrow().name());
-    assertTrue(elected.term() > term && elected.scope().isEmpty());
+    assertTrue(elected.term() > tenure.term() && elected.scope().isEmpty());
     assertEquals("b", a.leader().orElseThrow().name());
   }
 
@@ -112,7 +115,7 @@ class LeadershipTest extends Support {
     var warnings = new LinkedBlockingQueue<String>();
     a.setLogger(
         line -> {
-          if (line.text().contains("work_timeout_millis")) {
+          if (line.text().matches(".*(work_timeout_millis|is still running).*")) {
             warnings.add(line.text());
           }
         });
@@ -121,7 +124,7 @@ class LeadershipTest extends Support {
     slowWork(a, seen, mayStop).close();
     assertTrue(next(warnings).contains("registration"));
     a.leave(PATIENCE);
-    assertTrue(next(warnings).contains("has not stopped"));
+    assertTrue(next(warnings).contains("this node keeps it"));
     mayStop.countDown();
     assertEquals("stopped", next(seen));
   }

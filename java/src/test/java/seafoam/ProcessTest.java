@@ -30,7 +30,7 @@ class ProcessTest extends Support {
   @Test
   void warningsAreShownWhileTheVirtualMachineShutsDown() throws Exception {
     var said = run(0, "stubborn");
-    assertTrue(said.contains("not ended within work_timeout_millis"), said);
+    assertTrue(said.contains("is still running"), said);
   }
 
   @Test
@@ -195,6 +195,7 @@ class ProcessTest extends Support {
     environment.put("SEAFOAM_CLUSTER_NAME", UUID.randomUUID().toString());
     environment.put("SEAFOAM_LISTEN_PORT", "0");
     environment.put("SEAFOAM_MULTICAST_ENABLED", "false");
+    environment.put("SEAFOAM_ARBITER", "none");
     if (host != null) {
       environment.put("SEAFOAM_CLUSTER_NAME", host.get("cluster_name"));
       environment.put("SEAFOAM_INITIAL_HOSTS", host.localNode().address());

@@ -41,6 +41,7 @@ abstract class Support {
         .withoutEnvironment()
         .clusterName(clusterName)
         .name(name)
+        .arbiter("none") // in a container, exclusive calls need the setting
         .listenPort(0)
         .multicastEnabled(false);
   }

@@ -56,7 +56,7 @@ class TaskTest extends Support {
 
   @Test
   void aTaskThatReturnsOnAnInterruptedThreadHasFailed() throws Exception {
-    var a = start(config("a").defaults("0.6").arbiter("none"));
+    var a = start(config("a"));
     Handler<Run> stopEarly = run -> Thread.currentThread().interrupt();
     assertThrows(Exception.class, () -> a.runTask("report", null, TaskOptions.DEFAULT, stopEarly));
     Thread.interrupted();
@@ -65,8 +65,8 @@ class TaskTest extends Support {
 
   @Test
   void aTenureKeepsItsJobAfterTheClusterHasClosed() throws Exception {
-    var a = start(config("a").defaults("0.6").arbiter("none").leaderLeaseMillis(600_000));
-    var b = start(config("b").defaults("0.6").arbiter("none").leaderLeaseMillis(600_000));
+    var a = start(config("a").leaderLeaseMillis(600_000));
+    var b = start(config("b").leaderLeaseMillis(600_000));
     try (var tenure = a.job("mailer").leadership()) {
       a.abort();
       assertFalse(tenure.isHeld());

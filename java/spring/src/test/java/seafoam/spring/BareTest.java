@@ -38,7 +38,7 @@ class BareTest {
 
   @Test
   void theLogOfSpringHasTheLinesOfTheShutdown() throws Exception {
-    assertThat(run(Stubborn.class)).containsPattern(" WARN .* seafoam +: .*work_timeout_millis");
+    assertThat(run(Stubborn.class)).containsPattern(" WARN .* seafoam +: .*is still running");
   }
 
   private static String run(Class<?> main) throws Exception {
@@ -57,6 +57,7 @@ class BareTest {
                 "-cp",
                 path,
                 main.getName(),
+                "--seafoam.arbiter=none",
                 "--seafoam.listen-port=0",
                 "--seafoam.multicast-enabled=false")
             .redirectErrorStream(true)

@@ -210,8 +210,7 @@ class CachesTest extends Support {
   @Test
   void aLoadThroughTheTransactionAwareProxyLeavesTheOtherCopy() {
     var c = new Replica(run(application(WithProxy.class)));
-    eventually(() -> !b.has("kept"));
-    b.load("kept");
+    c.flushTo(b);
     c.load("kept");
     c.flushTo(b);
     assertThat(b.has("kept")).isTrue();
@@ -315,8 +314,8 @@ class CachesTest extends Support {
   }
 
   @Test
-  void withTheNewDefaultsAMemberThatJoinsClearsNothing() {
-    var c = new Replica(run(application(Shop.class).properties("seafoam.defaults=0.3")));
+  void aMemberThatJoinsClearsNothing() {
+    var c = new Replica(run(application(Shop.class)));
     a.flushTo(c);
     b.flushTo(c);
     c.load("tea");
@@ -325,9 +324,9 @@ class CachesTest extends Support {
   }
 
   @Test
-  void aMemberThatJoinsOrDiesClearsTheCachesButOneThatLeavesDoesNot() {
+  void aMemberThatDiesClearsTheCachesButOneThatLeavesDoesNot() {
     var c = new Replica(run(application(Shop.class)));
-    eventually(() -> !a.has("kept") && !b.has("kept"));
+    c.flushTo(b);
     b.load("tea");
     c.context.close();
     eventually(() -> cluster(b.context).healthyNodes().size() == 2);
@@ -340,11 +339,11 @@ class CachesTest extends Support {
   @ParameterizedTest
   @ValueSource(strings = {"no name", "prices\0?", "prices\0iseven"})
   void aMessageThatCannotBeReadClearsTheCache(String message) throws Exception {
-    var group = cluster(run(application())).group(ClusterCacheManager.GROUP);
+    var group = cluster(run(application())).group("sf:caches");
     group.ready(3, PATIENCE);
-    eventually(() -> !b.has("kept"));
     b.load("tea");
-    group.post(message.getBytes(StandardCharsets.UTF_8));
+    // The byte 1 announces a key.
+    group.post((ClusterCacheManager.NAME + "\0\1" + message).getBytes(StandardCharsets.UTF_8));
     eventually(() -> !b.has("tea"));
     group.close();
   }

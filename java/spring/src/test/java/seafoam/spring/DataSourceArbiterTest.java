@@ -30,19 +30,16 @@ class DataSourceArbiterTest {
     beans.registerSingleton("pool", pool);
   }
 
-  private String read(String defaults) {
-    properties.setProperty("seafoam.defaults", defaults);
+  private String read() {
     return DataSourceArbiter.read(Binder.get(properties), beans).url();
   }
 
   @Test
-  void aProtectionIsPassedOnOrReported(CapturedOutput log) {
+  void theProtectionsOfTheBeanStayWithItsDriver(CapturedOutput log) {
     pool.addDataSourceProperty("ssl", true);
     pool.addDataSourceProperty("sslpassword", "hunter2");
-    assertThat(read("0.3")).isEqualTo(BY_JDBC);
-    assertThat(log).doesNotContain("ignore");
-    assertThat(read("")).isEqualTo(URL);
-    assertThat(log).contains("[ssl, sslpassword]", "defaults=0.3").doesNotContain("hunter2");
+    assertThat(read()).isEqualTo(BY_JDBC);
+    assertThat(log).doesNotContain("hunter2");
   }
 
   @Test
@@ -51,36 +48,30 @@ class DataSourceArbiterTest {
     properties.setProperty("spring.datasource.url", URL + "?sslmode=verify-full");
     properties.setProperty("spring.datasource.password", "a+b &c");
     properties.setProperty("spring.datasource.hikari.data-source-properties.sslmode", "disable");
-    assertThat(read("0.3")).isEqualTo(URL + "?sslmode=verify-full&password=a%2Bb%20%26c");
+    assertThat(read()).isEqualTo(URL + "?sslmode=verify-full&password=a%2Bb%20%26c");
   }
 
   @Test
-  void theSchemaOfTheBeanDoesNotMoveTheTable(CapturedOutput log) {
+  void theSchemaOfTheBeanDoesNotMoveTheTable() {
     pool.setSchema("billing");
-    assertThat(read("0.2")).isEqualTo(URL);
-    assertThat(log).contains("Add schema=billing");
-    assertThatThrownBy(() -> read("0.3")).hasMessageContaining("Add schema=billing");
+    assertThatThrownBy(() -> read()).hasMessageContaining("Add schema=billing");
     pool.setJdbcUrl(URL + "?schema=public");
     properties.setProperty("spring.datasource.url", pool.getJdbcUrl());
-    assertThat(read("0.3")).isEqualTo(BY_JDBC + "?schema=public");
+    assertThat(read()).isEqualTo(BY_JDBC + "?schema=public");
   }
 
   @Test
-  void tenantsShareNoLocksByAccident(CapturedOutput log) {
+  void tenantsShareNoLocksByAccident() {
     beans.registerSingleton("router", new IsolationLevelDataSourceRouter());
     properties.setProperty("seafoam.arbiter", "datasource");
-    DataSourceArbiter.checkRouting(Binder.get(properties), beans);
-    assertThat(log).contains("routing DataSource");
-    properties.setProperty("seafoam.defaults", "0.3");
     assertThatThrownBy(() -> DataSourceArbiter.checkRouting(Binder.get(properties), beans))
         .hasMessageContaining("routing DataSource");
   }
 
   @Test
-  void anotherUrlOfTheBeanNeedsTheNewDefaults(CapturedOutput log) {
+  void anotherUrlOfTheBeanTakesPrecedence(CapturedOutput log) {
     pool.setJdbcUrl(URL + "_test?password=hunter2&currentSchema=app");
-    assertThat(read("0.2")).isEqualTo(URL);
-    assertThat(read("0.3")).isEqualTo(BY_JDBC + "?currentSchema=app");
+    assertThat(read()).isEqualTo(BY_JDBC + "?currentSchema=app");
     assertThat(log).contains("another URL").doesNotContain("hunter2");
   }
 
@@ -88,14 +79,14 @@ class DataSourceArbiterTest {
   void withoutAPlainUrlTheBeanConnects() {
     pool.setJdbcUrl("jdbc:aws-wrapper:postgresql://db.invalid/shop?wrapperPlugins=iam");
     properties.setProperty("spring.datasource.url", pool.getJdbcUrl());
-    assertThat(read("")).isEqualTo(BY_JDBC);
+    assertThat(read()).isEqualTo(BY_JDBC);
     pool.setSchema("billing");
-    assertThat(read("")).isEqualTo(BY_JDBC + "?schema=billing");
+    assertThat(read()).isEqualTo(BY_JDBC + "?schema=billing");
     pool.setSchema(null);
     properties.setProperty("spring.datasource.url", "");
-    assertThat(read("")).isEqualTo(BY_JDBC);
+    assertThat(read()).isEqualTo(BY_JDBC);
     pool.setJdbcUrl("jdbc:h2:a");
-    assertThatThrownBy(() -> read("")).hasMessageContaining("for PostgreSQL");
+    assertThatThrownBy(() -> read()).hasMessageContaining("for PostgreSQL");
   }
 
   @Test
@@ -103,7 +94,7 @@ class DataSourceArbiterTest {
     beans.registerSingleton("second", new HikariDataSource());
     properties.setProperty(
         "spring.datasource.hikari.data-source-properties.channelBinding", "require");
-    assertThat(read("0.3")).isEqualTo(URL + "?channelBinding=require");
+    assertThat(read()).isEqualTo(URL + "?channelBinding=require");
     assertThat(log).contains("cannot read the DataSource bean");
   }
 }

@@ -55,8 +55,8 @@ class SettingsTest extends Support {
   }
 
   @Test
-  void theNewDefaultsRejectAnEmptyArbiter() {
-    var builder = application().properties("seafoam.defaults=0.3", "seafoam.arbiter=");
+  void anEmptyArbiterIsRejected() {
+    var builder = application().properties("seafoam.arbiter=");
     assertThatThrownBy(() -> run(builder)).hasStackTraceContaining("is set but empty");
   }
 

@@ -36,6 +36,7 @@ abstract class Support {
             .bannerMode(Banner.Mode.OFF)
             .registerShutdownHook(false)
             .properties("spring.application.name=" + name)
+            .properties("seafoam.arbiter=none") // in a container, locks need the setting
             .properties("seafoam.listen-port=0", "seafoam.multicast-enabled=false");
     if (!started.isEmpty()) {
       builder.properties("seafoam.initial-hosts=" + cluster(started.get(0)).localNode().address());
