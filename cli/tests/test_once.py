@@ -5,6 +5,7 @@
 from __future__ import annotations
 
 import contextlib
+import shutil
 import signal
 import time
 from collections.abc import Iterator
@@ -42,6 +43,15 @@ def test_late_hosts_learn_that_two_jobs_have_run(hosts: Hosts) -> None:
     [(code, errors)] = ends([hosts.start("c", "cleanup", "--timeout=0.2")])
     assert (code, "a was not found" in errors, "did not run" in errors) == (124, True, True), errors
     assert [hosts.runs(job) for job in ("first", *jobs, "cleanup")] == [1, 1, 1, 0]
+
+
+def test_a_host_with_a_new_directory_votes_from_the_next_call_on(hosts: Hosts) -> None:
+    assert ends([hosts.start(host, "first") for host in NAMES]) == [(0, "")] * 3
+    shutil.rmtree(hosts.folder / "c")
+    assert ends([hosts.start(host, "second") for host in NAMES]) == [(0, "")] * 3
+    started = [hosts.start(host, "third", "--linger=0", "--timeout=20") for host in ("b", "c")]
+    assert ends(started) == [(0, "")] * 2
+    assert [hosts.runs(job) for job in ("first", "second", "third")] == [1, 1, 1]
 
 
 @pytest.mark.slow

@@ -21,6 +21,7 @@ use crate::outcome::{Failure, NO, Outcome};
 const COMMAND: &str = "once";
 /// Tag of each member that this command starts, with one of the following values.
 const TAG: &str = "seafoam.once";
+/// The member needs the voters for its decision, or is a voter that has yet to copy their claims.
 const WAITING: &str = "waiting";
 /// The member has a run of a task, and needs the voters to renew its lease and to record its end.
 const RUNNING: &str = "running";
@@ -183,6 +184,12 @@ fn has_state(node: &Node, state: &str) -> bool {
     node.is_healthy() && node.tags.get(TAG).is_some_and(|value| value == state)
 }
 
+fn set_state(cluster: &Cluster, state: &str) {
+    // An error must not keep a winner from its command. Each value fits, because none is longer than
+    // `WAITING`, so this fails only if the member has closed.
+    let _ = cluster.set_tag(TAG, state);
+}
+
 impl OwnMember {
     /// Claims a name. With `needs_service`, first waits for a member that is not such a command.
     async fn claim(
@@ -208,15 +215,30 @@ impl OwnMember {
         } else {
             self.cluster.claim_with(claim.name, claim.remember, Some(left)).await?
         };
-        // An error must not keep a winner from its command. The new value fits, because it is no
-        // longer than `WAITING`.
-        let _ = self.cluster.set_tag(TAG, if self.runner.is_some() { RUNNING } else { DECIDED });
+        if self.runner.is_some() {
+            set_state(&self.cluster, RUNNING);
+        } else {
+            self.release_voters();
+        }
         Ok(has_won)
     }
 
-    /// Lets the voters exit after the last attempt of this member.
-    pub fn end_runs(&self) {
-        let _ = self.cluster.set_tag(TAG, DECIDED); // fails only if the member has closed
+    /// Lets the voters exit, after the decision or the last attempt of this member.
+    ///
+    /// A voter with an empty directory first copies their claims. The others can decide without it, so
+    /// it would otherwise exit too early each time, and be missing when one of them is down.
+    pub fn release_voters(&self) {
+        if !self.is_voter() {
+            return set_state(&self.cluster, DECIDED);
+        }
+        let cluster = self.cluster.clone();
+        set_state(&cluster, WAITING);
+        tokio::spawn(async move {
+            while cluster.votes_on_claims().is_ok_and(|votes| !votes) {
+                sleep(POLL_INTERVAL).await;
+            }
+            set_state(&cluster, DECIDED);
+        });
     }
 
     pub fn lease(&self) -> Outcome<Duration> {

@@ -9,6 +9,12 @@ use crate::shared::pending::Pending;
 
 /// **Once for each name**
 impl Cluster {
+    /// For the command: returns whether this node is a voter that has copied the claims, and votes on them.
+    #[doc(hidden)]
+    pub fn votes_on_claims(&self) -> crate::Result<bool> {
+        self.shared.with_engine(|engine, _| Ok(engine.votes_on_claims()))
+    }
+
     /// Claims a name, which only the first caller in the cluster wins.
     ///
     /// The name has 1 to 1024 bytes. The result is true for the winner. It is false for all other
