@@ -10,7 +10,7 @@ use crate::{DATACENTER_NONE, NodeStatus, Validity, ValidityBasis, ValidityState}
 
 /// How serious a finding is, worst first.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
-pub enum HealthState {
+pub(super) enum HealthState {
     /// Something does not work.
     Problem,
     /// Something is at risk, or is not ready yet.
@@ -22,7 +22,7 @@ pub enum HealthState {
 impl HealthState {
     /// Returns the name of the state in JSON and in the output of the command.
     #[must_use]
-    pub const fn word(self) -> &'static str {
+    pub(super) const fn word(self) -> &'static str {
         match self {
             Self::Problem => "problem",
             Self::Warning => "warning",
@@ -33,15 +33,15 @@ impl HealthState {
 
 /// One finding.
 #[derive(Clone, Debug)]
-pub struct Headline {
+pub(super) struct Headline {
     /// Its subject, for scripts.
-    pub check: String,
+    pub(super) check: String,
     /// How serious it is.
-    pub state: HealthState,
+    pub(super) state: HealthState,
     /// One line.
-    pub title: String,
+    pub(super) title: String,
     /// Whole sentences, or an empty text.
-    pub detail: String,
+    pub(super) detail: String,
 }
 
 impl Headline {
@@ -51,7 +51,7 @@ impl Headline {
 
     /// Converts an entry of `problems` in the response to `GET /members`.
     #[must_use]
-    pub fn of_problem(
+    pub(super) fn of_problem(
         check: &str,
         is_severe: bool,
         title: &str,
@@ -65,39 +65,39 @@ impl Headline {
 }
 
 /// A row of the member table.
-pub struct ObservedMember<'a> {
+pub(super) struct ObservedMember<'a> {
     /// Its name.
-    pub name: &'a str,
+    pub(super) name: &'a str,
     /// Its status.
-    pub status: NodeStatus,
+    pub(super) status: NodeStatus,
     /// Its datacenter.
-    pub datacenter: u8,
+    pub(super) datacenter: u8,
     /// Whether its application does not read from a group.
-    pub is_stuck: bool,
+    pub(super) is_stuck: bool,
 }
 
 /// The state of the cluster, as one node sees it.
-pub struct Observation<'a> {
+pub(super) struct Observation<'a> {
     /// Name of that node.
-    pub local: &'a str,
+    pub(super) local: &'a str,
     /// Its whole member table.
-    pub members: Vec<ObservedMember<'a>>,
+    pub(super) members: Vec<ObservedMember<'a>>,
     /// The members at the other ends of one-way links.
-    pub one_way_links: Vec<&'a str>,
+    pub(super) one_way_links: Vec<&'a str>,
     /// Its quorum.
-    pub quorum: &'a Validity,
+    pub(super) quorum: &'a Validity,
     /// Whether a leader was announced.
-    pub has_leader: bool,
+    pub(super) has_leader: bool,
     /// Its findings about voters, arbiter and claims.
-    pub findings: Vec<Headline>,
+    pub(super) findings: Vec<Headline>,
     /// Whether one of these explains why nobody leads.
-    pub is_election_blocked: bool,
+    pub(super) is_election_blocked: bool,
 }
 
 impl Observation<'_> {
     /// Returns at least one headline, worst first.
     #[must_use]
-    pub fn judge(&self) -> Vec<Headline> {
+    pub(super) fn judge(&self) -> Vec<Headline> {
         let mut headlines = self.findings.clone();
         headlines.extend(of_quorum(self.quorum));
         let can_elect =

@@ -344,8 +344,8 @@ fn a_program_that_does_not_read_is_reported() {
 
 #[test]
 fn the_state_of_a_node_is_readable() {
-    let cluster =
-        start(with_endpoint(&cluster_name()).keys(seafoam::generate_key().expect("a key")));
+    let config = with_endpoint(&cluster_name()).keys(seafoam::generate_key().expect("a key"));
+    let cluster = start(config.admin_requires_key(false));
     let at = endpoint(&cluster);
     let config = get(&at, "/config").json();
     assert_eq!(config["admin_address"], at.as_str());

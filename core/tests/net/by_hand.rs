@@ -9,13 +9,70 @@ use std::thread::JoinHandle;
 use std::time::{Duration, Instant};
 
 use seafoam::Cluster;
-use seafoam_proto::wire::SequenceEnd;
+use seafoam_proto::unstable::pair_limits::FIRST_WINDOW_BYTES;
 use seafoam_proto::{Engine, GroupAction, LocalNode, TcpProbeResult, Time, Transmit};
 
 use crate::net_support::{LONG, address, config, eventually, free_ports};
 
 /// Longest wait for a datagram, after which the engine's timers run.
 const TICK: Duration = Duration::from_millis(5);
+
+// Kinds of segments (docs/internals/wire.md, "Shared connections").
+const HELLO: u8 = 1;
+const OPEN: u8 = 2;
+const ACCEPT: u8 = 3;
+const DATA: u8 = 4;
+const CREDIT: u8 = 5;
+const CLOSE: u8 = 6;
+/// The first stream of the chooser. This member is one, because its instance id is only its port.
+const STREAM: u32 = 2;
+
+/// A shared connection with one stream.
+pub struct Connection {
+    socket: TcpStream,
+    credit: usize,
+}
+
+impl Connection {
+    fn write(&mut self, kind: u8, stream: u32, body: &[u8]) {
+        let length = u32::try_from(body.len()).unwrap().to_le_bytes();
+        self.socket.write_all(&[&[kind][..], &stream.to_le_bytes(), &length, body].concat()).unwrap();
+    }
+
+    /// Returns the kind and the body of the next segment, and counts its credit.
+    fn read(&mut self) -> (u8, Vec<u8>) {
+        let mut head = [0; 9];
+        self.socket.read_exact(&mut head).expect("a segment");
+        let value = u32::from_le_bytes(*head.last_chunk().unwrap()) as usize;
+        if head[0] == CREDIT {
+            self.credit += value;
+            return (CREDIT, Vec::new());
+        }
+        let mut body = vec![0; value];
+        self.socket.read_exact(&mut body).expect("a body");
+        (head[0], body)
+    }
+
+    fn read_until(&mut self, kind: u8) -> Vec<u8> {
+        std::iter::repeat_with(|| self.read()).find(|segment| segment.0 == kind).unwrap().1
+    }
+
+    fn send(&mut self, mut bytes: &[u8]) {
+        while !bytes.is_empty() {
+            while self.credit == 0 {
+                assert_ne!(self.read().0, CLOSE, "the receiver has closed the stream");
+            }
+            let part = bytes.split_off(..self.credit.min(bytes.len())).unwrap();
+            self.credit -= part.len();
+            self.write(DATA, STREAM, part);
+        }
+    }
+
+    /// Waits until the receiver closes the stream.
+    pub fn await_close(&mut self) {
+        self.read_until(CLOSE);
+    }
+}
 
 struct Shared {
     engine: Mutex<Engine>,
@@ -62,7 +119,7 @@ impl ByHand {
     }
 
     /// Begins a message to a member, and returns the connection after `sent` bytes of its payload.
-    pub fn begin(&self, to: &Cluster, payload: &Arc<[u8]>, sent: usize) -> TcpStream {
+    pub fn begin(&self, to: &Cluster, payload: &Arc<[u8]>, sent: usize) -> Connection {
         let name = to.local_node().unwrap().name.clone();
         let message = std::slice::from_ref(payload);
         eventually("the receiver is known", || {
@@ -77,23 +134,24 @@ impl ByHand {
         let Some(GroupAction::Connect { token, to, request }) = connect else {
             panic!("{connect:?}")
         };
-        let mut stream = TcpStream::connect(to).unwrap();
-        stream.set_read_timeout(Some(LONG)).unwrap();
-        stream.set_write_timeout(Some(LONG)).unwrap();
-        stream.write_all(&request).unwrap();
-        let (mut answer, mut end) = (Vec::new(), SequenceEnd::default());
-        while end.find(&answer).is_none() {
-            let mut byte = [0];
-            stream.read_exact(&mut byte).expect("the receiver accepts the connection");
-            answer.extend(byte);
-        }
+        let (engine, _) = self.shared.engine();
+        let (own, receiver) = (engine.local_end(), engine.group_route(token).unwrap().instance);
+        drop(engine);
+        let mut socket = TcpStream::connect(to).unwrap();
+        socket.set_read_timeout(Some(LONG)).unwrap();
+        socket.set_write_timeout(Some(LONG)).unwrap();
+        socket.write_all(&[&b"SFC2\0\0"[..], &own.cluster_tag.to_le_bytes()].concat()).unwrap();
+        let mut connection = Connection { socket, credit: FIRST_WINDOW_BYTES };
+        connection.write(HELLO, 0, [own.instance, receiver, 1].map(u64::to_le_bytes).as_flattened());
+        connection.write(OPEN, STREAM, &request);
+        let answer = connection.read_until(ACCEPT);
         let (mut engine, now) = self.shared.engine();
         assert!(engine.group_connected(now, token, &Ok(answer)));
         let frame = engine.next_group_frame(token).unwrap();
         drop(engine);
-        stream.write_all(&frame.head()).unwrap();
-        stream.write_all(&frame.payload[..sent]).unwrap();
-        stream
+        connection.send(&frame.head());
+        connection.send(&frame.payload[..sent]);
+        connection
     }
 }
 

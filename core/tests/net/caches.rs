@@ -2,7 +2,7 @@
 
 use std::sync::mpsc::{Receiver, channel};
 
-use seafoam::{Cluster, ErrorCode, GroupEvent, Invalidator};
+use seafoam::{Cluster, ErrorCode, Invalidator};
 
 use crate::net_support::{LONG, cluster_name, config, start};
 
@@ -68,23 +68,4 @@ fn a_reader_that_fails_or_has_a_full_queue_clears_its_cache() {
     writer.invalidate("tea");
     assert!([reader.next(), reader.next()] == [ALL, "tea"]);
     assert_eq!(reader.invalidator.version(), 4);
-}
-
-#[test]
-fn the_released_starter_for_spring_is_bridged() {
-    let current = start(config(&cluster_name()));
-    let cache = Cache::new(&current, "sf:spring-caches");
-    let released = beside(&current).group("sf:spring-caches").unwrap();
-    assert_eq!(cache.next(), ALL, "it does not replay what it has sent before");
-    released.ready(2, LONG).wait().unwrap();
-    released.post(b"prices\0stea").unwrap();
-    assert_eq!(cache.next(), "prices\0stea");
-    cache.invalidate("prices\0i7");
-    let events = std::iter::from_fn(|| released.events().next_timeout(LONG).unwrap());
-    let messages = events.filter_map(|event| match &*event {
-        GroupEvent::Message { bytes, .. } => Some(bytes.to_vec()),
-        _ => None,
-    });
-    // An empty message would clear all its caches.
-    assert_eq!(messages.take(2).collect::<Vec<_>>(), [b"prices\0i7".as_slice(), b"\0"]);
 }

@@ -1,6 +1,5 @@
 //! Large messages of groups: how their receiver shares its memory between the senders.
 
-use std::io::Read;
 use std::sync::Arc;
 
 use seafoam::{GroupEvent, limits};
@@ -8,7 +7,7 @@ use seafoam::{GroupEvent, limits};
 use crate::by_hand::ByHand;
 use crate::net_support::{LONG, cluster_name, config, join, start, wait_for};
 
-/// More than the kernel's buffers hold, so the receiver has begun to read the message.
+/// More than the window of a stream, so the receiver has begun to read the message.
 const BEGUN_BYTES: usize = 16 << 20;
 
 #[test]
@@ -32,13 +31,11 @@ fn members_that_stop_within_large_messages_do_not_delay_others() {
 }
 
 #[test]
-fn a_connection_closes_if_a_partial_message_stalls() {
+fn a_stream_closes_if_a_partial_message_stalls() {
     let name = cluster_name();
     let receiver = start(config(&name));
     let _inbox = receiver.group("files").unwrap();
     let silent = ByHand::join(&name, &receiver, "files");
     let announced: Arc<[u8]> = vec![0; 100_000].into();
-    let mut begun = silent.begin(&receiver, &announced, 1);
-    let end = begun.read(&mut [0]);
-    assert!(matches!(end, Ok(0)), "{end:?}");
+    silent.begin(&receiver, &announced, 1).await_close();
 }

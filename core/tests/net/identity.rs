@@ -13,7 +13,7 @@ fn a_new_node_cannot_take_the_name_of_a_running_one() {
     let patient = || config(&name).min_ping_time_millis(60_000_u32);
     let bystander = start(patient());
     let (seed, observed) = (address(&bystander), events(&bystander));
-    let twin = || start(patient().name("twin").initial_hosts([seed.as_str()]));
+    let twin = || start(patient().name("twin").wait_for_name(false).initial_hosts([seed.as_str()]));
     let first = twin();
     wait_status(&observed, "twin", NodeStatus::Alive);
     ready(&[&bystander, &first], 2);
@@ -43,7 +43,7 @@ fn a_new_node_cannot_take_the_name_of_a_running_one() {
 fn a_name_conflict_is_detected_without_a_third_member() {
     let name = cluster_name();
     let first = start(config(&name).name("twin"));
-    let second = start(config(&name).name("twin").initial_hosts([address(&first).as_str()]));
+    let second = start(config(&name).name("twin").wait_for_name(false).initial_hosts([address(&first).as_str()]));
     let observed = events(&second);
     let error = second.ready(9, false, LONG).wait().unwrap_err();
     assert_eq!(error.code(), ErrorCode::Conflict, "{error}");

@@ -260,7 +260,7 @@ fn a_join_that_ends_in_a_name_conflict_names_it() {
     let older = start(config(&name).name("twin"));
     let generation = older.local_node().unwrap().generation;
     eventually("the clock advances", || seafoam::now_millis() > generation);
-    let newer = start(config(&name).name("twin"));
+    let newer = start(config(&name).name("twin").wait_for_name(false));
     let silent = std::net::TcpListener::bind("127.0.0.1:0").unwrap(); // keeps the call waiting
     let addresses = [address(&older), silent.local_addr().unwrap().to_string()];
     let error = newer.join(&addresses, LONG).wait().unwrap_err();

@@ -148,14 +148,15 @@ fn the_term_is_stored_in_the_state_dir() {
     std::fs::remove_dir_all(dir).unwrap();
 }
 
+// Safety test: never retried.
 #[test]
-fn a_node_that_closes_during_its_work_keeps_the_lock_for_the_rest_of_its_lease() {
+fn a_node_that_closes_during_its_work_keeps_the_lock_until_the_work_has_ended() {
     let name = cluster_name();
-    let [first, next] = [(); 2].map(|()| start(config(&name).leader_lease_millis(3000)));
-    elected(&first, 0);
-    let began = Instant::now();
-    let remaining = first.lease().unwrap().expect("a lease").remaining_millis;
-    crash(first);
-    elected(&next, 0);
-    assert!(began.elapsed() >= Duration::from_millis(remaining));
+    let [first, next] = [(); 2].map(|()| start(config(&name).leader_lease_millis(1000)));
+    let tenure = first.leadership().next_timeout(LONG).unwrap().expect("a tenure");
+    first.close().wait().unwrap();
+    let mut successor = next.elected(0);
+    assert!(successor.wait_for(Duration::from_secs(2)).is_none(), "two leases have passed");
+    drop(tenure);
+    successor.wait_for(LONG).expect("a tenure in time").unwrap();
 }

@@ -97,7 +97,9 @@ pub fn free_ports(count: usize) -> Vec<u16> {
 
 /// Returns the configuration of a node on a free port of loopback, without multicast.
 pub fn config(cluster: &str) -> Config {
-    Config::new().without_env().cluster_name(cluster).listen_port(0_u16).multicast_enabled(false)
+    let config = Config::new().without_env().cluster_name(cluster).listen_port(0_u16);
+    // The tests may run inside a container.
+    config.multicast_enabled(false).arbiter("none")
 }
 
 /// Starts a node. Waits for its port, because a process that another test is spawning holds copies of
