@@ -1,14 +1,15 @@
 //! A model of the upgrade from plain permits to locks in the store, and of the way back. The record passes
-//! between nodes of version 0.2.0 and current ones, while a worker that reaches only the store wants the job.
+//! between current nodes and those of 0.6.0 without `defaults`, which give plain permits and cannot be told apart on the
+//! wire. Meanwhile, a worker that reaches only the store wants the job.
 //!
-//! The steps call the rules of the engine for the record. Requests take no time, because the model of the arbiter
-//! covers their delays. The lock is exclusive by assumption, and tokens are not modelled.
+//! The steps call the rules of the engine for the record, and add those of 0.6.0 for plain permits. Requests take no
+//! time, because the model of the arbiter covers their delays. The lock is exclusive by assumption, and tokens are not modelled.
 
 use std::time::Duration;
 
 use seafoam_proto::Time;
 use seafoam_proto::unstable::arbiter_rules::{
-    Clearance, Contender, Entry, Found, JobMode, JobTerms, Timing,
+    Clearance, Contender, Entry, Found, JobMode, JobTerms, Timing, Write,
 };
 use stateright::{Model, Property};
 
@@ -25,10 +26,8 @@ pub enum BrokenUpgradeRule {
     LockAlone,
     /// A leader states the terms while its own plain permits are valid.
     EarlyTerms,
-    /// The record shows version 0.2.0 only the usual wait.
-    ShortWait,
-    /// A worker takes each record for one that was just written.
-    IgnoresAge,
+    /// A release that removes the terms does not make the successor wait for their notice.
+    NoNotice,
     /// Every successor uses the handover note.
     ReadableNote,
     /// A nominee starts to work when a leader confirms its nomination by a plain permit.
@@ -40,8 +39,8 @@ pub enum BrokenUpgradeRule {
 /// The limits of one exploration.
 #[derive(Clone, Debug)]
 pub struct JobLocks {
-    /// For each candidate for the lead, whether it has version 0.2.0.
-    pub is_legacy: [bool; 2],
+    /// For each candidate for the lead, whether it can give plain permits.
+    pub gives_permits: [bool; 2],
     /// Number of moments. A lease has two.
     pub ticks: u32,
     /// Number of writes, deletions and failovers.
@@ -64,6 +63,21 @@ struct Candidate {
     rules: Contender<u8>,
     mode: JobMode,
     has_note: bool,
+    /// When its plain permits have expired.
+    plain_until: Time,
+    /// Whether its release omits the terms, so that the next tenure can give plain permits.
+    ends_terms: bool,
+}
+
+impl Candidate {
+    /// Returns whether it may give a plain permit that has expired at `until`, and records it if so.
+    fn allow_plain_permit(&mut self, until: Time) -> bool {
+        let is_allowed = self.mode.terms().is_none();
+        if is_allowed {
+            self.plain_until = self.plain_until.max(until);
+        }
+        is_allowed
+    }
 }
 
 /// Who has the lock.
@@ -94,11 +108,11 @@ pub struct JobLocksState {
 pub enum JobLocksStep {
     /// Time passes.
     Tick,
-    /// It reads the record, and takes or renews it. With `true`, a worker of version 0.2.0 has just asked.
+    /// It reads the record, and takes or renews it. With `true`, a worker has just asked for a plain permit.
     Write(usize, bool),
-    /// It releases the record, with `true` for a worker of version 0.2.0.
+    /// It releases the record, with `true` for a worker that asks for a plain permit.
     Release(usize, bool),
-    /// It gives the job to a worker of version 0.2.0.
+    /// It gives the job to a worker by a plain permit.
     Permit(usize),
     /// It nominates a current worker, which acquires the lock if that is free.
     Nominate(usize),
@@ -142,33 +156,26 @@ impl JobLocks {
     }
 
     fn write(&self, state: &mut JobLocksState, index: usize, is_asked: bool) -> Option<()> {
-        let (now, is_legacy) = (state.now, self.is_legacy[index]);
-        let Record { mut found, written, terms, has_note } = state.record.clone();
+        let now = state.now;
+        let Record { found, written, terms, has_note } = state.record.clone();
         let node = &mut state.candidates[index];
-        if let Some((entry, terms)) = found.entry.as_mut().zip(terms)
-            && is_legacy
-            && !self.breaks(BrokenUpgradeRule::ShortWait)
-        {
-            entry.waits.permits = entry.waits.permits.max(terms.legacy_wait());
-        }
         let entry = found.entry;
         node.rules.expire(&TIMING, now);
         node.rules.on_read(&TIMING, now, found);
         // No announcement can arrive earlier than this.
         entry.inspect(|entry| node.rules.note_written(entry.term, entry.sequence, written));
         if !node.rules.is_holding() {
-            let terms = terms.filter(|_| !is_legacy);
             node.mode = JobMode::inheriting(terms);
+            (node.plain_until, node.ends_terms) = (Time::ZERO, false);
             node.has_note =
                 has_note && (terms.is_some() || self.breaks(BrokenUpgradeRule::ReadableNote));
             node.rules.take(now);
         }
         if is_asked {
-            node.mode.allow_plain_permit(now + TICK);
+            node.allow_plain_permit(now + TICK);
         }
         let mut write = node.rules.write(&TIMING, now, now.0 << 16)?;
-        let terms =
-            if is_legacy { None } else { node.mode.complete(&node.rules, &mut write, TERMS) };
+        let terms = self.complete(node, &mut write);
         node.rules.on_written(&TIMING, now, &write, state.writes_left.checked_sub(1)?);
         node.mode.on_written(now);
         let has_note = write.entry.owner.is_none() && node.mode.terms().is_some();
@@ -177,20 +184,32 @@ impl JobLocks {
         Some(())
     }
 
+    /// Completes a write, and returns the terms for its record.
+    fn complete(&self, node: &mut Candidate, write: &mut Write<u8>) -> Option<JobTerms> {
+        if node.mode.terms().is_none() && write.sent < node.plain_until {
+            return None;
+        }
+        let terms = node.mode.complete(&node.rules, write, TERMS)?;
+        if !node.ends_terms || write.entry.owner.is_some() {
+            return Some(terms);
+        }
+        if !self.breaks(BrokenUpgradeRule::NoNotice) {
+            write.entry.waits.permits = write.entry.waits.permits.max(terms.notice);
+        }
+        None
+    }
+
     fn give_plain_permit(&self, state: &mut JobLocksState, index: usize) -> Option<()> {
         let node = &mut state.candidates[index];
         let until = node.rules.tenure(&TIMING)?.until;
         let noted = if self.breaks(BrokenUpgradeRule::EarlyTerms) { Time::ZERO } else { until };
         let is_allowed =
-            node.rules.has_authority(&TIMING, state.now) && node.mode.allow_plain_permit(noted);
+            node.rules.has_authority(&TIMING, state.now) && node.allow_plain_permit(noted);
         is_allowed.then(|| state.plain_until = until)
     }
 
     fn read(&self, state: &mut JobLocksState) {
         let Record { found: Found { entry, .. }, terms, .. } = state.record;
-        if self.breaks(BrokenUpgradeRule::IgnoresAge) {
-            state.clearance.on_read(LEASE, state.now, None, None);
-        }
         state.clearance.on_read(LEASE, state.now, entry, terms);
         if let Lock::Isolated { has_started } = &mut state.lock {
             *has_started |= terms.is_some();
@@ -209,15 +228,20 @@ impl Model for JobLocks {
     type State = JobLocksState;
     type Action = JobLocksStep;
 
-    /// Version 0.2.0 has released the record long ago, and the isolated worker has read it.
+    /// A leader without terms has released the record long ago, and the isolated worker has read it.
     fn init_states(&self) -> Vec<JobLocksState> {
         let found = Found {
             version: Some(self.writes),
             entry: Some(Entry::default()),
             may_be_stale: false,
         };
-        let candidate =
-            |id| Candidate { rules: Contender::new(id), mode: JobMode::default(), has_note: false };
+        let candidate = |id| Candidate {
+            rules: Contender::new(id),
+            mode: JobMode::default(),
+            has_note: false,
+            plain_until: Time::ZERO,
+            ends_terms: false,
+        };
         let mut state = JobLocksState {
             now: Time::ZERO,
             record: Record { found, written: Time::ZERO, terms: None, has_note: false },
@@ -239,15 +263,16 @@ impl Model for JobLocks {
         steps.extend([Read, Lose(false), Lose(true)]);
         for (index, node) in state.candidates.iter().enumerate() {
             steps.push(Write(index, false));
-            steps.extend((!self.is_legacy[index]).then_some(Write(index, true)));
+            steps.extend(node.rules.is_holding().then_some(Release(index, false)));
+            steps.extend(state.may_assign(index).then_some(Nominate(index)));
+            if !self.gives_permits[index] {
+                continue;
+            }
+            steps.push(Write(index, true));
             if node.rules.is_holding() {
-                steps.push(Release(index, false));
                 steps.extend(node.mode.terms().map(|_| Release(index, true)));
             }
-            if state.may_assign(index) {
-                steps.push(Permit(index));
-                steps.extend((!self.is_legacy[index]).then_some(Nominate(index)));
-            }
+            steps.extend(state.may_assign(index).then_some(Permit(index)));
             let accepts =
                 state.lock == Lock::Nominee || self.breaks(BrokenUpgradeRule::TrustsNomination);
             steps.extend((accepts && state.now < state.nominated_until).then_some(Confirm(index)));
@@ -260,9 +285,7 @@ impl Model for JobLocks {
             JobLocksStep::Tick => state.now = state.now + TICK,
             JobLocksStep::Write(index, is_asked) => self.write(&mut state, index, is_asked)?,
             JobLocksStep::Release(index, ends_terms) => {
-                if ends_terms {
-                    state.candidates[index].mode.end();
-                }
+                state.candidates[index].ends_terms |= ends_terms;
                 state.candidates[index].rules.end();
                 self.write(&mut state, index, false)?;
             }

@@ -3,10 +3,10 @@
 use seafoam_model::{BrokenUpgradeRule, JobLocks};
 
 fn assert_safe(ticks: u32, writes: u8) {
-    for is_legacy in [[false, true], [false, false]] {
-        let (states, violated) = JobLocks { is_legacy, ticks, writes, broken: None }.explore();
-        eprintln!("{is_legacy:?}: {states} states");
-        assert!(violated.is_empty(), "{is_legacy:?}: {violated:?}");
+    for gives_permits in [[false, true], [true, true]] {
+        let (states, violated) = JobLocks { gives_permits, ticks, writes, broken: None }.explore();
+        eprintln!("{gives_permits:?}: {states} states");
+        assert!(violated.is_empty(), "{gives_permits:?}: {violated:?}");
     }
 }
 
@@ -26,13 +26,13 @@ fn each_broken_rule_gives_a_job_two_workers() {
     for rule in [
         BrokenUpgradeRule::LockAlone,
         BrokenUpgradeRule::EarlyTerms,
-        BrokenUpgradeRule::ShortWait,
-        BrokenUpgradeRule::IgnoresAge,
+        BrokenUpgradeRule::NoNotice,
         BrokenUpgradeRule::ReadableNote,
         BrokenUpgradeRule::TrustsNomination,
         BrokenUpgradeRule::NoSecondRead,
     ] {
-        let model = JobLocks { is_legacy: [false, true], ticks: 4, writes: 3, broken: Some(rule) };
+        let model =
+            JobLocks { gives_permits: [false, true], ticks: 4, writes: 3, broken: Some(rule) };
         let (_, violated) = model.explore();
         assert!(violated.contains(&"one worker"), "{rule:?}: {violated:?}");
     }
