@@ -158,6 +158,9 @@ impl Fleet {
                 engine.recycle(bytes);
             }
             input(engine, *now);
+            while engine.advance_holds(*now).is_some() {}
+            // The fleet has no connections, so those for watching members never open.
+            while engine.poll_watch().is_some() {}
             out.extend(std::iter::from_fn(|| engine.poll_transmit()));
             while engine.poll_change().is_some() {}
             while engine.poll_notice().is_some() {}

@@ -64,7 +64,6 @@ pub fn rare(source: &mut Source<'_>, world: &mut World, connection: u64) {
         7 => world.command(|engine, now| engine.share_voter_port(now)),
         8 => world.command(|engine, now| engine.announce_again(now)),
         9 => world.command(|engine, _| engine.set_tracing(flag)),
-        10 if flag => world.command(|engine, _| engine.offer_aes()),
         10 => lose_exit_mark(world),
         _ => world.command(|engine, now| {
             let host = "ö".repeat(if flag { 1000 } else { 1 });

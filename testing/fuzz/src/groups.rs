@@ -4,6 +4,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use seafoam_proto::unstable::HoldKey;
 use seafoam_proto::unstable::RunId;
 use seafoam_proto::wire::{FrameWriter, MemberRecord, Message, Record, Status};
 use seafoam_proto::{Config, GroupFlow, GroupFrame, GroupFrameKind, GroupRun, StreamFailure, Time};
@@ -262,7 +263,7 @@ impl Player<'_> {
                 3 => engine.reply(now, event, if flag { Ok(payload) } else { Err("no") }),
                 5 => engine.share_work(now, group, keys, 1),
                 6 => engine.share_work_exclusively(now, group, keys, 1),
-                7 => engine.want_job(now, "j", flag),
+                7 => engine.want_hold(now, &HoldKey::Job("j".into()), flag),
                 8 => engine.claim(now, "c", (second * 60, second), ticket),
                 9 => return engine.join_group(now, "g", flag),
                 10 if flag => return Ok(group).inspect(|_| engine.leave_group(now, group)),

@@ -19,7 +19,7 @@ pub enum Name {
     Lock,
     Deputy,
     Slot(usize),
-    /// A name that states the keys of a slot's node. Version 0.1.0 has none.
+    /// A name that states the keys of a slot's node.
     Keys(usize),
 }
 

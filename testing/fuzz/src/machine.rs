@@ -4,6 +4,7 @@
 use std::rc::Rc;
 use std::time::Duration;
 
+use seafoam_proto::unstable::HoldKey;
 use seafoam_proto::unstable::LockSockets;
 use seafoam_proto::wire::{MemberRecord, Message, Record, Status};
 use seafoam_proto::{Config, Time};
@@ -47,7 +48,7 @@ pub fn play_machine(bytes: &[u8]) -> LockReached {
         if has_disk {
             engine.restore_lock_term(0);
         }
-        engine.set_wants_leadership(now, true);
+        assert!(engine.want_hold(now, &HoldKey::Lead, true).is_ok());
     });
     let kernel = Kernel::new(world);
     let sockets = LockSockets::new(&kernel).unwrap_or_else(|error| panic!("no slot: {error}"));
@@ -142,9 +143,9 @@ impl Player<'_> {
         let world = self.kernel.world.get_mut();
         let (group, ticket) = (world.group, world.next_ticket());
         match choice {
-            0 => world.command(|engine, now| engine.set_wants_leadership(now, flag)),
-            1 => world.command(|engine, now| engine.resign(now, ticket)),
-            2 => world.command(|it, now| it.transfer_leadership(now, SPEAKERS[other], ticket)),
+            0 => world.command(|engine, now| engine.want_hold(now, &HoldKey::Lead, flag)),
+            1 => world.command(|engine, now| engine.resign_after_work(now, None, ticket)),
+            2 => world.command(|it, now| it.resign_after_work(now, Some(SPEAKERS[other]), ticket)),
             3 => {
                 world.command(|it, now| it.share_work_exclusively(now, group, vec!["a".into()], 1));
             }
@@ -157,7 +158,9 @@ impl Player<'_> {
                 let time = world.call(|engine, now| engine.work_may_last(now));
                 assert!(time <= Duration::from_secs(2), "work outlasts its permit: {time:?}");
             }
-            _ => world.command(|engine, now| engine.want_job(now, "j", flag)),
+            _ => {
+                world.command(|engine, now| engine.want_hold(now, &HoldKey::Job("j".into()), flag));
+            }
         }
     }
 

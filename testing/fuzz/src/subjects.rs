@@ -41,7 +41,6 @@ pub(crate) fn call(source: &mut Source<'_>, world: &mut World) {
         SubjectCall::Withdraw { subject, key },
         SubjectCall::Unsubscribe { pattern },
         SubjectCall::Unwatch { pattern },
-        SubjectCall::IncludeOlderMembers,
     ]);
     let publishes = source.once_in(4);
     world.command(|engine, now| match publishes {

@@ -52,6 +52,11 @@ impl Input {
     pub fn command() -> Self {
         Self { from: None, bytes: 0, per_waiting: 0, others: 16 }
     }
+
+    pub fn group_message() -> Self {
+        // Each member of the group can get a copy, and the sender's record before that.
+        Self { per_waiting: 2, ..Self::command() }
+    }
 }
 
 /// All outputs that follow one input.

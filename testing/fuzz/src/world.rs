@@ -6,7 +6,6 @@ use std::net::SocketAddr;
 use std::time::Duration;
 
 use seafoam_proto::election::{ListFile, StoredTerm, TermFile};
-use seafoam_proto::unstable::configure_engine;
 use seafoam_proto::wire::{Carrier, Message, Packet};
 use seafoam_proto::{
     Change, Engine, LocalNode, Notice, StreamFailure, TcpProbeResult, Time, Transmit,
@@ -85,7 +84,6 @@ impl World {
             seed: 7,
         };
         let mut engine = Engine::new(Time::ZERO, WALL_MILLIS, &settings, me);
-        configure_engine(&mut engine, Time::ZERO, &settings);
         if settings.state_dir.is_some() {
             engine.restore_list(true, None);
             engine.restore_terms(Time::ZERO, StoredTerm::Missing);
@@ -203,6 +201,16 @@ impl World {
         format!("{outcome:?}").hash(&mut self.trace);
         self.settle(&Input::command());
         outcome
+    }
+
+    /// Does the same as [`command`](Self::command), for a call that can send to each member of a group.
+    pub fn command_group(
+        &mut self,
+        call: impl FnOnce(&mut Engine, Time) -> seafoam_proto::Result<()>,
+    ) {
+        let outcome = call(&mut self.engine, self.now);
+        format!("{outcome:?}").hash(&mut self.trace);
+        self.settle(&Input::group_message());
     }
 
     /// Returns a ticket that no earlier call has, as the runtime does.
