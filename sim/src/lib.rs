@@ -5,10 +5,6 @@
 //!
 //! Odd seeds write and read the frames of groups in batches, as the runtime does when it can, and even seeds one at
 //! a time.
-//!
-//! The scenarios with random faults configure their engines with `configure_engine`, as the runtime and the fuzzer
-//! do. `World::new` and the scenario `workers` keep the bare engine, without holds and tunnels, which drivers of
-//! earlier versions use.
 
 mod age;
 #[cfg(feature = "command")]

@@ -420,13 +420,13 @@ impl World {
                 | Notice::NameTaken { .. }) => {
                     self.notices.push((node, outcome));
                 }
+                Notice::OutdatedCluster { reason } => {
+                    debug_assert!(false, "all simulated nodes have this version, but: {reason}");
+                }
                 Notice::Log(level, text) => keep_line(self.log.as_mut(), (node, level, text)),
             }
         }
-        if let Some(configuration) = host.engine.as_ref().and_then(|it| it.election_configuration())
-        {
-            host.note_configuration(configuration, self.now);
-        }
+        self.note_configuration(node);
         self.overhear(node, &transmits);
         self.note_leases(node, &leases);
         self.check_leader(node, &told_terms);
@@ -438,6 +438,14 @@ impl World {
         self.finish_turn(node);
     }
 
+    fn note_configuration(&mut self, node: usize) {
+        let Some(host) = self.hosts.get_mut(node) else { return };
+        if let Some(configuration) = host.engine.as_ref().and_then(|it| it.election_configuration())
+        {
+            host.note_configuration(configuration, self.now);
+        }
+    }
+
     fn advance_holds(&mut self, node: usize) {
         let Some(Host { engine: Some(engine), clock, .. }) = self.hosts.get_mut(node) else {
             return;
@@ -445,9 +453,6 @@ impl World {
         while let Some(key) = engine.advance_holds(clock.at(self.now)) {
             self.trace.output("hold_change", &key);
             self.changed_holds.insert((node, key));
-        }
-        while let Some(id) = engine.poll_run_change() {
-            self.trace.output("run_change", &id);
         }
     }
 
@@ -460,7 +465,6 @@ impl World {
             match notice {
                 WorkNotice::Report { ticket, report } => self.work_reports.push((ticket, *report)),
                 WorkNotice::GroupProbe { group } => read.push((group, 0)),
-                WorkNotice::JobLease { .. } => {}
             }
         }
     }
@@ -585,6 +589,16 @@ impl World {
         }
     }
 
+    /// Returns whether two nodes can have a tunnel: the runtime closes a connection unless both have its key.
+    fn share_key(&self, from: usize, to: usize) -> bool {
+        let (Some(own), Some(other)) = (self.engine(from), self.engine(to)) else {
+            return true; // a process can start before the packet arrives
+        };
+        let (own, other) = (own.ring(), other.ring());
+        (own.is_empty() && other.is_empty())
+            || own.ids().into_iter().any(|id| other.get(id).is_some())
+    }
+
     /// Sends the packets for tunnels. Their handshakes are not simulated.
     fn send_tunneled(&mut self, from: usize) {
         while let Some((to, packet)) =
@@ -594,6 +608,7 @@ impl World {
             self.stream_bytes += packet.len() as u64;
             if let Some(to) = self.host_at(to)
                 && let Some(delay) = self.network.stream(self.now, from, to, packet.len(), false)
+                && self.share_key(from, to)
             {
                 self.post(self.now + delay, to, Arrival::Tunneled { from, packet });
             }

@@ -20,7 +20,7 @@ use siphasher::sip::SipHasher24;
 const HASHED_BYTES: usize = 256;
 
 /// The outputs that are slow to hash, and count only within [`record`]: each by its `poll` function, and the frames of groups.
-pub const RECORDED_OUTPUTS: [&str; 13] = [
+pub const RECORDED_OUTPUTS: [&str; 12] = [
     "claim",
     "claim_write",
     "exit_mark",
@@ -29,7 +29,6 @@ pub const RECORDED_OUTPUTS: [&str; 13] = [
     "group_frame",
     "hold_change",
     "map_result",
-    "run_change",
     "store",
     "tunneled",
     "watch",
@@ -183,7 +182,6 @@ impl Trace {
                 self.text(format_args!("work {ticket} {}", report.idle_count()));
             }
             WorkNotice::GroupProbe { group } => self.text(format_args!("group probe {group}")),
-            WorkNotice::JobLease { job, lease } => self.text(format_args!("job {job} {lease:?}")),
         }
     }
 
@@ -224,6 +222,7 @@ impl Trace {
             Notice::NameTaken { other, at_once } => {
                 self.text(format_args!("name taken {other} {at_once}"));
             }
+            Notice::OutdatedCluster { reason } => self.text(format_args!("outdated {reason}")),
             Notice::Log(..) => {}
         }
     }

@@ -17,9 +17,8 @@ type Accept = (NodeStatus, u64, u32, Time);
 /// Checks that each status event starts with the status in which the previous one ended, and that
 /// the last one matches the member table.
 ///
-/// An instance that has LEFT must not come back. One that was DEAD must refute this itself before
-/// it comes back. With the defaults of 0.6, it is enough that it has run since then, so that it
-/// could respond to a ping.
+/// An instance that has LEFT must not come back. One that was DEAD comes back only if it has refuted
+/// this, or has run since then, so that it could respond to a ping.
 ///
 /// The event LEFT waits for the member's last broadcasts, so the table can contain LEFT earlier.
 #[derive(Default)]
@@ -81,7 +80,7 @@ impl Checker for Order {
         let is_far = facts.is_far(by, node.datacenter);
         let has_run = facts.named(name).is_some_and(|(_, life)| life.generation == generation)
             || self.exits.get(name).is_some_and(|exit| *exit >= since);
-        let may_be_restored = is_far || (facts.has_new_defaults && has_run);
+        let may_be_restored = is_far || has_run;
         let least = incarnation + u32::from(!may_be_restored);
         if same_run && returns && node.incarnation < least {
             found.report(at, by, format!("{name} was DEAD and became {status} without its word"));

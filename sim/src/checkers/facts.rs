@@ -45,9 +45,6 @@ pub struct Facts {
     pub datacenters: u8,
     /// Whether nodes send as much as they can. The number of datagrams is not checked then.
     pub floods: bool,
-    /// Whether the nodes have the defaults of 0.6, with which a dead member can return without a
-    /// higher incarnation.
-    pub has_new_defaults: bool,
     /// Maximum size of a datagram.
     pub datagram_bytes: usize,
     /// Broadcasts by the number at the start of their payload.

@@ -192,7 +192,7 @@ impl Cluster {
         count: usize,
         tags: &BTreeMap<String, String>,
     ) -> Result<Vec<Arc<Node>>> {
-        Ok(owners(self.healthy_nodes(node)?, key, count, tags))
+        Ok(owners(&self.healthy_nodes(node)?, key, count, tags))
     }
 
     /// Returns the entry for `other` in the member table of `node`, or `None` if it is not listed.
@@ -342,7 +342,7 @@ impl Cluster {
     /// # Errors
     /// `not_leader`, `unknown_node`, `closed`.
     pub fn resign(&mut self, node: &str) -> Result<Ticket> {
-        self.ask(node, |engine, now, ticket| engine.resign(now, ticket))
+        self.ask(node, |engine, now, ticket| engine.resign_after_work(now, None, ticket))
     }
 
     /// Hands the leadership of `node` over to another node.
@@ -354,7 +354,7 @@ impl Cluster {
     /// `not_leader`, `unknown_node`, `closed`; `invalid_config` if `to` is not alive or not
     /// eligible.
     pub fn transfer_leadership(&mut self, node: &str, to: &str) -> Result<Ticket> {
-        self.ask(node, |engine, now, ticket| engine.transfer_leadership(now, to, ticket))
+        self.ask(node, |engine, now, ticket| engine.resign_after_work(now, Some(to), ticket))
     }
 
     pub(super) fn ask(

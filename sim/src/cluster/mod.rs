@@ -108,7 +108,7 @@ impl Cluster {
             processes.push(process(name, options.config_of(name), &lighthouses)?);
         }
         let plain = Config::new().listen_ip("10.0.0.0").insecure(true);
-        let mut world = World::like_runtime(options.seed, plain);
+        let mut world = World::new(options.seed, plain);
         if options.disks {
             world.give_disks();
         }
@@ -250,6 +250,7 @@ impl Cluster {
                 | Notice::Lease(_)
                 | Notice::Left
                 | Notice::NameTaken { .. }
+                | Notice::OutdatedCluster { .. }
                 | Notice::Log(..) => {}
             }
         }

@@ -36,7 +36,7 @@ fn rotate_keys(seed: u64, _: &Asked) -> Report {
     let key = |number| Key::generate(&mut Seeded::new(number));
     let keys: Vec<_> = [key(1), key(2)].into_iter().flatten().collect();
     let config = Config::new().listen_ip("10.0.0.0").keys(KeyList(keys.clone()));
-    let mut world = World::like_runtime(seed, config.udp(seed.is_multiple_of(2)));
+    let mut world = World::new(seed, config.udp(seed.is_multiple_of(2)));
     world.network.loss_permille = 100;
     world.start_many(8);
     world.run(Duration::from_secs(10));
@@ -61,8 +61,6 @@ pub(super) fn run(asked: &Asked) -> Result<bool, Failure> {
     let file = asked.json.clone().unwrap_or_else(|| PathBuf::from(FILE));
     let earlier = if asked.records { None } else { Some(read(&file)?) };
     let (mut equal, mut unseen) = (true, RECORDED_OUTPUTS.to_vec());
-    // An engine with holds consumes this output itself, and no scenario runs tasks without holds.
-    unseen.retain(|output| *output != "run_change");
     let mut traces = Traces::new();
     // `--only` selects a scenario while a difference is examined.
     let chosen = |(name, ..): &&Scenario| asked.records || name.contains(&asked.only);

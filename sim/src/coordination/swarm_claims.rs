@@ -118,7 +118,7 @@ impl Run {
         let nodes = voters.max(3) + 1 + random.place(4);
         let list = World::names(0..voters);
         let config = Config::new().insecure(true).listen_ip("10.0.0.0").lighthouses(list);
-        let mut world = World::like_runtime(seed, config.leader_lease_millis(1000_u32));
+        let mut world = World::new(seed, config.leader_lease_millis(1000_u32));
         world.set_age(Age::draw(seed));
         if matches!(keepers, Keepers::Disks | Keepers::LyingDisks) {
             world.give_disks();

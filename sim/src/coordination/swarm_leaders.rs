@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use seafoam_proto::Config;
 use seafoam_proto::Time;
+use seafoam_proto::unstable::HoldKey;
 
 use crate::age::Age;
 use crate::driver::{Fault, Faults, Length, Workload, drive};
@@ -129,11 +130,8 @@ impl Swarm {
             .lighthouses(list.collect::<Vec<_>>());
         if scopes > 1 {
             config = config.leader_scope("datacenter").datacenter(1_u8);
-            if seed % 2 == 1 {
-                config = config.defaults("0.6"); // each datacenter elects without the other
-            }
         }
-        let mut world = World::like_runtime(seed, config.clone());
+        let mut world = World::new(seed, config.clone());
         world.set_age(Age::draw(seed));
         world.network.loss_permille = r.one_of(&[0, 0, 20, 100, 200]);
         world.network.duplicate_permille = r.one_of(&[0, 50]);
@@ -221,7 +219,8 @@ impl Swarm {
     }
 
     fn seek(&mut self, node: usize, seeks: bool) {
-        let _ = self.world.command(node, |engine, now| engine.set_wants_leadership(now, seeks));
+        let _ =
+            self.world.command(node, |engine, now| engine.want_hold(now, &HoldKey::Lead, seeks));
     }
 
     /// Checks that the only node that wants the leadership gets it.

@@ -98,7 +98,7 @@ impl Run {
         let drawn =
             format!("{regions:?}, {voters} voters, {distance:?}, prefers {preferred:?}, {age:?}");
         let config = config.prefer_datacenters(preferred);
-        let mut world = World::like_runtime(seed, config.clone());
+        let mut world = World::new(seed, config.clone());
         world.set_age(age);
         world.give_disks();
         world.network.far_delay = Some(Delay::Uniform(distance, distance * 11 / 10));

@@ -78,7 +78,7 @@ impl Platform {
         let admits = !self.drawn.has(Control::HiddenFailover);
         if !admits || self.random.chance(500) {
             let leader = self.leader();
-            leader.map(|node| self.world.command(node, |engine, now| engine.resign(now, 0)));
+            leader.map(|node| self.world.resign(node, None, 0));
             self.wait_up_to(600);
         }
         self.leaders.has_lost_record = true;

@@ -123,6 +123,9 @@ pub(crate) struct Drawn {
     pub(crate) nodes_per_machine: usize,
     pub(crate) control: Option<Control>,
     pub(crate) has_tasks: bool,
+    /// Whether tasks have their default lease. Most seeds use the leader's, because one lost run otherwise blocks its task
+    /// for the rest of the seed, which leaves little to check.
+    pub(crate) has_long_leases: bool,
     pub(crate) has_messages: bool,
     pub(crate) has_maps: bool,
     pub(crate) has_job_leases: bool,
@@ -169,6 +172,7 @@ impl Drawn {
             nodes_per_machine: if has_arbiter { random.one_of(&[0, 0, 3, 1000]) } else { 0 },
             control,
             has_tasks,
+            has_long_leases: seed % 5 == 4,
             has_messages,
             has_maps,
             has_job_leases,

@@ -100,8 +100,7 @@ pub(crate) struct Platform {
 
 impl Platform {
     pub(crate) fn new(seed: u64, drawn: Drawn, random: Random, logs: bool) -> Self {
-        let mut world =
-            World::like_runtime(seed, Config::new().insecure(true).listen_ip("10.0.0.0"));
+        let mut world = World::new(seed, Config::new().insecure(true).listen_ip("10.0.0.0"));
         world.leave_reading_to_caller();
         world.log = logs.then(VecDeque::new);
         world.network.delay = Delay::Uniform(drawn.delay / 10, drawn.delay);
@@ -261,9 +260,7 @@ impl Platform {
             }
             false => config.lighthouses(entries(&pod.list)).job_leases(self.job_leases),
         };
-        // Jobs then change between permits and locks. The checks of tasks assume the short lease.
-        let has_new_defaults = has_arbiter && !self.drawn.has_tasks && node % 3 == 1;
-        self.world.configure(if has_new_defaults { config.defaults("0.3") } else { config });
+        self.world.configure(config);
         let neighbours: Vec<_> =
             self.world.running().filter(|_| self.world.is_one_machine).collect();
         self.world.start_as(node, &pod.name, &neighbours);

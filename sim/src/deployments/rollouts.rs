@@ -272,7 +272,7 @@ impl Platform {
             let next = self.random.pick(&members).filter(|next| Some(**next) != leader);
             if let (Some(leader), Some(next)) = (leader, next) {
                 let name = &self.pods[next].name;
-                self.world.command(leader, |engine, now| engine.transfer_leadership(now, name, 0));
+                self.world.resign(leader, Some(name), 0);
             }
             self.wait(Duration::from_millis(10));
         }

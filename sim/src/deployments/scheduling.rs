@@ -130,6 +130,8 @@ impl Platform {
     fn call_tasks(&mut self, node: usize, scheduled: u64) {
         for (task, (name, retries, overlap, _)) in TASKS.into_iter().enumerate() {
             let options = TaskOptions::default().grace(GRACE).retries(retries).overlap(overlap);
+            let options =
+                if self.drawn.has_long_leases { options } else { options.lease(self.drawn.lease) };
             let own_name = self.drawn.has(Control::OwnTaskNames).then(|| format!("{name} {node}"));
             let name = own_name.as_deref().unwrap_or(name);
             let occurrence = (task, scheduled);

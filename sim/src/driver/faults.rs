@@ -75,10 +75,10 @@ impl Faults {
                 let ppm = random.below(2 * self.drift_ppm) as i64 - self.drift_ppm as i64;
                 world.set_clock(node, Duration::ZERO, ppm);
             }
-            Fault::Resign => _ = world.command(caller, |engine, now| engine.resign(now, 1)),
+            Fault::Resign => _ = world.resign(caller, None, 1),
             Fault::Transfer => {
                 let name = World::name(other);
-                world.command(caller, |engine, now| engine.transfer_leadership(now, &name, 2));
+                world.resign(caller, Some(&name), 2);
             }
             Fault::Relist => {
                 let Some(leader) = leader.filter(|_| self.may_relist) else { return };

@@ -83,8 +83,8 @@ pub enum Control {
     HidesFailure,
     /// The application never reports the end of its work.
     NeverReleases,
-    /// The application has work that outlasts `leave`, but the defaults of 0.3.
-    KeepsOldDefaults,
+    /// The application reports the end of its work when `leave` returns.
+    ConfirmsAfterLeave,
 }
 
 /// One combination. It prints as `lock/postgres/outage`, and without peers as `lock/postgres/outage/alone`.
@@ -182,10 +182,9 @@ impl fmt::Display for Cell {
 pub(super) struct Setup {
     pub(super) cell: Cell,
     pub(super) control: Option<Control>,
-    pub(super) has_new_defaults: bool,
     pub(super) has_job_leases: bool,
     pub(super) has_wills: bool,
-    /// Whether a task has the long lease of the new defaults.
+    /// Whether a task has its default lease, which is long.
     pub(super) has_long_lease: bool,
     /// Whether the replicas call `lock`, or else `try_lock` in a loop.
     pub(super) waits_for_lock: bool,
@@ -201,12 +200,8 @@ pub(super) struct Setup {
 impl Setup {
     pub(super) fn draw(cell: Cell, control: Option<Control>, random: &mut Random) -> Self {
         let is_local = cell.decider == Decider::Machine;
-        // Without the new defaults, a lead that expires leaves no time to stop.
-        let can_expire = cell.kind == Kind::Lead && !cell.is_voluntary();
         let outlasts_leave = cell.ending == Ending::Outlast;
-        let has_new_defaults = random.chance(500) || can_expire || outlasts_leave;
-        let is_job_lock =
-            cell.kind == Kind::Job && cell.has_store() && (has_new_defaults || !cell.has_peers);
+        let is_job_lock = cell.kind == Kind::Job && cell.has_store();
         // After an outage, the living holder of a run or lock goes first, even if its work is slow.
         let outlasts_outage = cell.ending == Ending::Outage
             && (is_job_lock || matches!(cell.kind, Kind::Task | Kind::Lock));
@@ -222,13 +217,12 @@ impl Setup {
         Self {
             cell,
             control,
-            has_new_defaults,
             has_job_leases: cell.decider == Decider::Voters && random.chance(500),
             has_wills: is_local || cell.ending != Ending::Partition && random.chance(300),
             delay: Duration::from_millis(if is_local { 1 } else { random.between(1, 30) }),
             loss_permille: if is_local || is_slow { 0 } else { random.below(2) * 10 },
             stop_time: random.span(longest_stop / 2, longest_stop),
-            has_long_lease: cell.kind == Kind::Task && has_new_defaults && random.chance(300),
+            has_long_lease: cell.kind == Kind::Task && random.chance(300),
             waits_for_lock: random.chance(500),
             converts_store: cell.decider == Decider::Rows && random.chance(300),
         }

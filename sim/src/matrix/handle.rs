@@ -204,7 +204,7 @@ impl Handle {
                 engine.leave_group(now, group);
             } else if self.setup.cell.kind == Kind::Lead {
                 // If this fails, the signal to stop is missing, which the rule of progress reports.
-                _ = engine.resign_after_work(now, successor, 0, true);
+                _ = engine.resign_after_work(now, successor, 0);
             } else if let Some(term) = self.term {
                 engine.release_hold(now, &self.tenure_key(), term, None);
             }

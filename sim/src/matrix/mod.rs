@@ -17,7 +17,7 @@
 //! | fault | `crash`, `pause`, `partition`, `outage`, `lostrecord`, `clockstep`. One machine has no partition or outage. |
 //!
 //! Work takes up to 15 s to stop after the other voluntary endings, and almost a fifth of a lease after
-//! a fault or an operator's release. A seed also draws the `defaults`, `job_leases`, last wills, `lock` or
+//! a fault or an operator's release. A seed also draws `job_leases`, last wills, `lock` or
 //! `try_lock`, delays, and whether the work returns during the fault.
 //!
 //! # Rules
@@ -32,10 +32,9 @@
 //! | `RetriesContinue` | a call with retries ends only after a success, or with an error | none |
 //! | `Progress` | work resumes, leaves complete and calls end, within a time that depends on the ending | none |
 //!
-//! `sim/tests/world/matrix.rs` has a control for each rule, and a ceiling for each excuse. The matrix omits three
+//! `sim/tests/world/matrix.rs` has a control for each rule, and a ceiling for each excuse. The matrix omits two
 //! cases that have no guarantee:
 //!
-//! - a lead that expires without the recommended defaults, which leaves no time to stop
 //! - work on a lead, job or key that exceeds its time to stop during an outage
 //! - a process that starts within half a lease after all records were deleted, and asks for a task or lock in that
 //!   time

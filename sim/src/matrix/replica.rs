@@ -71,6 +71,9 @@ impl Replica {
         if let Some(work) = self.work.take_if(|work| work.ends <= now) {
             self.end_work(world, judge, work.succeeds);
         }
+        if self.setup.has(Control::ConfirmsAfterLeave) && world.has_left(self.node) {
+            self.handle.release(world, false);
+        }
         if self.asks_at <= now && !self.is_leaving && !self.works() {
             self.asks_at = Time::NEVER;
             self.handle.ask(world, scheduled_millis);
@@ -81,8 +84,7 @@ impl Replica {
             Some(Signal::Returned) if self.setup.cell.kind == Kind::Task => {
                 self.asks_at = Time::NEVER;
                 // A call raises its own failure. Only on a node that leaves may that replace its retries.
-                // Without the new defaults, so may the result false.
-                let may_end = std::mem::take(&mut self.has_failed) || !self.setup.has_new_defaults;
+                let may_end = std::mem::take(&mut self.has_failed);
                 if !(may_end && self.is_leaving) {
                     judge.call_returned(now, self.node);
                 }

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use seafoam_proto::Config;
 
-use super::cell::{Cell, Control, Decider, Ending, Setup};
+use super::cell::{Cell, Control, Decider, Setup};
 use super::judge::{Judge, Rule};
 use super::machine::Machine;
 use super::replica::Replica;
@@ -38,7 +38,7 @@ impl Site {
             seed << 12 | (cell.kind as u64) << 8 | (cell.decider as u64) << 4 | cell.ending as u64;
         let mut random = Random::new(seed);
         let setup = Setup::draw(cell, control, &mut random);
-        let mut world = World::like_runtime(seed, config(&setup));
+        let mut world = World::new(seed, config(&setup));
         world.leave_reading_to_caller();
         world.log = Some(VecDeque::new());
         world.network.delay = Delay::Uniform(setup.delay / 10, setup.delay);
@@ -181,12 +181,6 @@ pub(super) fn name_of(node: usize) -> String {
 
 fn config(setup: &Setup) -> Config {
     let config = Config::new().insecure(true).cluster_name("shop").listen_ip("10.0.0.0");
-    let keeps_holds = setup.cell.ending == Ending::Outlast && !setup.has(Control::KeepsOldDefaults);
-    let config = match (setup.has_new_defaults, keeps_holds) {
-        (true, true) => config.defaults("0.6"),
-        (true, false) => config.defaults("0.3"),
-        (false, _) => config,
-    };
     let config = config.peers_enabled(setup.cell.has_peers);
     match setup.cell.decider {
         Decider::Machine => config.listen_ip("127.0.0.1"),

@@ -35,7 +35,7 @@ impl World {
         let (mut request_sealer, mut answer_opener) =
             client.greeted(client_now, to, &greeting, &answered).ok()?;
         let mut opened = Vec::new();
-        let pushed = request_opener.push(&request_sealer.seal(request)?, &mut opened);
+        let pushed = request_opener.push(&request_sealer.seal(request), &mut opened);
         let host = self.engine_mut(server)?;
         if let Err(error) = pushed {
             host.refuse_stream(now, from, error);
@@ -43,7 +43,7 @@ impl World {
         }
         let answer = host.serve_stream(now, from, &opened)?;
         let mut opened = Vec::new();
-        answer_opener.push(&answer_sealer.seal(&answer)?, &mut opened).ok()?;
+        answer_opener.push(&answer_sealer.seal(&answer), &mut opened).ok()?;
         Some(opened)
     }
 

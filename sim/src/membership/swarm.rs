@@ -124,7 +124,7 @@ impl Workload for Swarm {
 
 impl Swarm {
     fn new(options: Options) -> Self {
-        let mut world = World::like_runtime(options.seed, options.config(0));
+        let mut world = World::new(options.seed, options.config(0));
         // The checkers of events would find members that nobody has started.
         world.set_age(Age { dead: 0, ..Age::draw(options.seed) });
         world.watch();
@@ -133,7 +133,6 @@ impl Swarm {
             if options.nonsense { Checkers::for_nonsense() } else { Checkers::all() };
         checkers.facts.fair = !options.harsh;
         checkers.facts.floods = options.actions.iter().any(|(action, _)| *action == Action::Flood);
-        checkers.facts.has_new_defaults = options.has_new_defaults();
         checkers.facts.datacenters = options.datacenters;
         checkers.facts.datagram_bytes = options.datagram_bytes as usize;
         Self {

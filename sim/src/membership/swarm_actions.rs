@@ -2,6 +2,8 @@
 
 use std::time::Duration;
 
+use seafoam_proto::unstable::HoldKey;
+
 use crate::checkers::payload;
 use crate::swarm::Swarm;
 use crate::swarm_options::Action;
@@ -293,7 +295,7 @@ impl Swarm {
         let Ok(settings) = config.tags(tags.as_str()).resolve() else { return };
         self.world.command(node, |engine, now| {
             engine.apply_settings(now, &settings);
-            engine.set_wants_leadership(now, part(40, 3) == 1);
+            _ = engine.want_hold(now, &HoldKey::Lead, part(40, 3) == 1);
         });
     }
 

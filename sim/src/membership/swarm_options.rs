@@ -247,12 +247,6 @@ impl Options {
         self.uses(|programs| programs.named)
     }
 
-    /// Returns true if nodes have the defaults of 0.6, as in half of the seeds.
-    #[must_use]
-    pub fn has_new_defaults(&self) -> bool {
-        Random::new(self.seed ^ 0xdef).chance(500)
-    }
-
     /// Returns the length of a node's tags, or 0 for short ones.
     #[must_use]
     pub fn tags_of(&self, node: usize) -> usize {
@@ -292,7 +286,6 @@ impl Options {
         } else {
             Config::new().insecure(true)
         };
-        let config = if self.has_new_defaults() { config.defaults("0.6") } else { config };
         config
             .lighthouses(lighthouses.collect::<Vec<_>>())
             .datacenter(datacenter)

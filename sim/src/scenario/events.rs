@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use seafoam_proto::{Config, Engine, Event, NodeStatus, Time};
+use seafoam_proto::{Event, NodeStatus, Time};
 
 use super::{Plan, Report, config, sent, two};
 use crate::world::World;
@@ -135,11 +135,6 @@ pub fn events(plan: &Plan) -> Report {
     report
 }
 
-/// Returns the configuration of all nodes. With earlier defaults, a return makes all members refute.
-fn recommended(is_sealed: bool) -> Config {
-    config(is_sealed).defaults("0.6")
-}
-
 fn megabytes(cost: &Cost) -> f64 {
     cost.bytes as f64 / 1e6
 }
@@ -206,7 +201,7 @@ struct Tally {
 
 impl Trial {
     fn new(plan: &Plan, setup: Setup, size: usize) -> Self {
-        let world = World::like_runtime(plan.seeds.start, recommended(plan.sealed));
+        let world = World::new(plan.seeds.start, config(plan.sealed));
         let (parts, tally) = Default::default();
         Self { world, setup, is_sealed: plan.sealed, size, parts, tally }
     }
@@ -288,7 +283,7 @@ impl Trial {
         self.parts.push(0);
         if self.setup == Setup::Datacenters {
             let datacenter = 1 + u8::from(node % 2 == 1);
-            self.world.configure(recommended(self.is_sealed).datacenter(datacenter));
+            self.world.configure(config(self.is_sealed).datacenter(datacenter));
         }
         self.world.start_as(node, &format!("shop-5d9f7c6b5-{node:05}"), &SEEDS);
         if self.setup == Setup::Groups {
@@ -365,7 +360,7 @@ impl Trial {
             self.run_until(Self::is_whole);
             for node in quarter {
                 self.parts[*node] = *node;
-                self.world.command(*node, Engine::leave);
+                self.world.begin_shutdown(*node);
             }
             self.run_until(|it| quarter.iter().all(|node| it.world.has_left(*node)));
             quarter.iter().for_each(|node| self.world.crash(*node));

@@ -70,7 +70,7 @@ pub fn lead(plan: &Plan) -> Report {
 }
 
 fn settled(plan: &Plan, nodes: usize) -> World {
-    let mut world = World::like_runtime(plan.seeds.start, config(plan.sealed));
+    let mut world = World::new(plan.seeds.start, config(plan.sealed));
     world.set_age(Age::of_days(3650));
     world.keep_statuses_only();
     world.give_disks();

@@ -113,14 +113,12 @@ fn ended(
             Ends::Killed => world.crash(leader),
             Ends::Silent => world.vanish(leader),
             Ends::Resigns => {
-                world.command(leader, |engine, now| engine.resign(now, trial as u64));
+                world.resign(leader, None, trial as u64);
             }
             Ends::HandsOver => {
                 let heir = (leader + 1 + random.place(nodes - 1)) % nodes;
                 let heir = World::name(heir);
-                world.command(leader, |engine, now| {
-                    engine.transfer_leadership(now, &heir, trial as u64)
-                });
+                world.resign(leader, Some(&heir), trial as u64);
             }
         }
         let next = |world: &World| world.leading().find(|(node, _)| *node != leader);

@@ -138,22 +138,30 @@ fn a_last_will_moves_the_lead_and_the_job_immediately() {
 
 #[test]
 fn the_load_on_the_store_does_not_grow_with_the_cluster() {
-    let mut world = running(1, 25);
-    world.run(seconds(10));
-    let before = world.store().requests;
-    world.run(seconds(30));
-    let requests = world.store().requests - before;
-    assert!(requests <= 45, "{requests} in 30 s");
-    let connected =
-        world.running().filter(|it| world.engine(*it).unwrap().keeps_store_connection());
-    assert_eq!(connected.count(), 3);
+    for count in [5, 25] {
+        let mut world = running(1, count);
+        world.run(seconds(10));
+        let before = world.store().requests;
+        world.run(LEASE * 6);
+        // Per lease, the leader writes 5 times. The job's holder reads that record 5 times, and renews its lock 4 times.
+        let requests = world.store().requests - before;
+        assert!(requests <= 6 * 16, "{count} nodes: {requests} in six leases");
+        let connected =
+            world.running().filter(|it| world.engine(*it).unwrap().keeps_store_connection());
+        let others = connected.filter(|it| Some(*it) != worker(&world)).count();
+        assert!(
+            (2..=3).contains(&others),
+            "the leader and two standbys, but {others} besides the holder"
+        );
+    }
 }
 
+/// The last renewal can be a fifth of a lease old, and the tenure ends a fifth early so that its work can stop.
 #[test]
-fn the_leader_outlasts_a_stall_of_70_percent_of_its_lease_and_a_deleted_record() {
+fn the_leader_outlasts_a_stall_of_55_percent_of_its_lease_and_a_deleted_record() {
     for seed in 0..8 {
         let mut world = running(seed, 3);
-        world.store().stalls_until = world.now + LEASE * 7 / 10;
+        world.store().stalls_until = world.now + LEASE * 55 / 100;
         world.run(LEASE * 2);
         world.store().delete_leader();
         world.run(LEASE * 2);
@@ -206,30 +214,32 @@ fn a_node_that_reaches_only_the_store_says_so_and_returns_through_it() {
     assert!(took < LEASE * 2, "{took:?}");
 }
 
-/// A node that the leader has forgotten makes locks decide jobs. Once it is back, the next leader returns to permits.
+/// The leader has forgotten the holder, which therefore takes the job's lock without a nomination.
 #[test]
-fn a_job_that_was_held_by_its_lock_alone_waits_for_its_work_to_stop() {
+fn a_job_that_began_behind_a_cut_outlasts_the_reunion_and_a_new_leader() {
     let mut world = World::new(1, config());
     world.start_many(3);
     time_until(&mut world, |world| world.is_whole() && has_leader(world));
     let holder = (leader(&world).unwrap() + 1) % 3;
     world.network.partition(&[holder], &[0, 1, 2]);
     world.run(seconds(700));
-    world.command(holder, |engine, _| engine.confirm_lost_jobs());
     world.want_job(holder, JOB);
     time_until(&mut world, has_worker);
-    let term = term_of_job(&world, holder, JOB).unwrap();
+    let term = world.start_job(holder, JOB);
     (0..3).for_each(|node| world.want_job(node, JOB));
     world.run(LEASE);
     world.network.heal();
     time_until(&mut world, World::is_whole);
     world.run(LEASE * 12);
     assert_eq!(term_of_job(&world, holder, JOB), Some(term));
-    world.command(leader(&world).unwrap(), |engine, now| engine.resign(now, 0));
+    world.resign(leader(&world).unwrap(), None, 0);
     world.run(LEASE * 4);
-    assert_eq!(worker(&world), None);
-    world.command(holder, |engine, now| engine.resign_job(now, JOB, term));
-    assert!(time_until(&mut world, has_worker) < millis(300));
+    assert_eq!(term_of_job(&world, holder, JOB), Some(term));
+    world.release_job(holder, JOB, term);
+    let has_moved = |world: &World| worker(world).is_some_and(|node| node != holder);
+    // The nominee has been waiting for the lock, which it reads five times per lease.
+    let took = time_until(&mut world, has_moved);
+    assert!(took < LEASE / 5 + millis(100), "{took:?}");
 }
 
 #[test]
@@ -242,7 +252,7 @@ fn frequent_handovers_do_not_let_the_terms_run_ahead_of_the_clocks() {
     }
     for _ in 0..50 {
         time_until(&mut world, has_leader);
-        world.command(leader(&world).unwrap(), |engine, now| engine.resign(now, 0));
+        world.resign(leader(&world).unwrap(), None, 0);
     }
     let term_millis = world.tenures().last().unwrap().term / 16;
     assert!(term_millis < world.wall_millis() + 200);

@@ -533,6 +533,7 @@ fn wrong_arguments_and_too_many_calls_are_refused() {
 #[test]
 fn a_cluster_without_claims_sends_nothing_about_them() {
     let mut cluster = start(3, true);
+    cluster.advance(seconds(2)); // voters with new disks ask each other for earlier claims
     cluster.world().record();
     cluster.advance(seconds(10));
     let sent = |cluster: &mut Cluster| {

@@ -474,16 +474,16 @@ fn a_leader_that_restarts_far_away_learns_of_its_successor() {
 /// The nodes of two datacenters that elect a leader each. The first three of each are its voters.
 const SIDES: [[usize; 4]; 2] = [[0, 1, 2, 3], [4, 5, 6, 7]];
 
-fn with_two_leaders(seed: u64, defaults: [&str; 2]) -> World {
+fn with_two_leaders(seed: u64) -> World {
     let voters = (1..).zip(SIDES).flat_map(|(number, side)| {
         side.into_iter().take(3).map(move |node| format!("{}@{number}", name_of(node)))
     });
     let config = plain().lighthouses(voters.collect::<Vec<_>>()).leader_scope("datacenter");
-    let mut world = World::like_runtime(seed, config.clone().datacenter(1_u8));
+    let mut world = World::new(seed, config.clone().datacenter(1_u8));
     world.give_disks();
     world.watch_election();
-    for (number, defaults) in (1_u8..).zip(defaults) {
-        world.configure(config.clone().datacenter(number).defaults(defaults));
+    for number in [1_u8, 2] {
+        world.configure(config.clone().datacenter(number));
         world.start_many(4);
     }
     world.wait_until(seconds(20), |world| world.leading().count() == 2);
@@ -501,7 +501,7 @@ fn leader_of(world: &World, side: &[usize]) -> Option<usize> {
 #[test]
 fn datacenters_keep_and_replace_their_leaders_during_a_cut_but_decide_no_claims() {
     for seed in 0..4 {
-        let mut world = with_two_leaders(seed, ["0.6"; 2]);
+        let mut world = with_two_leaders(seed);
         let tenures = world.tenures().len();
         world.network.partition(&SIDES[0], &SIDES[1]);
         world.run(seconds(30));
@@ -521,7 +521,7 @@ fn datacenters_keep_and_replace_their_leaders_during_a_cut_but_decide_no_claims(
 
 #[test]
 fn a_datacenter_without_most_of_its_voters_has_no_leader_until_they_return() {
-    let mut world = with_two_leaders(1, ["0.6"; 2]);
+    let mut world = with_two_leaders(1);
     world.network.partition(&[0, 1], &[2, 3, 4, 5, 6, 7]);
     world.run(seconds(20));
     assert_eq!(valid(&world), [2, 3, 4, 5, 6, 7]);
@@ -532,12 +532,4 @@ fn a_datacenter_without_most_of_its_voters_has_no_leader_until_they_return() {
     world.network.heal();
     world.wait_until(seconds(30), |world| leader_of(world, &SIDES[0]).is_some());
     world.assert_sound_leaders();
-}
-
-#[test]
-fn with_earlier_defaults_the_leader_of_a_datacenter_needs_the_quorum_of_the_cluster() {
-    let mut world = with_two_leaders(1, ["0.5", "0.6"]);
-    world.network.partition(&SIDES[0], &SIDES[1]);
-    world.run(seconds(20));
-    assert_eq!(SIDES.map(|side| leader_of(&world, &side).is_some()), [false, true]);
 }

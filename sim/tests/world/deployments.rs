@@ -93,12 +93,6 @@ fn a_few_deployments_with_an_arbiter_keep_the_guarantees() {
     assert_safe(0..6, ARBITER);
 }
 
-/// After an outage, a job has only its lock. The next leaders return to permits while its holder leaves.
-#[test]
-fn a_job_without_a_permit_moves_only_after_its_work_has_stopped() {
-    run_seeds(577_067..577_068, |options| options.has_arbiter = true);
-}
-
 #[test]
 fn a_few_deployments_with_job_leases_keep_the_guarantees() {
     assert_safe(0..4, JOB_LEASES);
@@ -120,9 +114,9 @@ fn the_claims_of_commands_are_decided_once_a_replica_runs_again() {
 
 #[test]
 fn only_the_name_of_a_caller_that_exited_unseen_stays_undecided() {
-    // Two callers exit behind a cut, of which the second has won. The third is killed, and its address vanishes.
+    // Two callers exit behind a cut. The third is killed, and its address vanishes.
     let cases =
-        [(22, "Outage", Mode::Disks), (59, "Outage", Mode::Memory), (5, "Kills", Mode::Memory)];
+        [(22, "Outage", Mode::Disks), (115, "Outage", Mode::Memory), (5, "Kills", Mode::Memory)];
     for (seed, only, mode) in cases {
         let summary = run_seeds(seed..seed + 1, |options| {
             (options.has_job_leases, options.only) = (true, only.into());

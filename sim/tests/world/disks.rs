@@ -48,7 +48,7 @@ fn voters_with_full_disks_are_reported_until_they_can_write() {
 fn voters_are_reported_while_their_disks_are_too_slow_for_an_election() {
     let mut world = watched();
     world.slow_disks(millis(2990));
-    world.call(world.leader(), |engine, now| engine.resign(now, 1));
+    world.resign(world.leader(), None, 1).unwrap().unwrap();
     world.run(seconds(4));
     assert_states(&mut world, [VoteState::Ready; 3]); // this could be a single stall
     world.run(seconds(10));
@@ -66,7 +66,7 @@ fn voters_are_reported_while_their_disks_are_too_slow_for_an_election() {
 fn voters_are_reported_while_a_write_of_the_claims_the_term_or_the_list_hangs() {
     let writes: [fn(&mut World); 3] = [
         |world| drop(world.claim(4, "second", seconds(600), seconds(1))),
-        |world| world.call(world.leader(), |engine, now| engine.resign(now, 1)),
+        |world| world.resign(world.leader(), None, 1).unwrap().unwrap(),
         |world| world.relist(world.leader(), &[0, 1, 2, 3]).unwrap(),
     ];
     for write in writes {
@@ -98,7 +98,7 @@ fn idle_voters_notice_a_hanging_disk_and_grant_no_term_until_it_responds() {
     assert_states(&mut world, [VoteState::DiskError; 3]);
     // A later write would now overtake the one that hangs.
     world.slow_disks(millis(10));
-    world.call(world.leader(), |engine, now| engine.resign(now, 1));
+    world.resign(world.leader(), None, 1).unwrap().unwrap();
     world.run(seconds(10));
     assert_eq!(world.leading().next(), None);
     world.wait_for_leader(seconds(100));

@@ -125,13 +125,11 @@ fn holding_a_job(holder: impl Fn(&World) -> usize) -> (World, usize) {
     world.run(seconds(12));
     let holder = holder(&world);
     for node in [holder, 4] {
-        world.call(node, |engine, now| {
-            engine.confirm_lost_jobs();
-            engine.want_job(now, "mailer", true)
-        });
+        world.want_job(node, "mailer");
         world.run(seconds(2));
     }
-    assert!(holder != 4 && job_term(&mut world, holder).is_some());
+    assert_ne!(holder, 4);
+    world.start_job(holder, "mailer");
     (world, holder)
 }
 
@@ -159,7 +157,7 @@ fn after_a_healed_partition_a_job_moves_when_its_work_has_stopped() {
     world.network.heal();
     world.run(seconds(10));
     assert_eq!([holder, 4].map(|node| job_term(&mut world, node)), [None, None]);
-    world.command(holder, |engine, now| engine.resign_job(now, "mailer", term));
+    world.release_job(holder, "mailer", term);
     assert!(time_until(&mut world, 4, true) < millis(100));
 }
 
@@ -203,10 +201,8 @@ fn keys_move_at_once_after_an_orderly_change_of_the_leader() {
             (workers.world.leader(), follower(&workers), workers.last.clone());
         let name = name_of(node);
         let done = match change {
-            "resign" => workers.world.command(old, |engine, now| engine.resign(now, 0)),
-            "transfer" => {
-                workers.world.command(old, |engine, now| engine.transfer_leadership(now, &name, 0))
-            }
+            "resign" => workers.world.resign(old, None, 0),
+            "transfer" => workers.world.resign(old, Some(&name), 0),
             _ => Some(workers.world.relist(old, &[0, 1, 2, 3])),
         };
         assert_eq!(done, Some(Ok(())));
@@ -226,7 +222,7 @@ fn work_begins_although_no_leader_stays_for_long() {
     let mut workers = Workers::start(4, 3, 3, seconds(3));
     run(&mut workers, seconds(4));
     for _ in 0..5 {
-        workers.world.command(workers.world.leader(), |engine, now| engine.resign(now, 0));
+        workers.world.resign(workers.world.leader(), None, 0);
         run(&mut workers, seconds(2));
     }
     assert_eq!(workers.idle(), []);
@@ -435,31 +431,27 @@ fn exclusive_work_needs_lighthouses() {
 
 #[test]
 fn keys_that_are_used_only_through_their_tokens_move_after_their_permit() {
-    for (defaults, waits) in [("0.5", false), ("0.6", true)] {
-        let mut world = World::like_runtime(1, listing(0..3).defaults(defaults));
-        world.leave_reading_to_caller();
-        world.start_many(NODES);
-        let leader = world.wait_for_leader(seconds(12));
-        let nodes: Vec<_> = (3..NODES).filter(|node| *node != leader).take(2).collect();
-        let groups: Vec<_> = nodes
-            .iter()
-            .map(|node| {
-                world.call(*node, |engine, now| {
-                    let group = engine.join_group(now, "feeds", false)?;
-                    engine
-                        .share_work_exclusively(now, group, vec!["news".into()], 1)
-                        .map(|()| group)
-                })
+    let mut world = World::new(1, listing(0..3));
+    world.leave_reading_to_caller();
+    world.start_many(NODES);
+    let leader = world.wait_for_leader(seconds(12));
+    let nodes: Vec<_> = (3..NODES).filter(|node| *node != leader).take(2).collect();
+    let groups: Vec<_> = nodes
+        .iter()
+        .map(|node| {
+            world.call(*node, |engine, now| {
+                let group = engine.join_group(now, "feeds", false)?;
+                engine.share_work_exclusively(now, group, vec!["news".into()], 1).map(|()| group)
             })
-            .collect();
-        let has_token = |world: &World, place: usize| {
-            let engine = world.engine(nodes[place]).unwrap();
-            engine.token(world.now, groups[place], "news").is_some()
-        };
-        world.run(seconds(10));
-        let first = (0..2).find(|place| has_token(&world, *place)).expect("a worker");
-        world.shut_down(nodes[first]);
-        let moved = world.wait_until(seconds(10), |world| has_token(world, 1 - first));
-        assert_eq!(moved > seconds(5), waits, "{defaults}: {moved:?}");
-    }
+        })
+        .collect();
+    let has_token = |world: &World, place: usize| {
+        let engine = world.engine(nodes[place]).unwrap();
+        engine.token(world.now, groups[place], "news").is_some()
+    };
+    world.run(seconds(10));
+    let first = (0..2).find(|place| has_token(&world, *place)).expect("a worker");
+    world.shut_down(nodes[first]);
+    let moved = world.wait_until(seconds(10), |world| has_token(world, 1 - first));
+    assert!(moved > seconds(5), "{moved:?}");
 }

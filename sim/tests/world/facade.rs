@@ -237,7 +237,8 @@ fn a_task_is_retried_after_a_crash() {
     assert_eq!(cluster.finish(second, None).unwrap_err().code(), ErrorCode::NotLeader);
     cluster.crash("n3").unwrap();
     assert_eq!(cluster.hold_state(first).unwrap_err().code(), ErrorCode::Closed);
-    cluster.run_until(seconds(10), |cluster| cluster.is_held(second)).unwrap();
+    // The default lease of a task is 88 s.
+    cluster.run_until(seconds(90), |cluster| cluster.is_held(second)).unwrap();
     assert!(matches!(cluster.hold_state(second), Ok(HoldState::Held { attempt: 2, .. })));
     cluster.finish(second, None).unwrap();
     cluster.advance(seconds(1));

@@ -407,7 +407,6 @@ fn parts_that_began_separately_exchange_their_state_when_they_meet() {
 fn a_newcomer_gets_the_state_although_its_link_to_the_oldest_member_is_cut() {
     for (name, cut, _) in CUTS {
         let mut all = Programs::start(1, 0);
-        all.world.has_tunnels = true;
         for _ in 0..2 {
             all.add(&[0]);
             all.run(seconds(3));

@@ -264,7 +264,7 @@ fn a_reply_arrives_if_its_program_leaves_right_after_it() {
             world.command(node, |engine, now| {
                 engine.reply(now, id, Ok(Arc::clone(&reply))).unwrap();
                 match leaves {
-                    Leaves::Cluster => engine.leave(now),
+                    Leaves::Cluster => engine.shut_down(now, seafoam_proto::limits::GROUP_LEAVE),
                     Leaves::Group => engine.leave_group(now, groups[node]),
                 }
             });
@@ -295,7 +295,7 @@ fn a_member_that_does_not_read_delays_a_leave_by_a_second() {
     world.vanish(0);
     world.command(1, |engine, now| {
         engine.reply(now, id, Ok(vec![7; 5000].into())).unwrap();
-        engine.leave(now);
+        engine.shut_down(now, seafoam_proto::limits::GROUP_LEAVE);
     });
     let is_left = |world: &World| world.status(1, 2) == Some(NodeStatus::Left);
     assert!(!world.run_until(millis(900), is_left));
@@ -506,7 +506,7 @@ fn a_node_that_leaves_accepts_a_late_connection_for_its_reply() {
             let id = first_request(&world, 1);
             world.command(1, |engine, now| {
                 engine.reply(now, id, Ok([7; 5000].into())).unwrap();
-                engine.leave(now);
+                engine.shut_down(now, seafoam_proto::limits::GROUP_LEAVE);
             });
             world.wait_until_left(1, LONG);
             world.crash(1);

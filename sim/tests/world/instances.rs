@@ -199,7 +199,7 @@ fn waits(world: &World, node: usize) -> bool {
 #[test]
 fn successors_that_meet_each_other_first_still_wait_for_their_names() {
     for seed in 0..12 {
-        let mut world = replicas(seed, plain_or_encrypted(seed).defaults("0.6"));
+        let mut world = replicas(seed, plain_or_encrypted(seed));
         let apart = [0, 0, 300, 4000][seed as usize / 3];
         for node in 4..8 {
             start_replica(&mut world, node, &[0, 1, 2, 3, 4, 5, 6, 7]);
@@ -214,16 +214,6 @@ fn successors_that_meet_each_other_first_still_wait_for_their_names() {
         }
         assert!((4..8).all(|node| world.healthy(node) == 4), "seed {seed}");
     }
-}
-
-#[test]
-fn with_older_defaults_named_nodes_that_start_together_meet_immediately() {
-    let mut world = started(1, plain().defaults("0.5"), 5);
-    (0..5).for_each(|node| world.crash(node));
-    world.configure(plain().defaults("0.5").wait_for_name(true));
-    world.run(seconds(1));
-    (0..4).for_each(|node| start_replica(&mut world, node, &[0, 1, 2, 3, 4]));
-    world.wait_until(millis(300), |world| (0..4).all(|node| world.healthy(node) == 4));
 }
 
 #[test]
@@ -292,27 +282,25 @@ fn the_end_of_a_wait_for_the_name_causes_lagged_if_broadcasts_were_owed() {
 }
 
 #[test]
-fn sends_fail_during_a_wait_for_the_name_with_the_defaults_of_0_6() {
-    for (defaults, expected) in [("0.5", None), ("0.6", Some(ErrorCode::Conflict))] {
-        let mut world = replicas(1, plain().defaults(defaults));
-        start_replica(&mut world, 4, &[1]);
-        let group = world.call(4, |engine, now| engine.join_group(now, "orders", false));
-        let send = |world: &mut World| {
-            let payloads: [Arc<[u8]>; 1] = [b"order".as_slice().into()];
-            let results = world.command(4, |engine, now| {
-                [
-                    engine.broadcast(now, b"news").map(drop),
-                    engine.post_to_group(now, group, &payloads),
-                    engine.send_to_group(now, (group, None), &payloads, 1),
-                    engine.ask_group(now, (group, None), &payloads[0], (2, seconds(1))),
-                ]
-            });
-            results.unwrap().map(|result| result.err().map(|error| error.code()))
-        };
-        world.run(seconds(1));
-        assert_eq!(send(&mut world), [expected; 4], "{defaults}");
-        world.leave_and_exit(0, seconds(5));
-        world.wait_until(seconds(2), |world| world.healthy(4) == 4);
-        assert_eq!(send(&mut world), [None; 4], "{defaults}");
-    }
+fn sends_fail_during_a_wait_for_the_name() {
+    let mut world = replicas(1, plain());
+    start_replica(&mut world, 4, &[1]);
+    let group = world.call(4, |engine, now| engine.join_group(now, "orders", false));
+    let send = |world: &mut World| {
+        let payloads: [Arc<[u8]>; 1] = [b"order".as_slice().into()];
+        let results = world.command(4, |engine, now| {
+            [
+                engine.broadcast(now, b"news").map(drop),
+                engine.post_to_group(now, group, &payloads),
+                engine.send_to_group(now, (group, None), &payloads, 1),
+                engine.ask_group(now, (group, None), &payloads[0], (2, seconds(1))),
+            ]
+        });
+        results.unwrap().map(|result| result.err().map(|error| error.code()))
+    };
+    world.run(seconds(1));
+    assert_eq!(send(&mut world), [Some(ErrorCode::Conflict); 4]);
+    world.leave_and_exit(0, seconds(5));
+    world.wait_until(seconds(2), |world| world.healthy(4) == 4);
+    assert_eq!(send(&mut world), [None; 4]);
 }

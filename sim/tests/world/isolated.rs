@@ -4,8 +4,8 @@ use seafoam_proto::GroupEvent;
 use seafoam_sim::World;
 
 use crate::arbiter::{
-    JOB, LEASE, config, has_worker, leader, leave, running, running_with, start, term_of_job,
-    time_until, trouble, worker,
+    JOB, LEASE, config, has_worker, leader, leave, running, start, term_of_job, time_until,
+    trouble, worker,
 };
 use crate::steps::Steps;
 use crate::support::{millis, seconds};
@@ -13,10 +13,7 @@ use crate::task_calls::{Call, leased, postgres};
 
 /// Returns a world in which node 0 leads, and wants nothing.
 fn with_web_process(seed: u64, has_peers: bool) -> World {
-    let mut world = World::new(
-        seed,
-        if has_peers { config().defaults("0.3") } else { config().peers_enabled(false) },
-    );
+    let mut world = World::new(seed, config().peers_enabled(has_peers));
     world.start(&[]);
     time_until(&mut world, |world| leader(world) == Some(0));
     world.run(seconds(1) + millis(seed * 137));
@@ -45,7 +42,7 @@ fn an_isolated_worker_gets_its_job_and_both_sides_report_it() {
 #[test]
 fn a_holder_keeps_its_job_through_a_partition() {
     for seed in 0..4 {
-        let mut world = running_with(seed, 3, config().defaults("0.3"));
+        let mut world = running(seed, 3);
         let holder = worker(&world).unwrap();
         let token = term_of_job(&world, holder, JOB);
         world.network.partition(&[holder], &[0, 1, 2]);
@@ -84,7 +81,7 @@ fn candidates_that_cannot_write_do_not_block_the_job() {
     world.want_job(0, JOB);
     world.wait_until(LEASE * 5, |world| worker(world) == Some(0));
     world.store().read_only_for.clear();
-    world.command(0, |engine, now| engine.want_job(now, JOB, false));
+    world.withdraw_from_job(0, JOB);
     let took = time_until(&mut world, |world| worker(world) > Some(0));
     assert!(took < LEASE + seconds(1), "{took:?}");
 }
@@ -134,16 +131,8 @@ fn without_peers_the_lead_goes_to_an_application_that_waits_for_it() {
     }
 }
 
-/// Returns whether the store has only the load of the leader and its standbys.
-fn has_load_of_permits(world: &mut World) -> bool {
-    world.run(LEASE * 3);
-    let before = world.store().requests;
-    world.run(seconds(30));
-    world.store().requests - before <= 45
-}
-
 #[test]
-fn with_the_old_defaults_many_jobs_keep_running_far_from_the_store() {
+fn many_jobs_keep_running_far_from_the_store() {
     let mut world = running(1, 4);
     let jobs: Vec<_> = (0..60).map(|number| format!("tenant-{number}")).collect();
     for node in 0..4 {
@@ -152,56 +141,14 @@ fn with_the_old_defaults_many_jobs_keep_running_far_from_the_store() {
             world.want_job(node, job);
         }
     }
-    world.run(LEASE);
     let tokens = |world: &World| {
         let token = |job: &String| (0..4).find_map(|node| term_of_job(world, node, job));
         jobs.iter().filter_map(token).collect::<Vec<_>>()
     };
+    world.wait_until(LEASE * 2, |world| tokens(world).len() == jobs.len());
     let first = tokens(&world);
-    assert!(has_load_of_permits(&mut world));
-    assert_eq!((first.len(), tokens(&world)), (jobs.len(), first));
-}
-
-#[test]
-fn with_the_old_defaults_a_partition_leaves_no_load() {
-    let mut world = running(1, 3);
-    world.network.partition(&[0], &[1, 2]);
-    world.run(seconds(60));
-    world.network.heal();
-    time_until(&mut world, World::is_whole);
-    assert!(has_load_of_permits(&mut world));
-}
-
-#[test]
-fn with_the_old_defaults_jobs_are_locks_only_while_an_isolated_worker_needs_that() {
-    for seed in 0..4 {
-        let mut world = running(seed, 4);
-        let holder = worker(&world).unwrap();
-        let before = term_of_job(&world, holder, JOB);
-        world.network.partition(&[0, 1, 2, 3], &[4]);
-        let isolated = start(&mut world);
-        world.want_job(isolated, "own");
-        let own = |world: &World| term_of_job(world, isolated, "own");
-        let took = time_until(&mut world, |world| own(world).is_some());
-        assert!(took < LEASE * 4, "seed {seed}: {took:?}");
-        let token = own(&world);
-        let replace_leader = |world: &mut World| {
-            world.run(LEASE * 8);
-            leave(world, leader(world).unwrap());
-            world.run(LEASE * 3);
-        };
-        world.run(LEASE * 2);
-        assert_eq!(term_of_job(&world, holder, JOB), before, "seed {seed}");
-        assert_eq!(term_of_job(&world, isolated, JOB), None, "seed {seed}");
-        replace_leader(&mut world);
-        assert_eq!(own(&world), token, "seed {seed}");
-        leave(&mut world, isolated);
-        replace_leader(&mut world);
-        let heir = leader(&world).unwrap();
-        world.want_job(heir, "own");
-        assert!(has_load_of_permits(&mut world), "seed {seed}");
-        assert!(term_of_job(&world, heir, "own") > token, "seed {seed}");
-    }
+    world.run(LEASE * 9);
+    assert_eq!(tokens(&world), first);
 }
 
 #[test]
@@ -214,7 +161,7 @@ fn without_peers_a_resigned_job_passes_killed_candidates() {
     world.vanish(2);
     world.vanish(3);
     let term = term_of_job(&world, 1, JOB).unwrap();
-    world.command(1, |engine, now| engine.resign_job(now, JOB, term));
+    world.release_job(1, JOB, term);
     let took = time_until(&mut world, |world| worker(world) == Some(4));
     assert!(took < millis(1200), "{took:?}");
     world.run(LEASE);
@@ -273,13 +220,12 @@ fn an_isolated_leader_passes_the_lead_to_workers_unless_that_stops_as_much_work(
         (3, 0..0, 0..3, false),
     ];
     for (seed, (count, workers, seekers, moves)) in (0..14).zip(cases.into_iter().cycle()) {
-        let defaults = if seed < 7 { config().defaults("0.3") } else { config() };
-        let world = &mut World::new(seed, defaults.work_timeout_millis(0_u32));
+        let world = &mut World::new(seed, config().work_timeout_millis(0_u32));
         for node in 0..count {
             world.start(&[]);
-            world.command(node, |engine, now| {
-                engine.set_wants_leadership(now, seekers.contains(&node));
-            });
+            if seekers.contains(&node) {
+                world.want_leadership(node);
+            }
             time_until(world, |world| leader(world) == Some(0) && world.is_whole());
         }
         let groups: Vec<_> = workers.map(|node| (node, share_key(world, node))).collect();

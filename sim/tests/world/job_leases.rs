@@ -26,13 +26,6 @@ fn start(seed: u64, job_leases: bool, has_disks: bool) -> World {
     world
 }
 
-fn want(world: &mut World, node: usize, job: &str) {
-    world.call(node, |engine, now| {
-        engine.confirm_lost_jobs();
-        engine.want_job(now, job, true)
-    });
-}
-
 /// Returns the holder of a job and its term. Fails if there are two.
 fn holder(world: &mut World, job: &str) -> Option<(usize, u64)> {
     let term = |node| Some((node, world.command(node, |it, now| it.job_term(now, job))??));
@@ -60,14 +53,14 @@ fn assert_kept(world: &mut World, job: &str, span: Duration) {
     }
 }
 
-/// Lets one node get a job for which all others wait. Returns its term.
+/// Lets one node work on a job for which all others wait. Returns its term.
 fn give(world: &mut World, node: usize, job: &str) -> u64 {
-    want(world, node, job);
+    world.want_job(node, job);
     time_to_holder(world, job, 0);
-    (0..NODES).for_each(|other| want(world, other, job));
+    (0..NODES).for_each(|other| world.want_job(other, job));
     world.run(seconds(2));
     let (holder, term) = holder(world, job).expect("a holder");
-    assert_eq!(holder, node);
+    assert_eq!((holder, world.start_job(node, job)), (node, term));
     term
 }
 
@@ -97,7 +90,7 @@ fn the_first_job_begins_a_lease_after_the_start() {
     for has_disks in [false, true] {
         let mut world = start(1, true, has_disks);
         for _ in 0..2 {
-            (0..NODES).for_each(|node| want(&mut world, node, JOB));
+            (0..NODES).for_each(|node| world.want_job(node, JOB));
             let first = time_to_holder(&mut world, JOB, 0);
             assert!(first < millis(4500), "disks {has_disks}: {first:?}");
             (0..NODES).for_each(|node| world.crash(node));
@@ -112,7 +105,7 @@ fn a_candidate_that_starts_before_the_voters_does_not_delay_the_first_job() {
         let mut world = start(seed, true, false);
         (0..NODES).for_each(|node| world.crash(node));
         world.restart(3, &[0]);
-        want(&mut world, 3, JOB);
+        world.want_job(3, JOB);
         world.run(seconds(5) + millis(seed * 250));
         (0..3).for_each(|node| world.restart(node, &[0]));
         let first = time_to_holder(&mut world, JOB, 0);
@@ -126,7 +119,7 @@ fn a_process_that_wants_a_free_job_before_it_has_joined_gets_it_within_half_a_se
     world.crash(follower);
     world.run(seconds(10));
     world.restart(follower, &[0]);
-    want(&mut world, follower, JOB);
+    world.want_job(follower, JOB);
     let first = time_to_holder(&mut world, JOB, 0);
     assert!(first < millis(500), "{first:?}");
 }
@@ -135,13 +128,13 @@ fn a_process_that_wants_a_free_job_before_it_has_joined_gets_it_within_half_a_se
 fn a_job_continues_within_five_seconds_of_a_restart_of_all_voters() {
     for (seed, has_disks) in (0..8).flat_map(|seed| [(seed, false), (seed, true)]) {
         let mut world = start(seed, true, has_disks);
-        want(&mut world, 3, JOB);
+        world.want_job(3, JOB);
         time_to_holder(&mut world, JOB, 0);
-        let (_, term) = holder(&mut world, JOB).expect("a holder");
+        let term = world.start_job(3, JOB);
         (0..3).for_each(|node| world.crash(node));
         world.run(seconds(5) + millis(seed * 1250));
-        world.command(3, |engine, now| engine.resign_job(now, JOB, term));
-        want(&mut world, 3, JOB);
+        world.release_job(3, JOB, term);
+        world.want_job(3, JOB);
         (0..3).for_each(|node| world.restart(node, &[0]));
         let again = time_to_holder(&mut world, JOB, term);
         assert!(again < seconds(5), "seed {seed}, disks {has_disks}: {again:?}");
@@ -194,7 +187,7 @@ fn a_lost_job_waits_for_its_work_to_stop_although_the_leader_changes() {
     world.crash(world.leader());
     world.run(seconds(10));
     assert_eq!(holder(&mut world, JOB), None);
-    world.command(follower, |engine, now| engine.resign_job(now, JOB, term));
+    world.release_job(follower, JOB, term);
     assert!(time_to_holder(&mut world, JOB, term) < millis(300));
 }
 
@@ -203,12 +196,12 @@ fn a_lost_job_waits_for_its_work_to_stop_although_the_leader_changes() {
 fn a_lost_job_waits_for_its_work_to_stop_after_an_outage_of_all_links() {
     for (seed, outage) in (0..).zip([2700, 3300, 3300, 5000, 20_000].map(millis)) {
         let (mut world, follower) = led(seed, true);
-        want(&mut world, follower, JOB);
+        world.want_job(follower, JOB);
         time_to_holder(&mut world, JOB, 0);
         // A voter would reach the others sooner than any process that is not one.
-        (3..NODES).for_each(|node| want(&mut world, node, JOB));
+        (3..NODES).for_each(|node| world.want_job(node, JOB));
         world.run(seconds(2));
-        let (_, term) = holder(&mut world, JOB).expect("a holder");
+        let term = world.start_job(follower, JOB);
         (3..NODES).for_each(|node| world.isolate(node));
         world.run(outage);
         world.network.heal();
@@ -217,7 +210,7 @@ fn a_lost_job_waits_for_its_work_to_stop_after_an_outage_of_all_links() {
         world.network.heal();
         world.run(seconds(10));
         assert_eq!(holder(&mut world, JOB), None, "after {outage:?}");
-        world.command(follower, |engine, now| engine.resign_job(now, JOB, term));
+        world.release_job(follower, JOB, term);
         assert!(time_to_holder(&mut world, JOB, term) < millis(300));
     }
 }
@@ -238,16 +231,16 @@ fn a_holder_that_does_not_return_from_an_outage_is_awaited_for_one_lease() {
 fn two_lost_probes_of_the_only_candidate_do_not_delay_a_handover() {
     let (mut world, follower) = led(12, true);
     let leader = world.leader();
-    want(&mut world, leader, JOB);
+    world.want_job(leader, JOB);
     time_to_holder(&mut world, JOB, 0);
     let (_, term) = holder(&mut world, JOB).expect("a holder");
-    want(&mut world, follower, JOB);
+    world.want_job(follower, JOB);
     world.run(millis(1950)); // it probes once per second
     world.isolate(follower);
     world.run(millis(1100));
     world.network.heal();
     world.run(millis(1500));
-    world.call(leader, |engine, now| engine.want_job(now, JOB, false));
+    world.withdraw_from_job(leader, JOB);
     let moved = time_to_holder(&mut world, JOB, term);
     assert!(moved < millis(300), "{moved:?}");
 }
@@ -260,9 +253,11 @@ fn a_job_moves_immediately_after_a_leave_or_a_last_will() {
         world.start_many(NODES);
         world.run(seconds(12));
         let term = give(&mut world, 4, JOB);
-        match has_will {
-            true => world.crash(4),
-            false => world.leave(4),
+        if has_will {
+            world.crash(4);
+        } else {
+            world.leave(4);
+            world.release_job(4, JOB, term);
         }
         let moved = time_to_holder(&mut world, JOB, term);
         assert!(moved < millis(300), "will {has_will}: {moved:?}");
@@ -277,7 +272,7 @@ fn a_holder_that_wakes_from_a_pause_does_not_stop_its_successor() {
         world.pause(follower, seconds(9));
         world.run(millis(9001));
         assert_kept(&mut world, JOB, seconds(2));
-        world.command(follower, |engine, now| engine.resign_job(now, JOB, old));
+        world.release_job(follower, JOB, old);
         assert_kept(&mut world, JOB, seconds(3));
         assert_ne!(holder(&mut world, JOB).expect("a holder").0, follower, "seed {seed}");
     }
@@ -289,10 +284,10 @@ fn a_node_that_reaches_only_the_leader_is_not_nominated() {
     let leader = world.leader();
     let others: Vec<_> = (0..3).filter(|voter| *voter != leader).collect();
     world.network.partition(&[follower], &others);
-    want(&mut world, follower, JOB);
+    world.want_job(follower, JOB);
     world.run(seconds(5));
     assert_eq!(holder(&mut world, JOB), None);
-    want(&mut world, leader, JOB);
+    world.want_job(leader, JOB);
     assert!(time_to_holder(&mut world, JOB, 0) < millis(300));
 }
 
@@ -300,7 +295,7 @@ fn a_node_that_reaches_only_the_leader_is_not_nominated() {
 fn a_process_can_hold_as_many_jobs_as_without_leases() {
     let (mut world, follower) = led(7, true);
     let jobs: Vec<_> = (0..limits::JOBS).map(|number| format!("job-{number}")).collect();
-    jobs.iter().for_each(|job| want(&mut world, follower, job));
+    jobs.iter().for_each(|job| world.want_job(follower, job));
     world.run(seconds(1));
     let before: Vec<_> = jobs.iter().map(|job| holder(&mut world, job).expect("held")).collect();
     world.run(seconds(4));
@@ -313,7 +308,7 @@ fn a_node_without_the_setting_gets_no_job_and_the_leader_names_it() {
     world.watch();
     world.configure(config(false));
     world.restart(follower, &[0]);
-    want(&mut world, follower, JOB);
+    world.want_job(follower, JOB);
     world.run(seconds(10));
     assert_eq!(holder(&mut world, JOB), None);
     let warning = format!("{} gets no jobs, because job_leases", World::address(follower));
@@ -336,7 +331,7 @@ fn switch_beside_a_holder(from: bool, has_disks: bool, restarts: usize) -> Durat
             world.run_until(seconds(5), has_leader);
         }
         (0..5).for_each(|node| world.restart(node, &[0]));
-        (0..5).for_each(|node| want(&mut world, node, JOB));
+        (0..5).for_each(|node| world.want_job(node, JOB));
     }
     time_to_holder(&mut world, JOB, term);
     world.now.since(began)

@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use crate::steps::Steps;
 use crate::support::{has_leader, listing, millis, name_of, plain, seconds, started, with_disks};
+use seafoam_proto::unstable::HoldKey;
 use seafoam_proto::{Event, EventKind, NodeRank};
 use seafoam_sim::{Random, Tenure, World};
 
@@ -24,7 +25,7 @@ fn successor(world: &mut World, old: usize, most: Duration) -> (usize, Duration)
 
 fn hand_over(world: &mut World, leader: usize, heir: usize) {
     let name = name_of(heir);
-    world.call(leader, |engine, now| engine.transfer_leadership(now, &name, 9));
+    world.resign(leader, Some(&name), 9).unwrap().unwrap();
 }
 
 #[test]
@@ -80,7 +81,7 @@ fn a_leader_that_resigns_is_replaced_at_once() {
     for seed in 0..20 {
         let (mut world, leader) = led(seed, 7);
         world.run(seconds(3));
-        world.call(leader, |engine, now| engine.resign(now, 9));
+        world.resign(leader, None, 9).unwrap().unwrap();
         assert_eq!(world.leads(leader), None);
         let (_, took) = successor(&mut world, leader, seconds(6));
         assert!(took < millis(500), "seed {seed}: {took:?}");
@@ -103,7 +104,7 @@ fn leadership_is_transferred_to_the_chosen_node() {
 }
 
 fn seek(world: &mut World, node: usize, seeks: bool) {
-    world.command(node, |engine, now| engine.set_wants_leadership(now, seeks)).unwrap();
+    world.call(node, |engine, now| engine.want_hold(now, &HoldKey::Lead, seeks));
 }
 
 /// A node can be elected because it is eligible. If a program on another node waits for leadership,
@@ -358,7 +359,7 @@ fn a_leader_that_missed_the_update_learns_that_a_node_is_eligible() {
         world.network.heal();
         world.run(seconds(10));
         let name = name_of(late);
-        let asked = world.command(leader, |engine, now| engine.transfer_leadership(now, &name, 1));
+        let asked = world.resign(leader, Some(&name), 1);
         assert!(asked.unwrap().is_ok(), "seed {seed}: the leader considers the node ineligible");
     }
 }
@@ -421,9 +422,9 @@ fn the_node_with_the_highest_priority_leads_a_new_cluster() {
 
 #[test]
 fn a_leader_whose_renewal_fails_logs_one_warning_with_the_reason() {
-    for (defaults, has_voters) in [("0.2", true), ("0.6", true), ("0.2", false), ("0.6", false)] {
+    for has_voters in [true, false] {
         let config = if has_voters { listing(0..3) } else { plain().arbiter("custom") };
-        let mut world = World::like_runtime(1, config.defaults(defaults));
+        let mut world = World::new(1, config);
         world.start_many(3);
         let leader = world.wait_for_leader(seconds(20));
         world.run(seconds(3));
@@ -438,7 +439,7 @@ fn a_leader_whose_renewal_fails_logs_one_warning_with_the_reason() {
             if has_voters { "in time; no response from 10." } else { "arbiter has failed" };
         assert!(
             matches!(&*warnings, [(node, line)] if *node == leader && line.contains(reason)),
-            "{defaults}: {warnings:?}"
+            "{warnings:?}"
         );
     }
 }

@@ -143,7 +143,7 @@ fn a_lone_node_leaves_at_once() {
 
 /// Returns a world in which node 3 has a lock, whose work is in this state, and has begun to shut down.
 fn leaving_with_lock(config: seafoam_proto::Config, work: WorkState) -> (World, Call) {
-    let mut world = World::like_runtime(1, config);
+    let mut world = World::new(1, config);
     world.start_many(4);
     world.run(seconds(20));
     let lock = Call::lock(&mut world, 3, "migrate", leased());
@@ -166,17 +166,24 @@ fn progress_lines(world: &mut World) -> Vec<String> {
 fn a_slow_leave_logs_its_phase_and_what_it_waits_for() {
     let (mut world, _) = leaving_with_lock(postgres(), WorkState::Running);
     world.run(seconds(60));
-    let expected = [2, 4, 8, 16].map(|age| {
-        format!("this node has been leaving for {age} s: in the phase StoppingWork, it waits for the work of a task or lock")
+    let phases = [
+        (2, "StoppingWork"),
+        (4, "StoppingWork"),
+        (8, "StoppingWork"),
+        (16, "StoppingWork"),
+        (32, "Keeping"),
+    ];
+    let expected = phases.map(|(age, phase)| {
+        format!("this node has been leaving for {age} s: in the phase {phase}, it waits for the work of a task or lock")
     });
     assert_eq!(progress_lines(&mut world), expected);
     assert!(world.has_left(3));
 }
 
 #[test]
-fn a_node_stays_for_a_blocking_function_although_its_leave_completes() {
+fn a_node_stays_for_running_work_although_its_leave_completes() {
     for config in [postgres(), voters(), plain()] {
-        let (mut world, lock) = leaving_with_lock(config, WorkState::Blocking);
+        let (mut world, lock) = leaving_with_lock(config, WorkState::Running);
         let waiter = Call::waiter(&mut world, 0, "migrate", None);
         world.run(seconds(21));
         assert!(world.has_left(3), "the call has returned");
@@ -199,9 +206,7 @@ fn a_slow_leave_names_the_maps_that_it_waits_for() {
         map.world.pause(backup, seconds(30));
     }
     map.world.watch();
-    map.world.shut_down(0);
-    // This world does not follow holds, so nothing else reports that the work has stopped.
-    map.world.command(0, |engine, now| engine.leave_within(now, seconds(10)));
+    map.world.leave_within(0, seconds(10));
     map.world.run(seconds(3));
     let expected =
         "this node has been leaving for 2 s: in the phase HandingOverMaps, it waits for its maps";
@@ -209,54 +214,44 @@ fn a_slow_leave_names_the_maps_that_it_waits_for() {
 }
 
 #[test]
-fn all_work_keeps_its_lock_with_the_defaults_of_0_6() {
+fn all_work_keeps_its_lock_after_leave_has_returned() {
     // `Returned` stands for a lock whose own thread has called `leave`.
-    for (defaults, work, leave_seconds, is_kept) in [
-        ("0.5", WorkState::Running, 21, false),
-        ("0.5", WorkState::Returned, 1, false),
-        ("0.6", WorkState::Running, 21, true),
-        ("0.6", WorkState::Returned, 1, true),
-    ] {
+    for (work, leave_seconds) in [(WorkState::Running, 21), (WorkState::Returned, 1)] {
         for config in [postgres(), voters()] {
-            let (mut world, lock) = leaving_with_lock(config.defaults(defaults), work);
+            let (mut world, lock) = leaving_with_lock(config, work);
             let waiter = Call::waiter(&mut world, 0, "migrate", None);
             world.run(seconds(leave_seconds));
             assert!(world.has_left(3), "the call has returned");
             world.run(seconds(40));
-            let is_waiting = waiter.status(&mut world) == RunStatus::Waiting;
-            assert_eq!(is_waiting && world.status(3, 0) == Some(NodeStatus::Alive), is_kept);
-            if is_kept {
-                lock.end(&mut world, None);
-                let ended = world.now;
-                waiter.held(&mut world);
-                assert!(world.now < ended + seconds(1));
-                world.wait_until(seconds(2), |world| world.status(3, 0) == Some(NodeStatus::Left));
-            }
+            assert_eq!(waiter.status(&mut world), RunStatus::Waiting);
+            assert_eq!(world.status(3, 0), Some(NodeStatus::Alive));
+            lock.end(&mut world, None);
+            let ended = world.now;
+            waiter.held(&mut world);
+            assert!(world.now < ended + seconds(1));
+            world.wait_until(seconds(2), |world| world.status(3, 0) == Some(NodeStatus::Left));
         }
     }
 }
 
 #[test]
 fn close_ends_the_wait_for_work_but_keeps_its_lock() {
-    for (defaults, stays) in [("0.5", false), ("0.6", true)] {
-        let (mut world, lock) =
-            leaving_with_lock(postgres().defaults(defaults), WorkState::Running);
-        assert_eq!(world.command(3, |engine, now| engine.stay_after_close(now)), Some(stays));
-        world.run(seconds(1));
-        assert_eq!(lock.status(&mut world) == RunStatus::Lost, stays, "the work is told to stop");
-        assert_eq!(world.command(3, |engine, _| engine.has_kept_work()), Some(stays));
-    }
+    let (mut world, lock) = leaving_with_lock(postgres(), WorkState::Running);
+    assert_eq!(world.command(3, |engine, now| engine.stay_after_close(now)), Some(true));
+    world.run(seconds(1));
+    assert_eq!(lock.status(&mut world), RunStatus::Lost, "the work is told to stop");
+    assert_eq!(world.command(3, |engine, _| engine.has_kept_work()), Some(true));
 }
 
-/// Returns a world in which `leave` has just returned on node 3, the run that blocks there, and a call for its retry.
+/// Returns a world in which `leave` has just returned on node 3, the run that continues there, and a call for its retry.
 fn keeping_a_run(config: seafoam_proto::Config) -> (World, Call, Call) {
-    let mut world = World::like_runtime(1, config.defaults("0.5"));
+    let mut world = World::new(1, config);
     world.start_many(4);
     world.run(seconds(20));
     let (scheduled, options) = (world.wall_millis(), TaskOptions::default().retries(1));
     let run = Call::report(&mut world, 3, scheduled, options);
     let (key, token) = (HoldKey::Run(run.id), run.acquire(&mut world).unwrap().unwrap());
-    world.command(3, |engine, _| engine.report_work(&key, token, WorkState::Blocking));
+    world.command(3, |engine, _| engine.report_work(&key, token, WorkState::Running));
     let retry = Call::report(&mut world, 0, scheduled, options);
     world.shut_down(3);
     world.wait_until(seconds(21), |world| world.has_left(3));
@@ -293,7 +288,7 @@ fn the_end_of_kept_work_is_recorded_although_leave_had_no_time() {
     let long_lease = LockOptions::default().lease(seconds(300));
     for config in [postgres(), voters(), plain()] {
         for options in [leased(), long_lease] {
-            let mut world = World::like_runtime(1, config.clone().defaults("0.6"));
+            let mut world = World::new(1, config.clone());
             world.start_many(4);
             world.run(seconds(20));
             let lock = Call::lock(&mut world, 3, "migrate", options);

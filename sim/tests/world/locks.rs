@@ -164,7 +164,6 @@ fn a_release_wakes_the_next_waiter() {
 #[test]
 fn a_shutdown_grants_locks_only_while_earlier_work_runs() {
     let world = &mut World::new(1, store());
-    world.uses_holds = true;
     world.start_many(1);
     let earlier = Call::lock(world, 0, "earlier", leased()).held(world);
     world.shut_down(0);

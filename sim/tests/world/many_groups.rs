@@ -59,14 +59,11 @@ fn every_key_gets_a_worker_in_many_groups() {
 fn a_process_joins_a_thousand_groups_and_leaves_some() {
     let mut world = started(2, plain(), 3);
     world.run(seconds(2));
-    world.watch();
     let groups = [0, 1].map(|node| join(&mut world, node, 1000));
     world.run(seconds(1));
     assert_eq!(others(&world, 0, &groups[0]), [1].into());
     let listed = world.engine(2).expect("a node").groups();
     assert!(listed.len() == 1000 && listed.values().all(|members| members.len() == 2));
-    let warnings = world.take_warnings("0.1.0");
-    assert_eq!(warnings.iter().map(|(by, _)| *by).collect::<Vec<_>>(), [0, 1]);
 
     world.leave_group(1, groups[1][999]);
     world.run(seconds(1));

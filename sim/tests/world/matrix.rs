@@ -67,9 +67,9 @@ fn each_rule_finds_its_defect() {
 }
 
 #[test]
-fn work_that_outlasts_a_leave_overlaps_with_the_older_defaults() {
+fn work_that_outlasts_a_leave_overlaps_unless_it_keeps_its_hold() {
     for cell in Cell::matching("postgres/outlast") {
-        let report = |seed| matrix::run(cell, seed, Some(Control::KeepsOldDefaults));
+        let report = |seed| matrix::run(cell, seed, Some(Control::ConfirmsAfterLeave));
         assert!(
             (0..20).any(|seed| report(seed).violations.contains_key(&Rule::NoOverlap)),
             "{cell}"

@@ -64,7 +64,12 @@ fn a_slow_node_notices_a_cut_as_soon_as_the_others() {
 #[test]
 fn lighthouses_can_slow_down_while_they_run() {
     let mut world = mixed(2, listed(), listed());
-    let slow = listed().heartbeat_millis(20_000_u32).without_env().resolve().unwrap();
+    let slow = listed()
+        .heartbeat_millis(20_000_u32)
+        .without_env()
+        .multicast_enabled(false)
+        .resolve()
+        .unwrap();
     for node in 0..LIGHTHOUSES {
         world.command(node, |engine, now| engine.apply_settings(now, &slow));
     }

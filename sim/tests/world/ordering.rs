@@ -121,7 +121,7 @@ fn a_leave_warns_of_what_paused_members_lack() {
                 "broadcasts" => engine.broadcast(now, b"x").map(drop).unwrap(),
                 _ => engine.send(now, World::address(0), b"x", 1).unwrap(),
             }
-            engine.leave_within(now, seconds(2));
+            engine.shut_down(now, seconds(2));
         });
         world.run(seconds(2));
         assert_eq!(world.engine(LEAVER).unwrap().undelivered(), None);

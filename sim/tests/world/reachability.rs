@@ -89,19 +89,13 @@ fn request(engine: &mut Engine, now: Time, group: u64) -> Result<()> {
     engine.ask_group(now, (group, Some(&far())), &MESSAGE.into(), (TICKET, HOUR))
 }
 
-fn with_tunnels(seed: u64, config: Config) -> World {
-    let mut world = World::new(seed, config);
-    world.has_tunnels = true;
-    world
-}
-
 /// Returns three members of a group, and its id at [`NEAR`]. With an odd seed, they have connections.
 fn three(seed: u64) -> (World, u64) {
-    three_with(seed, plain().defaults("0.3"))
+    three_with(seed, plain())
 }
 
 fn three_with(seed: u64, config: Config) -> (World, u64) {
-    let mut world = with_tunnels(seed, config);
+    let mut world = World::new(seed, config);
     world.start_many(3);
     world.wait_until_whole(seconds(10));
     let groups = [0, NEAR, FAR].map(|node| join(&mut world, node));
@@ -181,22 +175,6 @@ fn a_lock_and_a_leave_end_within_their_timeouts_under_each_lasting_cut() {
 }
 
 #[test]
-fn with_the_released_defaults_send_and_request_wait_for_the_link() {
-    for call in [send as Call, request] {
-        let (mut world, group) = three_with(1, plain());
-        world.network.cut_tcp(NEAR, FAR);
-        begin(&mut world, group, publish);
-        world.wait_until(seconds(5), has_result);
-        world.notices.clear();
-        begin(&mut world, group, call);
-        assert!(!world.run_until(seconds(40), has_result));
-        world.network.heal();
-        world.run(seconds(15));
-        assert_eq!(count_at_far(&world, "message") + count_at_far(&world, "request"), 2);
-    }
-}
-
-#[test]
 fn each_cut_is_reported_until_it_heals_and_loses_no_message() {
     for seed in 0..4 {
         for (name, cut, fault) in CUTS {
@@ -251,7 +229,7 @@ fn without_udp_members_stay_healthy_elect_broadcast_and_detect_a_crash() {
 
     let sealed = Config::new().listen_ip("10.0.0.0").keys(KEY);
     for (seed, config) in (0..).zip([plain(), sealed.clone(), sealed.udp(false)]) {
-        let mut world = with_tunnels(seed, config.lighthouses(names_of(0..3)));
+        let mut world = World::new(seed, config.lighthouses(names_of(0..3)));
         (0..COUNT).for_each(|node| world.network.close_udp(node, true));
         world.start_many(COUNT);
         world.run(seconds(30));
@@ -272,7 +250,7 @@ fn without_udp_members_stay_healthy_elect_broadcast_and_detect_a_crash() {
 
 #[test]
 fn loss_and_pauses_report_no_fault_and_leave_no_tunnel_in_use() {
-    let mut world = with_tunnels(1, plain());
+    let mut world = World::new(1, plain());
     world.start_many(10);
     world.run(seconds(5));
     let has_fault = |world: &World| (0..10).any(|node| !faults(world, node).is_empty());

@@ -4,9 +4,9 @@ use crate::groups::{chat, join};
 use crate::messages::tag;
 use crate::steps::Steps;
 use crate::support::{
-    cluster, millis, name_of, plain_or_encrypted, seconds, split, status_events, total, whole,
+    cluster, millis, plain_or_encrypted, seconds, split, status_events, total, whole,
 };
-use seafoam_proto::{Config, Event, GroupEvent, NodeStatus};
+use seafoam_proto::{Event, GroupEvent, NodeStatus};
 use seafoam_sim::World;
 
 /// Cuts the first `away` nodes off until both sides have declared each other dead.
@@ -20,69 +20,10 @@ fn cut_off(world: &mut World, away: usize) {
     world.seen.clear();
 }
 
-fn recommended(seed: u64) -> Config {
-    plain_or_encrypted(seed).defaults("0.6")
-}
-
-/// Returns the incarnation in the last event in which `by` reports this status of `of`.
-fn incarnation_at(world: &World, by: usize, of: usize, wanted: NodeStatus) -> u32 {
-    let incarnations = world.events_at(by).filter_map(|event| match event {
-        Event::Status { node, status, .. } if *status == wanted && *node.name == name_of(of) => {
-            Some(node.incarnation)
-        }
-        _ => None,
-    });
-    incarnations.last().unwrap()
-}
-
-#[test]
-fn with_earlier_defaults_each_member_returns_with_a_higher_incarnation() {
-    for (seed, away) in [(0, 1), (1, 1), (2, 4), (3, 4)] {
-        let mut world = whole(seed, plain_or_encrypted(seed).defaults("0.5"), 20);
-        cut_off(&mut world, away);
-        let of_death = |of| world.view(0, &name_of(of)).unwrap().incarnation;
-        let deaths: Vec<_> = (away..20).map(|of| (of, of_death(of))).collect();
-        world.network.heal();
-        world.wait_until_whole(seconds(3));
-        world.run(seconds(5));
-        for (of, of_death) in deaths {
-            let of_return = incarnation_at(&world, 0, of, NodeStatus::Alive);
-            assert!(of_return > of_death, "seed {seed}: {of} returns with {of_return}");
-            let by = status_events(&world, of, NodeStatus::Suspected);
-            assert!(by.is_empty(), "seed {seed}: {of} is suspected by {by:?}");
-        }
-    }
-}
-
-#[test]
-fn members_of_a_group_with_mixed_defaults_return() {
-    for (seed, away) in [(0, 1), (1, 2), (2, 5), (3, 10)] {
-        let mut world = World::like_runtime(seed, recommended(seed));
-        for defaults in ["0.5", "0.6"].repeat(10) {
-            world.configure(plain_or_encrypted(seed).defaults(defaults));
-            let node = world.start(&[0]);
-            join(&mut world, node);
-        }
-        world.wait_until_whole(seconds(10));
-        world.run(seconds(10));
-        cut_off(&mut world, away);
-        let pairs = (0..20).step_by(2).flat_map(|by| (0..20).map(move |of| (by, of)));
-        let pairs = pairs.filter(|(by, of)| (*by < away) != (*of < away));
-        let of_death = |by, of| world.view(by, &name_of(of)).unwrap().incarnation;
-        let deaths: Vec<_> = pairs.map(|(by, of)| (by, of, of_death(by, of))).collect();
-        world.network.heal();
-        world.wait_until_whole(seconds(3));
-        for (by, of, of_death) in deaths {
-            let of_return = incarnation_at(&world, by, of, NodeStatus::Alive);
-            assert!(of_return > of_death, "seed {seed}: {of} returns at {by} with {of_return}");
-        }
-    }
-}
-
 #[test]
 fn the_return_of_a_few_members_makes_no_other_one_suspected() {
     for (seed, away) in [(0, 1), (1, 1), (2, 4), (3, 4)] {
-        let mut world = whole(seed, recommended(seed), 40);
+        let mut world = whole(seed, plain_or_encrypted(seed), 40);
         cut_off(&mut world, away);
         let (refutations, exchanges) =
             (total(&world, |it| it.refutations), total(&world, |it| it.syncs_started));
@@ -112,9 +53,9 @@ fn assert_few_refute(mut world: World, seed: u64) {
 }
 
 fn in_datacenters(seed: u64, datacenter_of: fn(u8) -> u8) -> World {
-    let mut world = World::like_runtime(seed, recommended(seed));
+    let mut world = World::new(seed, plain_or_encrypted(seed));
     for node in 0..76 {
-        world.configure(recommended(seed).datacenter(datacenter_of(node)));
+        world.configure(plain_or_encrypted(seed).datacenter(datacenter_of(node)));
         world.start(&[0]);
     }
     world.wait_until_whole(seconds(10));
@@ -125,7 +66,7 @@ fn in_datacenters(seed: u64, datacenter_of: fn(u8) -> u8) -> World {
 #[test]
 fn few_refute_when_members_of_a_group_return() {
     for seed in 0..2 {
-        let mut world = whole(seed, recommended(seed), 50);
+        let mut world = whole(seed, plain_or_encrypted(seed), 50);
         for node in 0..50 {
             join(&mut world, node);
         }
@@ -178,9 +119,8 @@ fn a_datacenter_whose_members_are_in_a_group_returns() {
 
 #[test]
 fn all_members_merge_in_one_step_after_each_was_isolated() {
-    let cases = [(0, 6, "0.5"), (1, 6, "0.6"), (2, 6, "0.6"), (3, 12, "0.5"), (3, 12, "0.6")];
-    for (seed, count, defaults) in cases {
-        let mut world = whole(seed, plain_or_encrypted(seed).defaults(defaults), count);
+    for (seed, count) in [(0, 6), (1, 6), (2, 6), (3, 12)] {
+        let mut world = whole(seed, plain_or_encrypted(seed), count);
         (0..count).for_each(|node| world.network.silence(node, true));
         world.wait_until(seconds(200), |world| (0..count).all(|by| world.healthy(by) == 1));
         world.run(seconds(25));

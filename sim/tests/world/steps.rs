@@ -4,7 +4,8 @@
 
 use std::time::Duration;
 
-use seafoam_proto::{Engine, Event, EventKind, LogLevel, NodeStatus, Notice, Result, Time};
+use seafoam_proto::unstable::{HoldKey, WorkState};
+use seafoam_proto::{Engine, Event, EventKind, LogLevel, NodeStatus, Notice, Result, Time, limits};
 use seafoam_sim::{Happened, Happening, Seen, World};
 
 use crate::support::{has_leader, millis, seconds};
@@ -29,6 +30,12 @@ pub trait Steps {
     ) -> Result<bool>;
     fn contact(&mut self, node: usize, others: &[usize]);
     fn want_job(&mut self, node: usize, job: &str);
+    /// Stops waiting for a job. Unless work runs, the node gives the job back.
+    fn withdraw_from_job(&mut self, node: usize, job: &str);
+    /// Starts work on a job that the node holds, and returns its term. If the node loses the job, others wait for that work.
+    fn start_job(&mut self, node: usize, job: &str) -> u64;
+    /// Reports that the work on a job has stopped, and gives the job back. The node remains a candidate.
+    fn release_job(&mut self, node: usize, job: &str, term: u64);
     fn want_leadership(&mut self, node: usize);
     fn leave_group(&mut self, node: usize, group: u64);
     fn leave(&mut self, node: usize);
@@ -115,11 +122,33 @@ impl Steps for World {
 
     #[track_caller]
     fn want_job(&mut self, node: usize, job: &str) {
-        self.call(node, |engine, now| engine.want_job(now, job, true));
+        self.call(node, |engine, now| engine.want_hold(now, &HoldKey::Job(job.into()), true));
+    }
+
+    #[track_caller]
+    fn withdraw_from_job(&mut self, node: usize, job: &str) {
+        self.call(node, |engine, now| engine.want_hold(now, &HoldKey::Job(job.into()), false));
+    }
+
+    #[track_caller]
+    fn start_job(&mut self, node: usize, job: &str) -> u64 {
+        let key = HoldKey::Job(job.into());
+        let term =
+            self.command(node, |engine, now| engine.hold_lease(now, &key)).flatten().unwrap().term;
+        self.command(node, |engine, _| engine.report_work(&key, term, WorkState::Running));
+        term
+    }
+
+    fn release_job(&mut self, node: usize, job: &str, term: u64) {
+        let key = HoldKey::Job(job.into());
+        self.command(node, |engine, now| {
+            engine.report_work(&key, term, WorkState::Returned);
+            engine.release_hold(now, &key, term, None);
+        });
     }
 
     fn want_leadership(&mut self, node: usize) {
-        self.command(node, |engine, now| engine.set_wants_leadership(now, true));
+        self.command(node, |engine, now| engine.want_hold(now, &HoldKey::Lead, true));
     }
 
     fn leave_group(&mut self, node: usize, group: u64) {
@@ -127,11 +156,11 @@ impl Steps for World {
     }
 
     fn leave(&mut self, node: usize) {
-        self.command(node, Engine::leave);
+        self.leave_within(node, limits::GROUP_LEAVE);
     }
 
     fn leave_within(&mut self, node: usize, timeout: Duration) {
-        self.command(node, |engine, now| engine.leave_within(now, timeout));
+        self.command(node, |engine, now| engine.shut_down(now, timeout));
     }
 
     #[track_caller]
@@ -143,7 +172,7 @@ impl Steps for World {
     }
 
     fn shut_down(&mut self, node: usize) {
-        self.command(node, |engine, now| engine.shut_down(now, seconds(5)));
+        self.leave_within(node, seconds(5));
     }
 
     fn isolate(&mut self, node: usize) {

@@ -193,10 +193,8 @@ fn all_nodes_share_the_budget_of_kubernetes_and_it_delays_only_new_locks() {
 }
 
 #[test]
-fn other_stores_and_earlier_defaults_delay_nothing() {
-    for config in [store().defaults("0.3"), kubernetes().defaults("0.2")] {
-        assert_eq!(hammer(&mut running(config, 1), 400), 400);
-    }
+fn other_stores_delay_nothing() {
+    assert_eq!(hammer(&mut running(store(), 1), 400), 400);
 }
 
 #[test]

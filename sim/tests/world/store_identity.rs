@@ -111,14 +111,17 @@ fn a_failover_is_never_mistaken_for_a_copy() {
 
 #[test]
 fn a_new_leader_does_not_send_all_members_to_the_store() {
-    let mut world = running(1, 25);
-    world.store().fail_over(0, true);
-    world.run(LEASE * 3);
-    let (old, before) = (leader(&world).unwrap(), world.store().requests);
-    leave(&mut world, old);
-    world.run(seconds(2));
-    let requests = world.store().requests - before;
-    assert!(requests <= 10 && worker(&world).is_some(), "{requests}");
+    for count in [5, 50] {
+        let mut world = running(1, count);
+        world.store().fail_over(0, true);
+        world.run(LEASE * 3);
+        let (old, before) = (leader(&world).unwrap(), world.store().requests);
+        leave(&mut world, old);
+        world.run(seconds(2));
+        // These include the requests for the job's lock.
+        let requests = world.store().requests - before;
+        assert!(requests <= 20 && worker(&world).is_some(), "{count} nodes: {requests}");
+    }
 }
 
 #[test]
@@ -194,15 +197,14 @@ fn after_a_change_of_the_key_a_single_host_still_precedes_a_third_key() {
 }
 
 #[test]
-fn with_the_new_defaults_another_key_wins_no_claim_until_the_cluster_is_gone() {
+fn another_key_wins_no_claim_until_the_cluster_is_gone() {
     let claim = |world: &mut World| {
         world.command(3, |engine, now| engine.claim(now, "a", (seconds(60), LEASE * 3), 1));
         world.run(LEASE * 4);
         world.claimed.pop().unwrap().1
     };
-    assert!(claim(&mut production_and(1, keyed("2"))).unwrap());
     for is_eligible in [true, false] {
-        let mut world = production_and(1, keyed("2").defaults("0.3").leader_eligible(is_eligible));
+        let mut world = production_and(1, keyed("2").leader_eligible(is_eligible));
         let error = claim(&mut world).unwrap_err();
         assert!(error.message().contains("uses the arbiter with other keys"), "{error}");
         (0..3).for_each(|node| world.vanish(node));

@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use seafoam_proto::api::task::TaskOptions;
 use seafoam_proto::unstable::RunStatus;
 use seafoam_proto::{Result, Time};
 use seafoam_sim::World;
@@ -27,7 +28,12 @@ pub fn with_rows(nodes: usize) -> World {
 /// Returns how many of these tasks of node 0 start and keep running, with the store 70 ms away.
 fn long_tasks(world: &mut World, count: usize) -> usize {
     world.store().distances.insert(0, millis(70));
-    let calls: Vec<_> = (0..count).map(|task| Call::task(world, 0, &format!("t{task}"))).collect();
+    // The default lease would need no renewal in this time.
+    let options = TaskOptions::default().lease(seconds(5));
+    let begin = |task| {
+        world.call(0, |engine, now| engine.begin_task(now, &format!("t{task}"), None, options))
+    };
+    let calls: Vec<_> = (0..count).map(begin).map(|id| Call { node: 0, id }).collect();
     let mut waiting = calls.clone();
     for _ in 0..30 {
         world.run(millis(300));
@@ -42,7 +48,7 @@ fn claim(world: &mut World, node: usize, name: &str) -> Result<bool> {
 
 #[test]
 fn renewals_of_all_records_leave_time_for_new_calls() {
-    for config in [postgres(), kubernetes(), store().defaults("0.3")] {
+    for config in [postgres(), kubernetes(), store()] {
         let world = &mut running(config, 1);
         assert_eq!(long_tasks(world, 150), 150);
         let began = world.now;
@@ -55,6 +61,9 @@ fn renewals_of_all_records_leave_time_for_new_calls() {
 fn overload_is_called_overload() {
     let world = &mut running(store(), 1);
     long_tasks(world, 150);
+    // At this distance, the renewals need more round trips than fit into their interval.
+    world.store().distances.insert(0, millis(300));
+    world.run(seconds(2));
     let options = leased().timeout(millis(100));
     let error = Call::lock(world, 0, "migrate", options).acquire(world).unwrap_err();
     assert!(error.message().contains("the arbiter is overloaded"), "{error}");

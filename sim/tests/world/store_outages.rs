@@ -15,14 +15,13 @@ use crate::support::{listing, millis, seconds};
 use crate::task_calls::{self, Call, leased, running, timed, voters};
 
 fn postgres() -> Config {
-    task_calls::postgres().defaults("0.3").peers_enabled(false)
+    task_calls::postgres().peers_enabled(false)
 }
 
 /// Returns two nodes without peers for each format.
 fn worlds() -> [World; 2] {
     [false, true].map(|has_rows| {
         let mut world = World::new(1, postgres());
-        world.uses_holds = true;
         world.start(&[]);
         world.start(&[]);
         world.convert_store(has_rows, 1000).unwrap();
@@ -212,7 +211,6 @@ fn a_shutdown_during_an_outage_withdraws_a_run_that_has_not_started() {
 fn a_shutdown_releases_a_job_with_a_long_lease() {
     for outage in [Duration::ZERO, seconds(8)] {
         let world = &mut World::new(1, postgres().leader_lease_millis(50_000_u32));
-        world.uses_holds = true;
         let key = HoldKey::Job(JOB.into());
         world.start(&[]);
         world.run(seconds(60));
@@ -234,8 +232,7 @@ fn a_shutdown_releases_a_job_with_a_long_lease() {
 #[test]
 fn a_shutdown_waits_for_the_voters_to_record_a_run_unless_they_have_left() {
     for have_left in [false, true] {
-        let world = &mut World::new(1, voters().defaults("0.3"));
-        world.uses_holds = true;
+        let world = &mut World::new(1, voters());
         world.start_many(4);
         world.run(seconds(20));
         let run = Call::task(world, 3, "report").held(world);
@@ -257,8 +254,7 @@ fn a_shutdown_waits_for_the_voters_to_record_a_run_unless_they_have_left() {
 
 /// Returns three voters with disks, and further members.
 fn voters_with_disks(members: usize) -> World {
-    let mut world = World::new(1, voters().defaults("0.3"));
-    world.uses_holds = true;
+    let mut world = World::new(1, voters());
     world.give_disks();
     world.start_many(members);
     world.run(seconds(20));
@@ -307,8 +303,7 @@ fn voters_that_stop_with_the_whole_cluster_record_the_end_of_its_work() {
 #[test]
 fn voters_that_stop_before_the_primary_of_a_map_let_it_release_the_map() {
     for (members, gap) in [(3, millis(0)), (3, millis(500)), (4, millis(500))] {
-        let mut world = World::new(1, voters().defaults("0.6"));
-        world.uses_holds = true;
+        let mut world = World::new(1, voters());
         world.give_disks();
         world.start_many(members);
         world.run(seconds(20));
@@ -337,12 +332,11 @@ fn a_voter_stays_only_if_the_majority_ends_and_only_as_long_as_for_work() {
 
 #[test]
 fn a_shutdown_warns_and_does_not_wait_if_the_voters_have_another_list() {
-    let world = &mut World::new(1, voters().defaults("0.3"));
-    world.uses_holds = true;
+    let world = &mut World::new(1, voters());
     world.start_many(5);
     world.run(seconds(20));
     let run = Call::task(world, 4, "report").held(world);
-    world.configure(listing(0..4).defaults("0.3"));
+    world.configure(listing(0..4));
     for voter in [3, 0, 1] {
         world.restart(voter, &[4]);
         world.run(seconds(6));

@@ -136,11 +136,14 @@ fn the_checkers_detect_false_deaths_and_invalid_events() {
 }
 
 #[test]
-fn a_return_without_a_higher_incarnation_needs_the_new_defaults() {
-    for (has_new_defaults, expected) in [(false, vec!["order"]), (true, vec![])] {
+fn only_a_running_process_may_return_without_a_higher_incarnation() {
+    for (runs, expected) in [(false, vec!["order"]), (true, vec![])] {
         let mut made = made();
         made.checkers.facts.fair = false;
-        made.checkers.facts.has_new_defaults = has_new_defaults;
+        if !runs {
+            let what = Happening::Ended { left: false };
+            made.checkers.observe(&[Happened { at: Time(8_000_000), by: 2, what }]);
+        }
         made.status(1, 2, NodeStatus::Alive, NodeStatus::Dead);
         made.status(1, 2, NodeStatus::Dead, NodeStatus::Alive);
         assert_eq!(made.found(), expected);

@@ -113,7 +113,7 @@ pub fn postgres() -> Config {
 }
 
 pub fn kubernetes() -> Config {
-    plain().arbiter("kubernetes").defaults("0.3")
+    plain().arbiter("kubernetes")
 }
 
 pub fn voters() -> Config {

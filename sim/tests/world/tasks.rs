@@ -64,14 +64,14 @@ fn a_success_is_not_repeated_while_only_its_process_needs_long_to_connect() {
 
 #[test]
 fn a_call_after_the_grace_period_takes_part_in_the_retries() {
-    for config in [store(), voters(), store().defaults("0.3")] {
+    for config in [store(), voters()] {
         let world = &mut running(config, 3);
         let (_, scheduled) = start_run(world, retried());
         world.run(seconds(30));
         let late = Call::report(world, 0, scheduled, retried());
         world.run(seconds(30));
+        world.leave_and_exit(1, seconds(21));
         let began = world.now;
-        world.leave(1);
         late.held(world);
         assert!(world.now.since(began) < seconds(20), "a leave shortens a long lease");
     }
@@ -79,7 +79,7 @@ fn a_call_after_the_grace_period_takes_part_in_the_retries() {
 
 #[test]
 fn a_call_that_stops_waiting_for_a_retry_fails() {
-    let world = &mut running(store().defaults("0.3"), 3);
+    let world = &mut running(store(), 3);
     let (_, scheduled) = start_run(world, retried());
     let [stays, leaves] = [0, 2].map(|node| Call::report(world, node, scheduled, retried()));
     world.run(seconds(1));
@@ -89,16 +89,6 @@ fn a_call_that_stops_waiting_for_a_retry_fails() {
     world.run(seconds(3590));
     assert_eq!(stays.status(world), RunStatus::Waiting);
     assert_eq!(stays.acquire(world).unwrap_err().code(), ErrorCode::Timeout);
-}
-
-#[test]
-fn with_earlier_defaults_a_leave_ends_the_wait_for_a_retry_without_an_error() {
-    let world = &mut running(store(), 2);
-    let (_, scheduled) = start_run(world, retried());
-    let standby = Call::report(world, 0, scheduled, retried());
-    world.run(seconds(1));
-    world.leave(0);
-    assert_eq!(standby.acquire(world), Ok(None));
 }
 
 #[test]
@@ -124,7 +114,8 @@ fn an_earlier_occurrence_does_not_end_the_retries() {
 fn an_expired_reservation_runs_once() {
     for retries in [0, 1] {
         let world = &mut running(store(), 3);
-        let (scheduled, options) = (world.wall_millis(), TaskOptions::default().retries(retries));
+        let options = TaskOptions::default().retries(retries).lease(seconds(5));
+        let scheduled = world.wall_millis();
         let call = Call::report(world, 1, scheduled, options);
         world.run(millis(100));
         world.store().unreachable_from.insert(1);
@@ -138,13 +129,12 @@ fn an_expired_reservation_runs_once() {
 
 #[test]
 fn a_long_lease_outlasts_an_outage_of_a_minute() {
-    for (defaults, options, survives) in [
-        ("0.2", retried(), false),
-        ("0.2", retried().lease(seconds(90)), true),
-        ("0.3", retried(), true),
-        ("0.3", retried().lease(seconds(5)), false),
+    for (options, survives) in [
+        (retried(), true),
+        (retried().lease(seconds(90)), true),
+        (retried().lease(seconds(5)), false),
     ] {
-        let world = &mut running(store().defaults(defaults), 2);
+        let world = &mut running(store(), 2);
         let (call, _) = start_run(world, options);
         world.run(seconds(20));
         world.store().unreachable_from.insert(1);
@@ -191,10 +181,11 @@ fn an_operator_removes_a_task_unless_it_runs() {
 
 #[test]
 fn without_peers_a_crash_does_not_cost_the_next_run() {
-    for (later, longest_delay) in [(35, 16), (4000, 0)] {
+    for (lease, later, longest_delay) in [(5, 35, 16), (90, 120, 16), (90, 4000, 0)] {
         let world = &mut World::new(1, store().peers_enabled(false));
         (0..2).for_each(|_| _ = world.start(&[]));
-        let options = TaskOptions::default().overlap(Overlap::Skip).grace(seconds(1));
+        let options =
+            TaskOptions::default().overlap(Overlap::Skip).grace(seconds(1)).lease(seconds(lease));
         start_run(world, options);
         world.crash(1);
         world.run(seconds(later));

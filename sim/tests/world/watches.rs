@@ -83,14 +83,13 @@ fn a_member_that_leaves_is_not_suspected_by_neighbours_that_miss_its_datagrams()
 }
 
 #[test]
-fn released_nodes_and_other_datacenters_get_no_connections() {
+fn other_datacenters_get_no_connections() {
     let mut world = started(4, plain().datacenter(1), 6);
-    world.command(2, |engine, _| engine.disable_heartbeats());
     world.configure(plain().datacenter(2));
     world.start_many(3);
     world.run(seconds(10));
     let counts = |nodes: std::ops::Range<usize>| nodes.map(|it| world.watchers(it).len()).sum();
-    assert_eq!((counts(2..3), counts(0..6), counts(6..9)), (0_usize, 8_usize, 6_usize));
+    assert_eq!((counts(0..6), counts(6..9)), (12_usize, 6_usize));
     assert!((6..9).flat_map(|node| world.watchers(node)).all(|node| node >= 6));
 }
 

@@ -7,6 +7,7 @@ use std::time::Duration;
 use seafoam_proto::api::task::TaskOptions;
 use seafoam_proto::hash::cluster_tag;
 use seafoam_proto::secure::{Key, KeyList};
+use seafoam_proto::unstable::HoldKey;
 use seafoam_proto::unstable::RunStatus;
 use seafoam_proto::will::{REVOKE, Will, WillAction, WillFrame};
 use seafoam_proto::wire::{Carrier, Message, Packet};
@@ -95,7 +96,7 @@ fn moves_soon_after_a_crash(config: Config, is_lock: bool, lease: Duration) -> b
         }
     };
     // Only a leader or a worker has a will.
-    world.call(5, |engine, now| engine.want_job(now, "mailer", true));
+    world.want_job(5, "mailer");
     call(&mut world, 5).held(&mut world);
     world.run(seconds(1));
     world.crash(5);
@@ -219,7 +220,7 @@ fn with_keys_only_the_intended_custodian_accepts_a_will() {
     let (mut world, leader) = led(1, sealed(1), 0);
     let given = world.command(leader, |engine, now| {
         engine.enable_wills("here").unwrap();
-        engine.want_job(now, "mailer", true).unwrap();
+        engine.want_hold(now, &HoldKey::Job("mailer".into()), true).unwrap();
         let later = now + millis(50);
         engine.handle_timeout(later);
         let Some(WillAction::Connect(names)) = engine.poll_will(later) else { return None };

@@ -31,7 +31,7 @@ fn deploy(world: &mut World, member: usize) -> usize {
 fn live(days: u32) {
     let config =
         listing(0..VOTERS).heartbeat_millis(500 * SLOWER).leader_lease_millis(3000 * SLOWER);
-    let mut world = World::like_runtime(1, config.defaults("0.5"));
+    let mut world = World::new(1, config);
     world.give_disks();
     world.start_many(VOTERS + 1);
     let (mut member, mut token, mut longest) = (VOTERS, 0, Duration::ZERO);

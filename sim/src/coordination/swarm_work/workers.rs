@@ -1,12 +1,11 @@
 //! A simulated cluster whose programs share keys and jobs, and the checks of what they do.
-//!
-//! This is the only scenario whose engines have no holds: it calls them as a driver of an earlier version does.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
 use seafoam_proto::assignment::{hash_of, slot_of};
+use seafoam_proto::unstable::HoldKey;
 use seafoam_proto::{Config, GroupEvent, Time};
 
 use super::program::Program;
@@ -39,6 +38,10 @@ pub struct Workers {
     /// The keys and jobs that had a worker at the last look.
     working: BTreeSet<Arc<str>>,
     config: Config,
+}
+
+fn job_key(job: &str) -> HoldKey {
+    HoldKey::Job(job.into())
 }
 
 fn keys() -> Vec<Arc<str>> {
@@ -112,7 +115,7 @@ impl Workers {
     /// Makes a node join the group, list all keys, and want all jobs.
     pub fn work(&mut self, node: usize) {
         let joined = self.world.command(node, |engine, now| {
-            JOBS.iter().try_for_each(|job| engine.want_job(now, job, true))?;
+            JOBS.iter().try_for_each(|job| engine.want_hold(now, &job_key(job), true))?;
             engine.join_group(now, "jobs", false)
         });
         if let Some(Ok(group)) = joined {
@@ -147,7 +150,7 @@ impl Workers {
         program.list.clear();
         let group = program.group;
         self.world.command(node, |engine, now| match leaves_cluster {
-            true => engine.leave_within(now, LEAVE_TIMEOUT),
+            true => engine.shut_down(now, LEAVE_TIMEOUT),
             false => engine.leave_group(now, group),
         });
     }
@@ -164,7 +167,8 @@ impl Workers {
     pub fn resign_jobs(&mut self, node: usize) {
         for job in JOBS {
             let term = self.last.get(job).map_or(0, |(_, term)| *term);
-            self.world.command(node, |engine, now| engine.resign_job(now, job, term));
+            self.world
+                .command(node, |engine, now| engine.release_hold(now, &job_key(job), term, None));
         }
     }
 

@@ -229,8 +229,9 @@ impl Claims {
     /// Checks that no name has an open call, or only failed ones.
     pub(crate) fn check_decisions(&self) -> Verdict {
         let only_fails = |it: &Name| it.failure.is_some() && it.win.is_none() && !it.is_taken;
-        // Applications retry such a name, so it has open calls too.
-        let is_excused = |it: &Name| it.is_stranded && it.failure.is_some() && !it.is_taken;
+        // Applications retry such a name, so it has open calls too. A caller that has never listed the
+        // stranded process gets false meanwhile.
+        let is_excused = |it: &Name| it.is_stranded && it.failure.is_some();
         let failed = self.names.iter().filter(|(_, it)| only_fails(it));
         let open = self.calls.values().map(|call| &call.name);
         let undecided: Vec<_> = open.chain(failed.map(|(name, _)| name)).collect();

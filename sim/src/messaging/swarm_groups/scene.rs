@@ -89,8 +89,7 @@ impl Scene {
     /// Creates a cluster without nodes.
     #[must_use]
     pub fn new(seed: u64) -> Self {
-        let mut world =
-            World::like_runtime(seed, Config::new().insecure(true).listen_ip("10.0.0.0"));
+        let mut world = World::new(seed, Config::new().insecure(true).listen_ip("10.0.0.0"));
         world.set_age(crate::Age::draw(seed));
         world.leave_reading_to_caller();
         let (deeds, random) = (Vec::new(), Random::new(seed ^ 0x5ce0e));

@@ -25,13 +25,12 @@ fn settled(config: Config, nodes: usize) -> World {
 #[test]
 fn terms_and_claims_survive_a_list_that_doubles() {
     for (before, after) in [(1, 3), (1, 5), (2, 4), (2, 5), (3, 7)] {
-        // With the earlier defaults, the new voters must have met an old one.
-        for (defaults, overlap) in [("0.2", 5), ("0.3", 5), ("0.3", 0)] {
-            let what = &format!("{before} to {after} voters, {defaults}, {overlap} s together");
+        for overlap in [5, 0] {
+            let what = &format!("{before} to {after} voters, {overlap} s together");
             let world = &mut settled(listing(0..before), before);
             assert_eq!(claim(world, 0, "old"), Some(true));
             let term = last_term(world);
-            world.configure(listing(0..after).defaults(defaults));
+            world.configure(listing(0..after));
             (before..after).for_each(|_| _ = world.start(&[0, before]));
             world.run(seconds(overlap));
             (0..before).for_each(|node| world.crash(node));
@@ -67,18 +66,16 @@ fn new_voters_wait_for_the_lease_of_the_earlier_list() {
 }
 
 #[test]
-fn with_the_new_defaults_a_voter_that_lost_its_disk_waits_for_the_one_that_has_the_claim() {
-    for (defaults, second_result) in [("0.2", Some(true)), ("0.3", None)] {
-        let world = &mut settled(listing(0..3).defaults(defaults), 3);
-        world.crash(2);
-        assert_eq!(claim(world, 0, "job"), Some(true), "the first claim needs only a majority");
-        world.crash(0);
-        world.crash(1);
-        world.wipe_disk(1);
-        world.restart(1, &[2]);
-        world.restart(2, &[1]);
-        assert_eq!(claim(world, 2, "job"), second_result);
-        world.restart(0, &[1]);
-        assert_eq!(claim(world, 2, "job"), Some(false));
-    }
+fn a_voter_that_lost_its_disk_waits_for_the_one_that_has_the_claim() {
+    let world = &mut settled(listing(0..3), 3);
+    world.crash(2);
+    assert_eq!(claim(world, 0, "job"), Some(true), "the first claim needs only a majority");
+    world.crash(0);
+    world.crash(1);
+    world.wipe_disk(1);
+    world.restart(1, &[2]);
+    world.restart(2, &[1]);
+    assert_eq!(claim(world, 2, "job"), None);
+    world.restart(0, &[1]);
+    assert_eq!(claim(world, 2, "job"), Some(false));
 }

@@ -33,7 +33,7 @@ fn a_node_that_waits_for_its_name_joins_when_its_predecessor_has_ended() {
         match seed % 3 {
             0 => world.crash(0),
             1 => world.vanish(0),
-            _ => world.command(0, |engine, now| engine.leave(now)).unwrap(),
+            _ => world.leave(0),
         }
         let ended = world.now;
         assert!(world.run_until(seconds(15), |world| world.healthy(4) == 4), "{what}");

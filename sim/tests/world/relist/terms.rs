@@ -22,7 +22,7 @@ fn short_tenures_do_not_overtake_the_wall_clock() {
         let (leader, term) = world.leading().next().unwrap();
         assert!(term / 16 <= world.wall_millis() + 1, "{term} at {}", world.wall_millis());
         let next = name_of((leader + 1) % 8);
-        world.call(leader, |it, now| it.transfer_leadership(now, &next, 1));
+        world.resign(leader, Some(&next), 1).unwrap().unwrap();
         world.run(millis(1));
     }
     restart_all(&mut world, "short tenures");
