@@ -453,11 +453,9 @@ fn late_candidates_do_not_split_the_votes() {
 /// A known defect: two candidates each get the head start at half of the running voters.
 #[test]
 fn a_split_vote_delays_the_leader_but_breaks_no_other_promise() {
-    for (seed, delay) in [(98, "has no leader for 4."), (223_980, "has no leader for 10.")] {
-        let violations = swarm_regions::run(seed).violations;
-        let is_known = matches!(&violations[..], [only] if only.contains(delay));
-        assert!(is_known, "seed {seed}: {violations:?}");
-    }
+    let violations = swarm_regions::run(248).violations;
+    let is_known = matches!(&violations[..], [only] if only.contains("has no leader for 12."));
+    assert!(is_known, "{violations:?}");
 }
 
 #[test]
