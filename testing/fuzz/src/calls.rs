@@ -55,7 +55,7 @@ pub fn rare(source: &mut Source<'_>, world: &mut World, connection: u64) {
                 engine.send_to_group_within(now, (group, None), &payloads, (ticket, Some(timeout)));
             (sent, engine.take_has_sent())
         }),
-        1 => world.command(|engine, now| engine.abandon_group(now, group)),
+        1 => world.command(|engine, now| engine.leave_group(now, group)),
         2 => world.command(|engine, now| engine.end_work_wait(now, group, flag)),
         3 => world.command(|engine, _| engine.group_frame_arriving(connection)),
         4 => world.command(|engine, now| engine.inspect_claim(now, "c", flag, ticket)),
