@@ -186,7 +186,8 @@ fn command(source: &mut Source<'_>, world: &mut World) {
             ]);
             world.command(|engine, now| engine.update_node_status(now, text, status));
         }
-        7 => world.command(|engine, now| engine.shut_down(now, seafoam_proto::limits::GROUP_LEAVE)),
+        7 => world
+            .command_group(|engine, now| engine.shut_down(now, seafoam_proto::limits::GROUP_LEAVE)),
         8 => {
             let (to, ticket) = (packets::address(source), source.any());
             let patience = Duration::from_millis(source.pick(&[2000, 0, 1, u64::MAX]));

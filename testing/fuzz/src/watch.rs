@@ -54,7 +54,7 @@ impl Input {
     }
 
     pub fn group_message() -> Self {
-        // Each member of the group can get a copy, and the sender's record before that.
+        // Each member of the group can get a copy of a message or of the leave, and the sender's record before that.
         Self { per_waiting: 2, ..Self::command() }
     }
 }

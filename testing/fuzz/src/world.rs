@@ -204,10 +204,7 @@ impl World {
     }
 
     /// Does the same as [`command`](Self::command), for a call that can send to each member of a group.
-    pub fn command_group(
-        &mut self,
-        call: impl FnOnce(&mut Engine, Time) -> seafoam_proto::Result<()>,
-    ) {
+    pub fn command_group<T: std::fmt::Debug>(&mut self, call: impl FnOnce(&mut Engine, Time) -> T) {
         let outcome = call(&mut self.engine, self.now);
         format!("{outcome:?}").hash(&mut self.trace);
         self.settle(&Input::group_message());
