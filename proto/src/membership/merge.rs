@@ -99,6 +99,8 @@ impl Membership {
             // process, its own failed probes will show it.
             Ordering::Greater
                 if member.is_healthy() && is_exit_reported_by_other(record, source.speaker) => {}
+            // A member that has restarted with an outdated version stays out, like a new one.
+            Ordering::Greater if self.outdated.contains(&record.identity) => {}
             Ordering::Greater => self.replace_instance(layers, now, id, record, *source),
             Ordering::Equal => {
                 // A member sets its last tags before it departs, and only a healthy one has `node` events.

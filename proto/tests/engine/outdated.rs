@@ -64,3 +64,16 @@ fn an_outdated_node_that_is_a_member_already_is_reported_while_it_runs() {
     assert!(!request(&mut bench, "old", 0));
     assert_eq!(bench.engine.outdated_node(bench.now + seconds(3600)).as_deref(), Some(REASON));
 }
+
+#[test]
+fn a_member_that_restarts_with_an_outdated_version_stays_out() {
+    let mut bench = Bench::new();
+    assert!(request(&mut bench, "peer", IS_SUPPORTED));
+    let mut earlier = alive("old");
+    earlier.identity.generation -= 1;
+    earlier.identity.instance += 1;
+    bench.meet(&earlier);
+    assert!(!request(&mut bench, "old", 0));
+    bench.meet(&alive("old"));
+    assert_eq!(bench.engine.record_of("old").unwrap().identity, earlier.identity);
+}
