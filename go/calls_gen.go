@@ -98,9 +98,8 @@ func (c *Cluster) TouchNode(node string) error {
 // majority of the voters has confirmed the resignation, so that another node can be elected
 // immediately.
 //
-// Another node takes over when the application has stopped the work that it did as the leader. With
-// the recommended defaults, the call waits up to work_timeout_millis for that. Without those
-// defaults, and with the default lease, the work has 1 s to stop, or 2 s on Kubernetes.
+// Another node takes over when the application has stopped the work that it did as the leader. The
+// call waits up to work_timeout_millis for that.
 //
 // Errors: ErrNotLeader; ErrTimeout if the work has not stopped in time, so that the lead moves only
 // later; ErrClosed, the context's error.

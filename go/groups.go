@@ -182,10 +182,10 @@ func (g *Group) Post(payload []byte) error {
 // is none. Send copies the payload.
 //
 // Errors: ErrUnknownNode if the node is not a member of the group; ErrTimeout if the member has
-// died or left; ErrTimeout if this node uses the recommended defaults and cannot reach the member
-// for 10 s (the message can still arrive later); ErrNotAvailable if the member has joined the group
-// only to send; ErrPayloadTooLarge; ErrBusy if the send queue for the member is full (64 MiB);
-// ErrClosed, the context's error.
+// died or left; ErrTimeout if this node cannot reach the member for 10 s (the message can still
+// arrive later); ErrNotAvailable if the member has joined the group only to send;
+// ErrPayloadTooLarge; ErrBusy if the send queue for the member is full (64 MiB); ErrClosed, the
+// context's error.
 func (g *Group) Send(ctx context.Context, node string, payload []byte) error {
 	return wait(ctx, "send", func(call uintptr) error {
 		message := pass().text("node", node).bytes(payload)

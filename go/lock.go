@@ -92,9 +92,9 @@ func (l *Lock) unlock() error {
 //
 // Errors: ErrNotLeader if the lock was lost before the block ended; ErrTimeout if the lock was not
 // acquired in time; ErrInvalidConfig for an argument that is not accepted; ErrBusy if too many
-// calls are in progress; ErrNotValid if the members that store the lock run too old a version of
-// seafoam, or if the node runs in a container and needs the setting arbiter there; the context's
-// error.
+// calls are in progress; ErrNotValid if a later version of seafoam has stored the lock in a form
+// that this one cannot read, or if the node runs in a container and needs the setting arbiter
+// there; the context's error.
 func (c *Cluster) Lock(ctx context.Context, name string, options LockOptions, function func(context.Context, *Lock) error) error {
 	lock, err := c.requestLock(ctx, "lock", seafoamClusterLockAsync, name, options, -1)
 	if err != nil {
@@ -126,9 +126,9 @@ func (c *Cluster) Lock(ctx context.Context, name string, options LockOptions, fu
 //
 // Errors: ErrTimeout if the cluster could not decide in time (by default 5 s) whether this call
 // gets the lock; ErrInvalidConfig for an argument that is not accepted; ErrBusy if there are too
-// many locks, or too many calls in progress; ErrNotValid if the members that store the lock run too
-// old a version of seafoam, or if the node runs in a container and needs the setting arbiter there;
-// ErrClosed, the context's error. In these cases the lock was not acquired.
+// many locks, or too many calls in progress; ErrNotValid if a later version of seafoam has stored
+// the lock in a form that this one cannot read, or if the node runs in a container and needs the
+// setting arbiter there; ErrClosed, the context's error. In these cases the lock was not acquired.
 func (c *Cluster) TryLock(ctx context.Context, name string, options LockOptions) (*Lock, error) {
 	return c.requestLock(ctx, "try_lock", seafoamClusterTryLockWithLeaseAsync, name, options, lockTimeout)
 }

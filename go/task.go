@@ -61,17 +61,18 @@ func notNegative(name string, span time.Duration) error {
 // if one is waiting. With retries, the call therefore keeps waiting until no further retry can be
 // needed. The call fails if the last attempt that ran in this process has failed.
 //
-// A run holds a lease, and must stop if it loses that lease. With the recommended defaults, a
-// function that returns after it could see that it must stop has failed. If it stops early for a
-// reason of its own, it must report a failure. [Cluster.Leave] waits for runs in progress.
+// A run holds a lease, and must stop if it loses that lease. A function that returns after it could
+// see that it must stop has failed. If it stops early for a reason of its own, it must report a
+// failure. [Cluster.Leave] waits for runs in progress.
 //
 // Note: The zero time requests an extra run. The context of the function ends when the lease is lost.
 //
 // Errors: ErrNotLeader if the function was stopped in this process; ErrTimeout if the cluster could
 // not decide within the grace period which process runs the task; ErrInvalidConfig for an argument
 // that is not accepted; ErrBusy if there are too many tasks, or too many calls in progress;
-// ErrNotValid if the members that store the task run too old a version of seafoam, or if the node
-// runs in a container and needs the setting arbiter there; ErrClosed, the context's error.
+// ErrNotValid if a later version of seafoam has stored the task in a form that this one cannot
+// read, or if the node runs in a container and needs the setting arbiter there; ErrClosed, the
+// context's error.
 func (c *Cluster) RunTask(ctx context.Context, name string, scheduled time.Time, options TaskOptions, function func(context.Context, *Run) error) (bool, error) {
 	if err := errors.Join(checkText("Overlap", string(options.Overlap)), notNegative("Grace", options.Grace), notNegative("Lease", options.Lease)); err != nil {
 		return false, err
@@ -110,8 +111,7 @@ func (c *Cluster) RunTask(ctx context.Context, name string, scheduled time.Time,
 // node also gives up the lead if the function has not started within the progress timeout, or
 // within work_timeout_millis.
 //
-// With the recommended defaults, a second call for the same job in one process waits like another
-// process.
+// A second call for the same job in one process waits like another process.
 //
 // Note: It returns nil when ctx is done or the cluster is closed. The context of the
 // function ends with the tenure.

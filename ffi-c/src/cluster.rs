@@ -190,9 +190,9 @@ pub(crate) fn seafoam_cluster_settled(cluster: &Cluster, timeout: Duration) -> R
 /// of 0: the call then does not wait for the work, and the node continues to leave in the
 /// background.
 ///
-/// If work has not stopped by then, the node logs a warning. With the recommended `defaults`, it
-/// keeps the lead, job, task or lock of that work, and stays a member, until the work has ended or
-/// the process exits. Exclusive keys move anyway, and with older defaults so does everything else.
+/// If work has not stopped by then, the node logs a warning. It keeps the lead, job, task or lock
+/// of that work, and stays a member, until the work has ended or the process exits. Exclusive keys
+/// move anyway.
 ///
 /// Groups and locks remain usable while the node waits for the work. There is one exception: if the
 /// work runs a group's `serve` and has never checked whether its tenure has ended, the node leaves
@@ -208,9 +208,8 @@ pub(crate) fn seafoam_cluster_settled(cluster: &Cluster, timeout: Duration) -> R
 /// Threads: any.
 ///
 /// Errors: `SEAFOAM_TIMEOUT` if too few members acknowledged the announcement in time;
-/// `SEAFOAM_TIMEOUT` if the node uses the recommended `defaults` and some members of a group have
-/// not received all of its messages; `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`. After a timeout, the node
-/// has left nevertheless.
+/// `SEAFOAM_TIMEOUT` if some members of a group have not received all of this node's messages;
+/// `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`. After a timeout, the node has left nevertheless.
 pub(crate) fn seafoam_cluster_leave(cluster: &Cluster, timeout: Duration) -> Result<()> {
     let call = cluster.leave(timeout);
     call.wait()
@@ -223,10 +222,9 @@ pub(crate) fn seafoam_cluster_leave(cluster: &Cluster, timeout: Duration) -> Res
 /// announce it to the members. Broadcasts that were sent after the leave are delivered within the
 /// same 500 ms.
 ///
-/// The call does not wait for the application's work to stop. With the recommended `defaults`, a
-/// node whose lead, job, task or lock is still in use keeps renewing it in the background, and
-/// leaves when that work has ended. Until then it keeps its port and `state_dir`, but never keeps
-/// the process from exiting. With older defaults, the work has only until its lease expires.
+/// The call does not wait for the application's work to stop. A node whose lead, job, task or lock
+/// is still in use keeps renewing it in the background, and leaves when that work has ended. Until
+/// then it keeps its port and `state_dir`, but never keeps the process from exiting.
 ///
 /// Closing takes much less than a second, or up to 2 s if the disk of `state_dir` does not respond.
 /// Calls that are still waiting, and all later calls, fail with `SEAFOAM_CLOSED`. Subscriptions end

@@ -593,9 +593,9 @@ pub unsafe extern "C" fn seafoam_cluster_settled(
 /// of 0: the call then does not wait for the work, and the node continues to leave in the
 /// background.
 ///
-/// If work has not stopped by then, the node logs a warning. With the recommended `defaults`, it
-/// keeps the lead, job, task or lock of that work, and stays a member, until the work has ended or
-/// the process exits. Exclusive keys move anyway, and with older defaults so does everything else.
+/// If work has not stopped by then, the node logs a warning. It keeps the lead, job, task or lock
+/// of that work, and stays a member, until the work has ended or the process exits. Exclusive keys
+/// move anyway.
 ///
 /// Groups and locks remain usable while the node waits for the work. There is one exception: if the
 /// work runs a group's `serve` and has never checked whether its tenure has ended, the node leaves
@@ -611,9 +611,8 @@ pub unsafe extern "C" fn seafoam_cluster_settled(
 /// Threads: any.
 ///
 /// Errors: `SEAFOAM_TIMEOUT` if too few members acknowledged the announcement in time;
-/// `SEAFOAM_TIMEOUT` if the node uses the recommended `defaults` and some members of a group have
-/// not received all of its messages; `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`. After a timeout, the node
-/// has left nevertheless.
+/// `SEAFOAM_TIMEOUT` if some members of a group have not received all of this node's messages;
+/// `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`. After a timeout, the node has left nevertheless.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn seafoam_cluster_leave(
     cluster: *const seafoam_cluster,
@@ -633,10 +632,9 @@ pub unsafe extern "C" fn seafoam_cluster_leave(
 /// announce it to the members. Broadcasts that were sent after the leave are delivered within the
 /// same 500 ms.
 ///
-/// The call does not wait for the application's work to stop. With the recommended `defaults`, a
-/// node whose lead, job, task or lock is still in use keeps renewing it in the background, and
-/// leaves when that work has ended. Until then it keeps its port and `state_dir`, but never keeps
-/// the process from exiting. With older defaults, the work has only until its lease expires.
+/// The call does not wait for the application's work to stop. A node whose lead, job, task or lock
+/// is still in use keeps renewing it in the background, and leaves when that work has ended. Until
+/// then it keeps its port and `state_dir`, but never keeps the process from exiting.
 ///
 /// Closing takes much less than a second, or up to 2 s if the disk of `state_dir` does not respond.
 /// Calls that are still waiting, and all later calls, fail with `SEAFOAM_CLOSED`. Subscriptions end
@@ -920,9 +918,8 @@ pub unsafe extern "C" fn seafoam_cluster_lease(
 /// majority of the voters has confirmed the resignation, so that another node can be elected
 /// immediately.
 ///
-/// Another node takes over when the application has stopped the work that it did as the leader.
-/// With the recommended `defaults`, the call waits up to `work_timeout_millis` for that. Without
-/// those defaults, and with the default lease, the work has 1 s to stop, or 2 s on Kubernetes.
+/// Another node takes over when the application has stopped the work that it did as the leader. The
+/// call waits up to `work_timeout_millis` for that.
 ///
 /// Threads: any.
 ///
@@ -2274,10 +2271,10 @@ pub unsafe extern "C" fn seafoam_group_post_to(
 /// Threads: any.
 ///
 /// Errors: `SEAFOAM_UNKNOWN_NODE` if the node is not a member of the group; `SEAFOAM_TIMEOUT` if
-/// the member has died or left; `SEAFOAM_TIMEOUT` if this node uses the recommended `defaults` and
-/// cannot reach the member for 10 s (the message can still arrive later); `SEAFOAM_NOT_AVAILABLE`
-/// if the member has joined the group only to send; `SEAFOAM_PAYLOAD_TOO_LARGE`; `SEAFOAM_BUSY` if
-/// the send queue for the member is full (64 MiB); `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
+/// the member has died or left; `SEAFOAM_TIMEOUT` if this node cannot reach the member for 10 s
+/// (the message can still arrive later); `SEAFOAM_NOT_AVAILABLE` if the member has joined the group
+/// only to send; `SEAFOAM_PAYLOAD_TOO_LARGE`; `SEAFOAM_BUSY` if the send queue for the member is
+/// full (64 MiB); `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn seafoam_group_send(
     group: *const seafoam_group,
@@ -5741,9 +5738,9 @@ pub unsafe extern "C" fn seafoam_cluster_job_lease(
 ///
 /// Errors: `SEAFOAM_NOT_LEADER` if the lock was lost before the block ended; `SEAFOAM_TIMEOUT` if
 /// the lock was not acquired in time; `SEAFOAM_INVALID_CONFIG` for an argument that is not
-/// accepted; `SEAFOAM_BUSY` if too many calls are in progress; `SEAFOAM_NOT_VALID` if the members
-/// that store the lock run too old a version of seafoam, or if the node runs in a container and
-/// needs the setting `arbiter` there; `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
+/// accepted; `SEAFOAM_BUSY` if too many calls are in progress; `SEAFOAM_NOT_VALID` if a later
+/// version of seafoam has stored the lock in a form that this one cannot read, or if the node runs
+/// in a container and needs the setting `arbiter` there; `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn seafoam_cluster_lock(
     cluster: *const seafoam_cluster,
@@ -5782,9 +5779,9 @@ pub unsafe extern "C" fn seafoam_cluster_lock(
 /// Errors: `SEAFOAM_TIMEOUT` if the cluster could not decide in time (by default 5 s) whether this
 /// call gets the lock; `SEAFOAM_INVALID_CONFIG` for an argument that is not accepted;
 /// `SEAFOAM_BUSY` if there are too many locks, or too many calls in progress; `SEAFOAM_NOT_VALID`
-/// if the members that store the lock run too old a version of seafoam, or if the node runs in a
-/// container and needs the setting `arbiter` there; `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`. In these
-/// cases the lock was not acquired.
+/// if a later version of seafoam has stored the lock in a form that this one cannot read, or if the
+/// node runs in a container and needs the setting `arbiter` there; `SEAFOAM_CLOSED`,
+/// `SEAFOAM_FORKED`. In these cases the lock was not acquired.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn seafoam_cluster_try_lock(
     cluster: *const seafoam_cluster,
@@ -5894,9 +5891,9 @@ pub unsafe extern "C" fn seafoam_run_holder(
 /// process if one is waiting. With retries, the call therefore keeps waiting until no further retry
 /// can be needed. The call fails if the last attempt that ran in this process has failed.
 ///
-/// A run holds a lease, and must stop if it loses that lease. With the recommended `defaults`, a
-/// function that returns after it could see that it must stop has failed. If it stops early for a
-/// reason of its own, it must report a failure. `seafoam_cluster_leave` waits for runs in progress.
+/// A run holds a lease, and must stop if it loses that lease. A function that returns after it
+/// could see that it must stop has failed. If it stops early for a reason of its own, it must
+/// report a failure. `seafoam_cluster_leave` waits for runs in progress.
 ///
 /// Note: The function returns immediately. `seafoam_run_next` waits for each run, and reports the errors
 /// that occur later. `scheduled_millis` is the time since the epoch, or 0 for an extra run. A
@@ -5908,9 +5905,9 @@ pub unsafe extern "C" fn seafoam_run_holder(
 /// Errors: `SEAFOAM_NOT_LEADER` if the function was stopped in this process; `SEAFOAM_TIMEOUT` if
 /// the cluster could not decide within the grace period which process runs the task;
 /// `SEAFOAM_INVALID_CONFIG` for an argument that is not accepted; `SEAFOAM_BUSY` if there are too
-/// many tasks, or too many calls in progress; `SEAFOAM_NOT_VALID` if the members that store the
-/// task run too old a version of seafoam, or if the node runs in a container and needs the setting
-/// `arbiter` there; `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
+/// many tasks, or too many calls in progress; `SEAFOAM_NOT_VALID` if a later version of seafoam has
+/// stored the task in a form that this one cannot read, or if the node runs in a container and
+/// needs the setting `arbiter` there; `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn seafoam_cluster_run_task(
     cluster: *const seafoam_cluster,
@@ -5968,8 +5965,7 @@ pub unsafe extern "C" fn seafoam_cluster_run_task_with_lease(
 /// The node also gives up the lead if the function has not started within the progress timeout, or
 /// within `work_timeout_millis`.
 ///
-/// With the recommended `defaults`, a second call for the same job in one process waits like
-/// another process.
+/// A second call for the same job in one process waits like another process.
 ///
 /// Note: The function returns immediately, and `seafoam_run_next` waits for each tenure. `job` is NULL or empty for
 /// the lead of the cluster. A `progress_timeout_millis` of 0 stands for none.

@@ -261,10 +261,10 @@ pub(crate) fn seafoam_group_post_to(
 /// Threads: any.
 ///
 /// Errors: `SEAFOAM_UNKNOWN_NODE` if the node is not a member of the group; `SEAFOAM_TIMEOUT` if
-/// the member has died or left; `SEAFOAM_TIMEOUT` if this node uses the recommended `defaults` and
-/// cannot reach the member for 10 s (the message can still arrive later); `SEAFOAM_NOT_AVAILABLE`
-/// if the member has joined the group only to send; `SEAFOAM_PAYLOAD_TOO_LARGE`; `SEAFOAM_BUSY` if
-/// the send queue for the member is full (64 MiB); `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
+/// the member has died or left; `SEAFOAM_TIMEOUT` if this node cannot reach the member for 10 s
+/// (the message can still arrive later); `SEAFOAM_NOT_AVAILABLE` if the member has joined the group
+/// only to send; `SEAFOAM_PAYLOAD_TOO_LARGE`; `SEAFOAM_BUSY` if the send queue for the member is
+/// full (64 MiB); `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
 pub(crate) fn seafoam_group_send(group: &Group, node: &str, bytes: &[u8]) -> Result<()> {
     let call = group.send(node, bytes);
     call.wait()

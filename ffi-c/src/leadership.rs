@@ -102,9 +102,8 @@ pub(crate) fn seafoam_cluster_lease(
 /// majority of the voters has confirmed the resignation, so that another node can be elected
 /// immediately.
 ///
-/// Another node takes over when the application has stopped the work that it did as the leader.
-/// With the recommended `defaults`, the call waits up to `work_timeout_millis` for that. Without
-/// those defaults, and with the default lease, the work has 1 s to stop, or 2 s on Kubernetes.
+/// Another node takes over when the application has stopped the work that it did as the leader. The
+/// call waits up to `work_timeout_millis` for that.
 ///
 /// Threads: any.
 ///

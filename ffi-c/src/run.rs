@@ -107,9 +107,9 @@ impl<T: Send + 'static> Operation for Next<T> {
 /// process if one is waiting. With retries, the call therefore keeps waiting until no further retry
 /// can be needed. The call fails if the last attempt that ran in this process has failed.
 ///
-/// A run holds a lease, and must stop if it loses that lease. With the recommended `defaults`, a
-/// function that returns after it could see that it must stop has failed. If it stops early for a
-/// reason of its own, it must report a failure. `seafoam_cluster_leave` waits for runs in progress.
+/// A run holds a lease, and must stop if it loses that lease. A function that returns after it
+/// could see that it must stop has failed. If it stops early for a reason of its own, it must
+/// report a failure. `seafoam_cluster_leave` waits for runs in progress.
 ///
 /// Note: The function returns immediately. `seafoam_run_next` waits for each run, and reports the errors
 /// that occur later. `scheduled_millis` is the time since the epoch, or 0 for an extra run. A
@@ -121,9 +121,9 @@ impl<T: Send + 'static> Operation for Next<T> {
 /// Errors: `SEAFOAM_NOT_LEADER` if the function was stopped in this process; `SEAFOAM_TIMEOUT` if
 /// the cluster could not decide within the grace period which process runs the task;
 /// `SEAFOAM_INVALID_CONFIG` for an argument that is not accepted; `SEAFOAM_BUSY` if there are too
-/// many tasks, or too many calls in progress; `SEAFOAM_NOT_VALID` if the members that store the
-/// task run too old a version of seafoam, or if the node runs in a container and needs the setting
-/// `arbiter` there; `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
+/// many tasks, or too many calls in progress; `SEAFOAM_NOT_VALID` if a later version of seafoam has
+/// stored the task in a form that this one cannot read, or if the node runs in a container and
+/// needs the setting `arbiter` there; `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
 pub(crate) fn seafoam_cluster_run_task(
     cluster: &seafoam_cluster,
     name: &str,
@@ -187,8 +187,7 @@ pub(crate) fn seafoam_cluster_run_task_with_lease(
 /// The node also gives up the lead if the function has not started within the progress timeout, or
 /// within `work_timeout_millis`.
 ///
-/// With the recommended `defaults`, a second call for the same job in one process waits like
-/// another process.
+/// A second call for the same job in one process waits like another process.
 ///
 /// Note: The function returns immediately, and `seafoam_run_next` waits for each tenure. `job` is NULL or empty for
 /// the lead of the cluster. A `progress_timeout_millis` of 0 stands for none.

@@ -129,10 +129,9 @@ public:
   /// of 0: the call then does not wait for the work, and the node continues to leave in the
   /// background.
   ///
-  /// If work has not stopped by then, the node logs a warning. With the recommended `defaults`, it
-  /// keeps the lead, job, task or lock of that work, and stays a member, until the work has ended
-  /// or the process exits. Exclusive keys move anyway, and with older defaults so does everything
-  /// else.
+  /// If work has not stopped by then, the node logs a warning. It keeps the lead, job, task or lock
+  /// of that work, and stays a member, until the work has ended or the process exits. Exclusive
+  /// keys move anyway.
   ///
   /// Groups and locks remain usable while the node waits for the work. There is one exception: if
   /// the work runs a group's `serve` and has never checked whether its tenure has ended, the node
@@ -143,9 +142,9 @@ public:
   /// this node leaves, or if no other member is reachable. It is safe to make this call more than
   /// once. Read-only calls work until `close`.
   ///
-  /// Throws `timeout` if too few members acknowledged the announcement in time; `timeout` if the
-  /// node uses the recommended `defaults` and some members of a group have not received all of its
-  /// messages. After a timeout, the node has left nevertheless.
+  /// Throws `timeout` if too few members acknowledged the announcement in time; `timeout` if some
+  /// members of a group have not received all of this node's messages. After a timeout, the node
+  /// has left nevertheless.
   void leave(Millis timeout = Millis(5000)) const {
     detail::must(seafoam_cluster_leave, raw(), detail::millis(timeout));
   }
@@ -160,10 +159,9 @@ public:
   /// in progress, the node takes up to 500 ms more to announce it to the members. Broadcasts that
   /// were sent after the leave are delivered within the same 500 ms.
   ///
-  /// The call does not wait for the application's work to stop. With the recommended `defaults`, a
-  /// node whose lead, job, task or lock is still in use keeps renewing it in the background, and
-  /// leaves when that work has ended. Until then it keeps its port and `state_dir`, but never keeps
-  /// the process from exiting. With older defaults, the work has only until its lease expires.
+  /// The call does not wait for the application's work to stop. A node whose lead, job, task or
+  /// lock is still in use keeps renewing it in the background, and leaves when that work has ended.
+  /// Until then it keeps its port and `state_dir`, but never keeps the process from exiting.
   ///
   /// Closing takes much less than a second, or up to 2 s if the disk of `state_dir` does not
   /// respond. Calls that are still waiting, and all later calls, fail with `closed`. Subscriptions
@@ -270,8 +268,7 @@ public:
   /// immediately.
   ///
   /// Another node takes over when the application has stopped the work that it did as the leader.
-  /// With the recommended `defaults`, the call waits up to `work_timeout_millis` for that. Without
-  /// those defaults, and with the default lease, the work has 1 s to stop, or 2 s on Kubernetes.
+  /// The call waits up to `work_timeout_millis` for that.
   ///
   /// Throws `not_leader`; `timeout` if the work has not stopped in time, so that the lead moves
   /// only later.
@@ -745,9 +742,9 @@ public:
   /// process if one is waiting. With retries, the call therefore keeps waiting until no further
   /// retry can be needed. The call fails if the last attempt that ran in this process has failed.
   ///
-  /// A run holds a lease, and must stop if it loses that lease. With the recommended `defaults`, a
-  /// function that returns after it could see that it must stop has failed. If it stops early for a
-  /// reason of its own, it must report a failure. `leave` waits for runs in progress.
+  /// A run holds a lease, and must stop if it loses that lease. A function that returns after it
+  /// could see that it must stop has failed. If it stops early for a reason of its own, it must
+  /// report a failure. `leave` waits for runs in progress.
   ///
   /// Note: `scheduled` is `nullopt` for an extra run. `function` runs on the
   /// calling thread, and fails by throwing a `std::exception`.
@@ -755,8 +752,8 @@ public:
   /// Throws `not_leader` if the function was stopped in this process; `timeout` if the cluster
   /// could not decide within the grace period which process runs the task; `invalid_config` for an
   /// argument that is not accepted; `busy` if there are too many tasks, or too many calls in
-  /// progress; `not_valid` if the members that store the task run too old a version of seafoam, or
-  /// if the node runs in a container and needs the setting `arbiter` there.
+  /// progress; `not_valid` if a later version of seafoam has stored the task in a form that this
+  /// one cannot read, or if the node runs in a container and needs the setting `arbiter` there.
   bool run_task(std::string_view name,
                 std::optional<std::chrono::system_clock::time_point> scheduled,
                 const RunFunction& function, const TaskOptions& options = {}) const {
@@ -796,9 +793,9 @@ public:
   ///
   /// Throws `timeout` if the cluster could not decide in time (by default 5 s) whether this call
   /// gets the lock; `invalid_config` for an argument that is not accepted; `busy` if there are too
-  /// many locks, or too many calls in progress; `not_valid` if the members that store the lock run
-  /// too old a version of seafoam, or if the node runs in a container and needs the setting
-  /// `arbiter` there. In these cases the lock was not acquired.
+  /// many locks, or too many calls in progress; `not_valid` if a later version of seafoam has
+  /// stored the lock in a form that this one cannot read, or if the node runs in a container and
+  /// needs the setting `arbiter` there. In these cases the lock was not acquired.
   Lock try_lock(std::string_view name, const LockOptions& options = {}) const {
     return detail::acquire(seafoam_cluster_try_lock_with_lease, raw(), name, options,
                            detail::millis(options.timeout));
@@ -845,8 +842,7 @@ public:
   /// expired. The node also gives up the lead if the function has not started within the progress
   /// timeout, or within `work_timeout_millis`.
   ///
-  /// With the recommended `defaults`, a second call for the same job in one process waits like
-  /// another process.
+  /// A second call for the same job in one process waits like another process.
   ///
   /// Note: It blocks until the cluster closes. `function`
   /// fails by throwing a `std::exception`. An empty `job` stands for the lead of the cluster.

@@ -157,10 +157,9 @@ public:
   /// The argument `node` is a name, an address or a `Node`.
   ///
   /// Throws `unknown_node` if the node is not a member of the group; `timeout` if the member has
-  /// died or left; `timeout` if this node uses the recommended `defaults` and cannot reach the
-  /// member for 10 s (the message can still arrive later); `not_available` if the member has joined
-  /// the group only to send; `payload_too_large`; `busy` if the send queue for the member is full
-  /// (64 MiB).
+  /// died or left; `timeout` if this node cannot reach the member for 10 s (the message can still
+  /// arrive later); `not_available` if the member has joined the group only to send;
+  /// `payload_too_large`; `busy` if the send queue for the member is full (64 MiB).
   void send(const NodeArgument& node, std::string_view bytes) const {
     detail::must(seafoam_group_send, raw(), node.c_str(), payload(bytes), bytes.size());
   }

@@ -229,7 +229,7 @@ pub enum Notice {
     Lease(Option<(u64, Time, TermQuality)>),
     /// Result of a resignation or a leadership transfer.
     Resigned {
-        /// Number that was passed to [`crate::Engine::resign`].
+        /// Number that was passed to [`crate::Engine::resign_after_work`].
         ticket: u64,
         /// Whether the request succeeded.
         done: bool,

@@ -491,8 +491,6 @@ SCENARIOS = (
     *("swarm", "programs", "leaders", "workers", "claims", "members", "regions"),
     *("deployments", "arbiter", "tasks", "jobs", "messages"),
 )
-# Seed 98 has a split vote, and runs as a known case in sim/tests/world/datacenters.rs.
-_FEWER_SEEDS = {"regions": "0..98"}
 _PLATFORMS = (
     *("linux-x64", "linux-arm64", "linux-x64-musl", "linux-arm64-musl"),
     *("macos-arm64", "macos-x64", "windows-x64"),
@@ -628,7 +626,7 @@ _RELEASE = (
         *_in_own_directory(_model("tests of the models", f"{_TEST} -p seafoam-model", cargo)),
     ),
     *_part("simulator", _ignored("long tests", _WITHOUT_REPETITIONS, STORIES="12..100")),
-    *_part("seeds", *(_seeds("seeds", it, _FEWER_SEEDS.get(it, "0..100")) for it in SCENARIOS)),
+    *_part("seeds", *(_seeds("seeds", it, "0..100") for it in SCENARIOS)),
     *_part("map-histories", _histories("histories of 360 deployments", "10..70")),
     *_part(
         "rust",

@@ -111,9 +111,9 @@ impl Cluster {
     /// once. Read-only calls work until [`close`](Self::close).
     ///
     /// # Errors
-    /// `timeout` if too few members acknowledged the announcement in time; `timeout` if the node
-    /// uses the recommended `defaults` and some members of a group have not received all of its
-    /// messages; `closed`, `forked`. After a timeout, the node has left nevertheless.
+    /// `timeout` if too few members acknowledged the announcement in time; `timeout` if some
+    /// members of a group have not received all of this node's messages; `closed`, `forked`. After
+    /// a timeout, the node has left nevertheless.
     pub fn leave(&self, timeout: Duration) -> Pending<()> {
         self.shared.leave(timeout, true)
     }
@@ -125,11 +125,10 @@ impl Cluster {
     /// 500 ms more to announce it to the members. Broadcasts that were sent after the leave are
     /// delivered within the same 500 ms.
     ///
-    /// The call does not wait for the application's work to stop. With the recommended `defaults`,
-    /// a node whose lead, job, task or lock is still in use keeps renewing it in the background,
-    /// and leaves when that work has ended. Until then it keeps its port and `state_dir`, but never
-    /// keeps the process from exiting. With older defaults, the work has only until its lease
-    /// expires.
+    /// The call does not wait for the application's work to stop. A node whose lead, job, task or
+    /// lock is still in use keeps renewing it in the background, and leaves when that work has
+    /// ended. Until then it keeps its port and `state_dir`, but never keeps the process from
+    /// exiting.
     ///
     /// Closing takes much less than a second, or up to 2 s if the disk of `state_dir` does not
     /// respond. Calls that are still waiting, and all later calls, fail with `closed`.

@@ -342,10 +342,10 @@ impl Group {
     ///
     /// # Errors
     /// `unknown_node` if the node is not a member of the group; `timeout` if the member has died or
-    /// left; `timeout` if this node uses the recommended `defaults` and cannot reach the member for
-    /// 10 s (the message can still arrive later); `not_available` if the member has joined the
-    /// group only to send; `payload_too_large`; `busy` if the send queue for the member is full
-    /// (64 MiB); `closed`, `forked`.
+    /// left; `timeout` if this node cannot reach the member for 10 s (the message can still arrive
+    /// later); `not_available` if the member has joined the group only to send;
+    /// `payload_too_large`; `busy` if the send queue for the member is full (64 MiB); `closed`,
+    /// `forked`.
     pub fn send(&self, node: &str, bytes: &[u8]) -> Pending<()> {
         self.send_with(node, bytes, None)
     }

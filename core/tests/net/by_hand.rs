@@ -36,7 +36,9 @@ pub struct Connection {
 impl Connection {
     fn write(&mut self, kind: u8, stream: u32, body: &[u8]) {
         let length = u32::try_from(body.len()).unwrap().to_le_bytes();
-        self.socket.write_all(&[&[kind][..], &stream.to_le_bytes(), &length, body].concat()).unwrap();
+        self.socket
+            .write_all(&[&[kind][..], &stream.to_le_bytes(), &length, body].concat())
+            .unwrap();
     }
 
     /// Returns the kind and the body of the next segment, and counts its credit.
@@ -142,7 +144,11 @@ impl ByHand {
         socket.set_write_timeout(Some(LONG)).unwrap();
         socket.write_all(&[&b"SFC2\0\0"[..], &own.cluster_tag.to_le_bytes()].concat()).unwrap();
         let mut connection = Connection { socket, credit: FIRST_WINDOW_BYTES };
-        connection.write(HELLO, 0, [own.instance, receiver, 1].map(u64::to_le_bytes).as_flattened());
+        connection.write(
+            HELLO,
+            0,
+            [own.instance, receiver, 1].map(u64::to_le_bytes).as_flattened(),
+        );
         connection.write(OPEN, STREAM, &request);
         let answer = connection.read_until(ACCEPT);
         let (mut engine, now) = self.shared.engine();

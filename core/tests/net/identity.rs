@@ -43,7 +43,9 @@ fn a_new_node_cannot_take_the_name_of_a_running_one() {
 fn a_name_conflict_is_detected_without_a_third_member() {
     let name = cluster_name();
     let first = start(config(&name).name("twin"));
-    let second = start(config(&name).name("twin").wait_for_name(false).initial_hosts([address(&first).as_str()]));
+    let second = start(
+        config(&name).name("twin").wait_for_name(false).initial_hosts([address(&first).as_str()]),
+    );
     let observed = events(&second);
     let error = second.ready(9, false, LONG).wait().unwrap_err();
     assert_eq!(error.code(), ErrorCode::Conflict, "{error}");

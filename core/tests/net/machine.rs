@@ -3,7 +3,7 @@
 
 // Safety tests: never retried.
 
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use seafoam::{Cluster, Error, ErrorCode, Event, generate_key};
 
@@ -155,7 +155,7 @@ fn a_node_that_closes_during_its_work_keeps_the_lock_until_the_work_has_ended() 
     let [first, next] = [(); 2].map(|()| start(config(&name).leader_lease_millis(1000)));
     let tenure = first.leadership().next_timeout(LONG).unwrap().expect("a tenure");
     first.close().wait().unwrap();
-    let mut successor = next.elected(0);
+    let successor = next.elected(0);
     assert!(successor.wait_for(Duration::from_secs(2)).is_none(), "two leases have passed");
     drop(tenure);
     successor.wait_for(LONG).expect("a tenure in time").unwrap();

@@ -198,10 +198,9 @@ class Cluster(OwnLogger, LiveSetters):
         exception is a timeout of 0: the call then does not wait for the work, and the node
         continues to leave in the background.
 
-        If work has not stopped by then, the node logs a warning. With the recommended `defaults`,
-        it keeps the lead, job, task or lock of that work, and stays a member, until the work has
-        ended or the process exits. Exclusive keys move anyway, and with older defaults so does
-        everything else.
+        If work has not stopped by then, the node logs a warning. It keeps the lead, job, task or
+        lock of that work, and stays a member, until the work has ended or the process exits.
+        Exclusive keys move anyway.
 
         Groups and locks remain usable while the node waits for the work. There is one exception: if
         the work runs a group's `serve` and has never checked whether its tenure has ended, the node
@@ -214,9 +213,9 @@ class Cluster(OwnLogger, LiveSetters):
 
         `timeout` is in seconds; None waits without a limit.
 
-        Raises `timeout` if too few members acknowledged the announcement in time; `timeout` if the
-        node uses the recommended `defaults` and some members of a group have not received all of
-        its messages. After a timeout, the node has left nevertheless.
+        Raises `timeout` if too few members acknowledged the announcement in time; `timeout` if some
+        members of a group have not received all of this node's messages. After a timeout, the node
+        has left nevertheless.
         """
         timeout = to_seconds("timeout", timeout)
         self._work.before_leave()
@@ -229,11 +228,10 @@ class Cluster(OwnLogger, LiveSetters):
         in progress, the node takes up to 500 ms more to announce it to the members. Broadcasts that
         were sent after the leave are delivered within the same 500 ms.
 
-        The call does not wait for the application's work to stop. With the recommended `defaults`,
-        a node whose lead, job, task or lock is still in use keeps renewing it in the background,
-        and leaves when that work has ended. Until then it keeps its port and `state_dir`, but never
-        keeps the process from exiting. With older defaults, the work has only until its lease
-        expires.
+        The call does not wait for the application's work to stop. A node whose lead, job, task or
+        lock is still in use keeps renewing it in the background, and leaves when that work has
+        ended. Until then it keeps its port and `state_dir`, but never keeps the process from
+        exiting.
 
         Closing takes much less than a second, or up to 2 s if the disk of `state_dir` does not
         respond. Calls that are still waiting, and all later calls, fail with `closed`.
@@ -292,9 +290,7 @@ class Cluster(OwnLogger, LiveSetters):
         immediately.
 
         Another node takes over when the application has stopped the work that it did as the leader.
-        With the recommended `defaults`, the call waits up to `work_timeout_millis` for that.
-        Without those defaults, and with the default lease, the work has 1 s to stop, or 2 s on
-        Kubernetes.
+        The call waits up to `work_timeout_millis` for that.
 
         Raises `not_leader`; `timeout` if the work has not stopped in time, so that the lead moves
         only later.
@@ -511,9 +507,9 @@ class Cluster(OwnLogger, LiveSetters):
         waiting until no further retry can be needed. The call fails if the last attempt that ran in
         this process has failed.
 
-        A run holds a lease, and must stop if it loses that lease. With the recommended `defaults`,
-        a function that returns after it could see that it must stop has failed. If it stops early
-        for a reason of its own, it must report a failure. `leave` waits for runs in progress.
+        A run holds a lease, and must stop if it loses that lease. A function that returns after it
+        could see that it must stop has failed. If it stops early for a reason of its own, it must
+        report a failure. `leave` waits for runs in progress.
 
         Note: `scheduled` is an aware datetime, a timestamp, or None for an extra run. `grace` and
         `lease` are in seconds. `overlap` can also be "skip" or "allow".
@@ -522,8 +518,8 @@ class Cluster(OwnLogger, LiveSetters):
         Raises `not_leader` if the function was stopped in this process; `timeout` if the cluster
         could not decide within the grace period which process runs the task; `invalid_config` for
         an argument that is not accepted; `busy` if there are too many tasks, or too many calls in
-        progress; `not_valid` if the members that store the task run too old a version of seafoam,
-        or if the node runs in a container and needs the setting `arbiter` there.
+        progress; `not_valid` if a later version of seafoam has stored the task in a form that this
+        one cannot read, or if the node runs in a container and needs the setting `arbiter` there.
         """
         options = (to_seconds("grace", grace), retries, overlap, to_seconds("lease", lease))
         runner = NativeRunner.task(self, name, timestamp(scheduled), options)
@@ -564,9 +560,9 @@ class Cluster(OwnLogger, LiveSetters):
 
         Raises `not_leader` if the lock was lost before the block ended; `timeout` if the lock was
         not acquired in time; `invalid_config` for an argument that is not accepted; `busy` if too
-        many calls are in progress; `not_valid` if the members that store the lock run too old a
-        version of seafoam, or if the node runs in a container and needs the setting `arbiter`
-        there.
+        many calls are in progress; `not_valid` if a later version of seafoam has stored the lock in
+        a form that this one cannot read, or if the node runs in a container and needs the setting
+        `arbiter` there.
         """
         times = HoldTimes(
             to_seconds("at_least", at_least),
@@ -601,9 +597,9 @@ class Cluster(OwnLogger, LiveSetters):
 
         Raises `timeout` if the cluster could not decide in time (by default 5 s) whether this call
         gets the lock; `invalid_config` for an argument that is not accepted; `busy` if there are
-        too many locks, or too many calls in progress; `not_valid` if the members that store the
-        lock run too old a version of seafoam, or if the node runs in a container and needs the
-        setting `arbiter` there. In these cases the lock was not acquired.
+        too many locks, or too many calls in progress; `not_valid` if a later version of seafoam has
+        stored the lock in a form that this one cannot read, or if the node runs in a container and
+        needs the setting `arbiter` there. In these cases the lock was not acquired.
         """
         times = HoldTimes(
             to_seconds("at_least", at_least),
@@ -632,8 +628,7 @@ class Cluster(OwnLogger, LiveSetters):
         has expired. The node also gives up the lead if the function has not started within the
         progress timeout, or within `work_timeout_millis`.
 
-        With the recommended `defaults`, a second call for the same job in one process waits like
-        another process.
+        A second call for the same job in one process waits like another process.
 
         Note: The call returns immediately, and `function(run)` runs in a task, which is cancelled
         when the tenure ends. `progress_timeout` is in seconds.

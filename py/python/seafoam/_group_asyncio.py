@@ -164,11 +164,10 @@ class Group(GroupCalls):
         Note: `timeout` is in seconds.
 
         Raises `unknown_node` if the node is not a member of the group; `timeout` if the member has
-        died or left; `timeout` if this node uses the recommended `defaults` and cannot reach the
-        member for 10 s (the message can still arrive later); `timeout` if the member's queue stays
-        full until `timeout` expires (the message can still arrive later); `not_available` if the
-        member has joined the group only to send; `payload_too_large`; `busy` if the send queue for
-        the member is full (64 MiB).
+        died or left; `timeout` if this node cannot reach the member for 10 s (the message can still
+        arrive later); `timeout` if the member's queue stays full until `timeout` expires (the
+        message can still arrive later); `not_available` if the member has joined the group only to
+        send; `payload_too_large`; `busy` if the send queue for the member is full (64 MiB).
         """
         timeout = to_seconds("timeout", timeout)
         await result(self._native.send(node, bytes, timeout))

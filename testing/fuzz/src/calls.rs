@@ -40,9 +40,6 @@ pub fn lock_or_task(source: &mut Source<'_>, world: &mut World, runs: &mut Vec<R
             runs.extend(world.call(|engine, now| engine.begin_lock(now, "l", options)));
         }
     }
-    while let Some(id) = world.call(|engine, _| engine.poll_run_change()) {
-        assert!(runs.contains(&id), "{id:?} has never begun");
-    }
 }
 
 pub fn rare(source: &mut Source<'_>, world: &mut World, connection: u64) {

@@ -128,9 +128,7 @@ impl Cluster {
     /// immediately.
     ///
     /// Another node takes over when the application has stopped the work that it did as the leader.
-    /// With the recommended `defaults`, the call waits up to `work_timeout_millis` for that.
-    /// Without those defaults, and with the default lease, the work has 1 s to stop, or 2 s on
-    /// Kubernetes.
+    /// The call waits up to `work_timeout_millis` for that.
     ///
     /// # Errors
     /// `not_leader`; `timeout` if the work has not stopped in time, so that the lead moves only

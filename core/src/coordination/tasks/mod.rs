@@ -115,10 +115,9 @@ impl Cluster {
     /// waiting until no further retry can be needed. The call fails if the last attempt that ran in
     /// this process has failed.
     ///
-    /// A run holds a lease, and must stop if it loses that lease. With the recommended `defaults`,
-    /// a function that returns after it could see that it must stop has failed. If it stops early
-    /// for a reason of its own, it must report a failure. [`leave`](Self::leave) waits for runs in
-    /// progress.
+    /// A run holds a lease, and must stop if it loses that lease. A function that returns after it
+    /// could see that it must stop has failed. If it stops early for a reason of its own, it must
+    /// report a failure. [`leave`](Self::leave) waits for runs in progress.
     ///
     /// Note: With `None` as `scheduled`, the call requests an extra run. If the lease is lost, the future of
     /// `function` is dropped at its current `await`, and the attempt fails with `not_leader`.
@@ -164,8 +163,7 @@ impl Cluster {
     /// has expired. The node also gives up the lead if the function has not started within the
     /// progress timeout, or within `work_timeout_millis`.
     ///
-    /// With the recommended `defaults`, a second call for the same job in one process waits like
-    /// another process.
+    /// A second call for the same job in one process waits like another process.
     ///
     /// Note: The future completes when the cluster closes. When a tenure ends, the future
     /// of `function` is dropped at its current `await`.

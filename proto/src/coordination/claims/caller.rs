@@ -486,7 +486,7 @@ fn describe(io: &ClaimIo<'_>, answer: Option<ClaimAnswer>, is_healthy: bool) -> 
         }
         Some(ClaimAnswer::OtherVoters) => "has another list of lighthouses",
         Some(ClaimAnswer::Ended) | None if is_healthy => {
-            "does not answer (its version has no claims, its disk fails, or packets are lost)"
+            "does not answer (its disk fails, or packets are lost)"
         }
         Some(ClaimAnswer::Ended) | None => "is dead or has left",
     };

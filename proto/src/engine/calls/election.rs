@@ -117,24 +117,6 @@ impl Engine {
         });
     }
 
-    /// Gives the leadership up. [`Notice::Resigned`](crate::Notice::Resigned) follows when a
-    /// majority of the lighthouses has acknowledged it, or when the lease would have expired.
-    ///
-    /// # Errors
-    /// `not_leader`.
-    pub fn resign(&mut self, now: Time, ticket: u64) -> Result<()> {
-        self.coordination.resign(&mut self.membership, now, None, ticket)
-    }
-
-    /// Gives the leadership up in favour of a member. [`Notice::Resigned`](crate::Notice::Resigned)
-    /// follows when that member leads, or when it did not start to lead in time.
-    ///
-    /// # Errors
-    /// `not_leader`, `unknown_node`; `invalid_config` for a node that may not lead.
-    pub fn transfer_leadership(&mut self, now: Time, node: &str, ticket: u64) -> Result<()> {
-        self.coordination.resign(&mut self.membership, now, Some(node), ticket)
-    }
-
     /// Adds one lighthouse to the list, or removes one, in the whole cluster. Only the leader can
     /// do this.
     ///
@@ -147,11 +129,6 @@ impl Engine {
     /// names of the lighthouses that it waits for.
     pub fn change_lighthouses(&mut self, now: Time, items: &[String]) -> Result<()> {
         self.coordination.change_lighthouses(&mut self.membership, now, items)
-    }
-
-    /// Sets whether the program of this node waits for leadership, or leads.
-    pub fn set_wants_leadership(&mut self, now: Time, wants: bool) {
-        self.coordination.set_wants_leadership(&mut self.membership, now, wants);
     }
 
     /// Asks the leader to change the voters. Returns the token for [`take_voter_progress`](Self::take_voter_progress).

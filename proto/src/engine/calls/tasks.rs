@@ -76,11 +76,6 @@ impl Engine {
         self.with_tasks(now, |tasks, io| tasks.extend(io, id, at_least, at_most))
     }
 
-    /// Returns a call whose status has changed.
-    pub fn poll_run_change(&mut self) -> Option<RunId> {
-        self.coordination.tasks.poll_change()
-    }
-
     /// Takes the run that a call offers. Returns `None` if it offers none at this instant.
     pub fn start_run(&mut self, now: Time, id: RunId) -> Option<Grant> {
         self.coordination.start_run(&mut self.membership, now, id)

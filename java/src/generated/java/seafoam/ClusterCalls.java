@@ -116,9 +116,7 @@ abstract sealed class ClusterCalls extends LiveKeys permits TaskCalls {
    * immediately.
    *
    * <p>Another node takes over when the application has stopped the work that it did as the leader.
-   * With the recommended {@code defaults}, the call waits up to {@code work_timeout_millis} for
-   * that. Without those defaults, and with the default lease, the work has 1 s to stop, or 2 s on
-   * Kubernetes.
+   * The call waits up to {@code work_timeout_millis} for that.
    *
    * @throws SeafoamException {@code NOT_LEADER}; {@code TIMEOUT} if the work has not stopped in
    *     time, so that the lead moves only later.

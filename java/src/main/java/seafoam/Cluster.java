@@ -154,10 +154,9 @@ public final class Cluster extends LockCalls implements Leadership, AutoCloseabl
    * exception is a timeout of 0: the call then does not wait for the work, and the node continues
    * to leave in the background.
    *
-   * <p>If work has not stopped by then, the node logs a warning. With the recommended {@code
-   * defaults}, it keeps the lead, job, task or lock of that work, and stays a member, until the
-   * work has ended or the process exits. Exclusive keys move anyway, and with older defaults so
-   * does everything else.
+   * <p>If work has not stopped by then, the node logs a warning. It keeps the lead, job, task or
+   * lock of that work, and stays a member, until the work has ended or the process exits. Exclusive
+   * keys move anyway.
    *
    * <p>Groups and locks remain usable while the node waits for the work. There is one exception: if
    * the work runs a group's {@code serve} and has never checked whether its tenure has ended, the
@@ -169,9 +168,8 @@ public final class Cluster extends LockCalls implements Leadership, AutoCloseabl
    * once. Read-only calls work until {@link #close}.
    *
    * @throws SeafoamException {@code TIMEOUT} if too few members acknowledged the announcement in
-   *     time; {@code TIMEOUT} if the node uses the recommended {@code defaults} and some members of
-   *     a group have not received all of its messages. After a timeout, the node has left
-   *     nevertheless.
+   *     time; {@code TIMEOUT} if some members of a group have not received all of this node's
+   *     messages. After a timeout, the node has left nevertheless.
    */
   public void leave(Duration timeout) throws InterruptedException {
     var millis = Arguments.millis(timeout);

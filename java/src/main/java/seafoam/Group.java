@@ -259,10 +259,10 @@ public final class Group implements AutoCloseable {
    * <p>The argument {@code node} is a name or an address.
    *
    * @throws SeafoamException {@code UNKNOWN_NODE} if the node is not a member of the group; {@code
-   *     TIMEOUT} if the member has died or left; {@code TIMEOUT} if this node uses the recommended
-   *     {@code defaults} and cannot reach the member for 10 s (the message can still arrive later);
-   *     {@code NOT_AVAILABLE} if the member has joined the group only to send; {@code
-   *     PAYLOAD_TOO_LARGE}; {@code BUSY} if the send queue for the member is full (64 MiB).
+   *     TIMEOUT} if the member has died or left; {@code TIMEOUT} if this node cannot reach the
+   *     member for 10 s (the message can still arrive later); {@code NOT_AVAILABLE} if the member
+   *     has joined the group only to send; {@code PAYLOAD_TOO_LARGE}; {@code BUSY} if the send
+   *     queue for the member is full (64 MiB).
    */
   public void send(String node, byte[] bytes) throws InterruptedException {
     sending(node, bytes).to(node).get();

@@ -31,10 +31,9 @@ abstract sealed class TaskCalls extends ClusterCalls permits LockCalls {
    * further retry can be needed. The call fails if the last attempt that ran in this process has
    * failed.
    *
-   * <p>A run holds a lease, and must stop if it loses that lease. With the recommended {@code
-   * defaults}, a function that returns after it could see that it must stop has failed. If it stops
-   * early for a reason of its own, it must report a failure. {@link Cluster#leave} waits for runs
-   * in progress.
+   * <p>A run holds a lease, and must stop if it loses that lease. A function that returns after it
+   * could see that it must stop has failed. If it stops early for a reason of its own, it must
+   * report a failure. {@link Cluster#leave} waits for runs in progress.
    *
    * <p>Note: With null as {@code scheduled}, the call requests an extra run. The function runs on
    * the calling thread, which is interrupted if the lease is lost. An ExecutionException has the
@@ -43,9 +42,9 @@ abstract sealed class TaskCalls extends ClusterCalls permits LockCalls {
    * @throws SeafoamException {@code NOT_LEADER} if the function was stopped in this process; {@code
    *     TIMEOUT} if the cluster could not decide within the grace period which process runs the
    *     task; {@code INVALID_CONFIG} for an argument that is not accepted; {@code BUSY} if there
-   *     are too many tasks, or too many calls in progress; {@code NOT_VALID} if the members that
-   *     store the task run too old a version of seafoam, or if the node runs in a container and
-   *     needs the setting {@code arbiter} there.
+   *     are too many tasks, or too many calls in progress; {@code NOT_VALID} if a later version of
+   *     seafoam has stored the task in a form that this one cannot read, or if the node runs in a
+   *     container and needs the setting {@code arbiter} there.
    */
   public boolean runTask(String name, Instant scheduled, TaskOptions options, Handler<Run> function)
       throws InterruptedException, ExecutionException {
@@ -110,8 +109,7 @@ abstract sealed class TaskCalls extends ClusterCalls permits LockCalls {
    * expired. The node also gives up the lead if the function has not started within the progress
    * timeout, or within {@code work_timeout_millis}.
    *
-   * <p>With the recommended {@code defaults}, a second call for the same job in one process waits
-   * like another process.
+   * <p>A second call for the same job in one process waits like another process.
    *
    * <p>Note: {@code job} and {@code progressTimeout} can be null. The function runs on a thread of
    * its own, which is interrupted when the tenure ends. Closing the registration stops it, and
