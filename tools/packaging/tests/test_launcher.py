@@ -36,7 +36,7 @@ def install(compiled: Path, prefix: Path, site: str = SITE) -> str:
 
 def lead(program: str, *options: str) -> list[str]:
     own = [f"--cluster-name={uuid.uuid4()}", "--listen-ip=127.0.0.1", "--listen-port=0"]
-    return [program, "lead", *own, *options, "--", "sh", "-c"]
+    return [program, "lead", "--arbiter=none", *own, *options, "--", "sh", "-c"]
 
 
 @pytest.mark.parametrize("site", [SITE, "lib64/python3/dist-packages", ".", ".."])

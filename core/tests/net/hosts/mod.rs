@@ -123,7 +123,7 @@ fn a_node_returns_to_its_address_from_a_second_card() {
     one.until(|state| state.address == "10.9.0.1:9999");
     net.ip("one", "addr add 10.0.0.1/24 dev eth0");
     one.until(|state| state.address == "10.0.0.1:9999");
-    assert_eq!(two.meets(2).node("one"), Some(("alive", "10.0.0.1:9999")));
+    two.until(|state| state.node("one") == Some(("alive", "10.0.0.1:9999")));
 }
 
 #[test]
