@@ -250,10 +250,11 @@ fn the_tables_list_every_public_method() {
         .split_once("impl Cluster {")
         .and_then(|(_, methods)| methods.split_once("    #[doc(hidden)]"))
         .expect("the methods for locks that all languages have");
-    // Only Rust has `all_settings`, which returns a struct, `group_with`, `claim_with`, `map_with` and `on_event_with`, which take options, and
+    // Only Rust has `settings`, which returns a struct, `group_with`, `claim_with`, `map_with` and `on_event_with`, which take options, and
     // `log_lines`, `settled_with` and `insert_initial`, for the bindings. `generate_key` belongs to the process.
     // Each language has its own form of `prepare` and of those after it.
     let beside = [
+        "settings",
         "all_settings",
         "all_stats",
         "settled_with",
@@ -276,6 +277,7 @@ fn the_tables_list_every_public_method() {
         "map_for_observing",
         "group_with_all_subjects",
         "table_revision",
+        "votes_on_claims",
     ];
     let sources =
         [to_start, cluster, to_join, of_cluster, of_leadership, to_find, of_claims, of_tasks];

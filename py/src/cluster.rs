@@ -686,7 +686,7 @@ impl ClusterBase {
 
     /// Return the current value of every configuration key as text, in a dict.
     fn settings(&self) -> PyResult<BTreeMap<&'static str, String>> {
-        self.call(|cluster| texts(&cluster.all_settings()?))
+        self.call(|cluster| texts(&cluster.settings()?))
     }
 
     /// Change a configuration key that is not fixed at start.

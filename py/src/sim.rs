@@ -368,7 +368,7 @@ impl SimCluster {
     }
 
     fn settings(&self, node: &str) -> PyResult<BTreeMap<&'static str, String>> {
-        self.call(|cluster| texts(cluster.all_settings(node)?))
+        self.call(|cluster| texts(cluster.settings(node)?))
     }
 
     fn broadcast(&self, node: &str, bytes: &Payload<'_>) -> PyResult<String> {

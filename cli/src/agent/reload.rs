@@ -42,7 +42,7 @@ impl Applied {
     /// Returns the running tags with the changes of the configuration, as the value of the key.
     fn merge_tags(&self, cluster: &Cluster, settings: &Settings, key: &ConfigKey) -> String {
         let is_changed = |name: &String| self.tags.get(name) != settings.tags.get(name);
-        let mut merged = cluster.all_settings().unwrap_or_else(|_| settings.clone());
+        let mut merged = cluster.settings().unwrap_or_else(|_| settings.clone());
         merged.tags.retain(|name, _| !is_changed(name));
         merged.tags.extend(settings.tags.clone().into_iter().filter(|(name, _)| is_changed(name)));
         value(&merged, key)
@@ -66,7 +66,7 @@ fn value(settings: &Settings, key: &ConfigKey) -> String {
 /// Sets one key. Returns whether the value is in force.
 fn apply(cluster: &Cluster, key: &ConfigKey, text: &str) -> bool {
     let name = key.name;
-    let is_in_force = || cluster.all_settings().is_ok_and(|running| value(&running, key) == text);
+    let is_in_force = || cluster.settings().is_ok_and(|running| value(&running, key) == text);
     if is_in_force() {
         return true;
     }

@@ -242,12 +242,12 @@ impl OwnMember {
     }
 
     pub fn lease(&self) -> Outcome<Duration> {
-        Ok(self.cluster.all_settings()?.leader_lease())
+        Ok(self.cluster.settings()?.leader_lease())
     }
 
     pub fn is_voter(&self) -> bool {
         let is_listed = self.cluster.local_node().is_ok_and(|node| node.is_lighthouse);
-        is_listed && self.cluster.all_settings().is_ok_and(|settings| has_voters(&settings))
+        is_listed && self.cluster.settings().is_ok_and(|settings| has_voters(&settings))
     }
 
     /// Returns a future that completes when no caller needs this voter any more: all voters have
@@ -278,7 +278,7 @@ impl OwnMember {
 
 /// Waits until each voter has been a member that waits for no decision.
 async fn all_voters_decided(cluster: Cluster) {
-    let entries = cluster.all_settings().map(|settings| settings.lighthouse_entries());
+    let entries = cluster.settings().map(|settings| settings.lighthouse_entries());
     let mut missing: BTreeSet<_> = entries.into_iter().flatten().map(|entry| entry.name).collect();
     while let Ok(nodes) = cluster.all_nodes() {
         for node in nodes.iter().filter(|node| node.is_lighthouse && !has_state(node, WAITING)) {

@@ -109,7 +109,7 @@ impl Member for Simulated {
     }
 
     fn settings(&self) -> Result<Settings> {
-        self.ask_game(|game, name| game.cluster.all_settings(name).cloned())
+        self.ask_game(|game, name| game.cluster.settings(name).cloned())
     }
 
     fn events(&self, options: EventOptions) -> Result<Box<dyn Feed>> {

@@ -21,7 +21,7 @@ const NAMED_LOCK_AGE_MILLIS: u64 = 10_000;
 pub(super) fn render(cluster: &Cluster, records: &Records) -> Result<String> {
     let stats = cluster.stats()?;
     let node = cluster.local_node()?;
-    let settings = cluster.all_settings()?;
+    let settings = cluster.settings()?;
     let mut text = String::with_capacity(16 << 10);
     let labels = [
         ("cluster", settings.cluster_name.as_str()),

@@ -96,7 +96,7 @@ impl Member for Cluster {
     }
 
     fn settings(&self) -> Result<Settings> {
-        self.all_settings()
+        Self::settings(self)
     }
 
     fn events(&self, options: EventOptions) -> Result<Box<dyn Feed>> {

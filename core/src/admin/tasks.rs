@@ -75,7 +75,7 @@ impl Scrapes {
     /// Returns the records that this node stores. With an arbiter, only the leader has any, so that the load on
     /// the store does not grow with the number of nodes.
     pub(super) async fn records(&self, cluster: &Cluster) -> Result<Arc<Records>> {
-        if cluster.all_settings()?.arbiter.is_none() || !cluster.is_leader() {
+        if cluster.settings()?.arbiter.is_none() || !cluster.is_leader() {
             return cluster.shared.with_engine(|engine, now| {
                 let (tasks, locks) = (engine.kept_tasks(now), Some(engine.kept_locks(now)));
                 Ok(Arc::new(Records { tasks, locks }))

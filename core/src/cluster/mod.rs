@@ -777,15 +777,15 @@ impl Cluster {
     /// # Errors
     /// `invalid_config` if there is no such key; `closed`, `forked`.
     pub fn get(&self, key: &str) -> Result<String> {
-        self.all_settings()?.get(key)
+        self.settings()?.get(key)
     }
 
     /// Returns the current value of every configuration key.
     ///
     /// # Errors
     /// `closed`, `forked`.
-    pub fn all_settings(&self) -> Result<Settings> {
-        self.shared.all_settings()
+    pub fn settings(&self) -> Result<Settings> {
+        self.shared.settings()
     }
 
     /// Changes a configuration key that is not fixed at start.
@@ -807,6 +807,12 @@ impl Cluster {
     pub fn stats(&self) -> Result<Stats> {
         self.shared.check()?;
         Ok(self.shared.stats())
+    }
+
+    /// The name of [`settings`](Self::settings) that the manual of 0.6.0 shows.
+    #[doc(hidden)]
+    pub fn all_settings(&self) -> Result<Settings> {
+        self.settings()
     }
 
     /// The name of [`stats`](Self::stats) that the manual of 0.6.0 shows.

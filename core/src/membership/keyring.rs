@@ -116,7 +116,7 @@ impl Keyring {
     /// `key_required` if the file has no key; `closed`, `forked`. On failure, the keyring is
     /// unchanged.
     pub fn reload(&self) -> Result<Vec<KeyInfo>> {
-        let Some(path) = self.cluster.all_settings()?.keys_file else {
+        let Some(path) = self.cluster.settings()?.keys_file else {
             return Err(Error::invalid("keys_file is not set: there is no file to read again"));
         };
         let keys: KeyList = crate::runtime::read_keys(&path)?;

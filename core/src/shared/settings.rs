@@ -15,7 +15,7 @@ use crate::{Result, Settings};
 
 impl Shared {
     /// Returns the current value of every configuration key.
-    pub(crate) fn all_settings(&self) -> Result<Settings> {
+    pub(crate) fn settings(&self) -> Result<Settings> {
         self.check()?;
         let mut settings = self.settings.read().clone();
         settings.keys = self.engine.lock().ring().list();

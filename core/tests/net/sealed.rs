@@ -201,7 +201,7 @@ fn settings_change_at_run_time_with_keys_from_either_source() {
         let cluster = start(config);
         assert_eq!(cluster.set_tag("role", "api"), Ok(()));
         assert_eq!(cluster.set("heartbeat_millis", "250"), Ok(()));
-        let settings = cluster.all_settings().expect("it is open");
+        let settings = cluster.settings().expect("it is open");
         assert_eq!(
             (settings.heartbeat_millis, settings.tags.len(), settings.keys.0.len()),
             (250, 1, 1)

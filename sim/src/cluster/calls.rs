@@ -279,7 +279,7 @@ impl Cluster {
     ///
     /// # Errors
     /// `unknown_node`.
-    pub fn all_settings(&self, node: &str) -> Result<&Settings> {
+    pub fn settings(&self, node: &str) -> Result<&Settings> {
         let number = self.number(node)?;
         let process = self.processes.get(number);
         process.map(|process| &process.settings).ok_or_else(|| self.not_running(node))
@@ -433,7 +433,7 @@ impl Cluster {
     /// Nothing has changed.
     pub fn set(&mut self, node: &str, key: &str, text: &str) -> Result<()> {
         let number = self.runs(node)?;
-        let mut settings = self.all_settings(node)?.clone();
+        let mut settings = self.settings(node)?.clone();
         settings.set_live(key, text)?;
         if key == "lighthouses" {
             let list = &settings.lighthouses;

@@ -99,7 +99,7 @@ fn errors_name_the_reason() {
     assert!(cluster.cut(&["n1"], &["n1"]).is_err());
     cluster.set("n0", "heartbeat_millis", "250").unwrap();
     assert!(cluster.set("n0", "datacenter", "2").is_err(), "fixed at the start");
-    assert_eq!(cluster.all_settings("n0").unwrap().get("heartbeat_millis").unwrap(), "250");
+    assert_eq!(cluster.settings("n0").unwrap().get("heartbeat_millis").unwrap(), "250");
 }
 
 #[test]
@@ -212,7 +212,7 @@ fn setting_the_lighthouses_on_the_leader_changes_them_on_all_nodes() {
     let mut cluster = settled(Options::new(5).seed(1).lighthouses(3).disks());
     cluster.advance(seconds(10));
     let leader = cluster.leader().unwrap().to_owned();
-    let listed = cluster.all_settings(&leader).unwrap().lighthouses.join(",");
+    let listed = cluster.settings(&leader).unwrap().lighthouses.join(",");
     let list = format!("{listed},n3={}", cluster.node("n3", "n3").unwrap().unwrap().address);
     let other = if leader == "n4" { "n0" } else { "n4" };
     assert_eq!(cluster.set(other, "lighthouses", &list).unwrap_err().code(), ErrorCode::NotLeader);
@@ -220,7 +220,7 @@ fn setting_the_lighthouses_on_the_leader_changes_them_on_all_nodes() {
     cluster.advance(seconds(10));
     cluster.restart("n1", None).unwrap();
     for node in ["n0", "n1", "n2", "n3", "n4"] {
-        assert_eq!(cluster.all_settings(node).unwrap().lighthouses.join(","), list, "{node}");
+        assert_eq!(cluster.settings(node).unwrap().lighthouses.join(","), list, "{node}");
     }
     assert!(cluster.node("n3", "n3").unwrap().unwrap().is_lighthouse);
 }
