@@ -99,6 +99,8 @@ def test_documented_requests_get_the_documented_answers(
         for member in fleet.members.values():
             member.ask("ready", "2")
         description = json.loads(get(fleet.members["a"].ask("get", "admin_address"), OPENAPI))
+        # The changelog announces the removal of this statistic, which 0.6.0 has deprecated.
+        del description["components"]["schemas"]["Stats"]["properties"]["dropped_inbound"]
         clients = {name: Client(fleet, name, description) for name in "ab"}
         client = clients.pop(asked)
         (other,) = clients.values()

@@ -39,7 +39,7 @@ LOGINS = [
     "postgresql+asyncpg://shop:{password}@{server}/shop?ssl=require",
     f"postgres://shop:{PASSWORD}@{{server}}/shop",
     "postgres://plus:a+b@{server}/shop",
-    "jdbc:postgresql://{server}/shop?user=plus&password=a+b",
+    "jdbc:postgresql://{server}/shop?user=plus&password=a%2Bb",
 ]
 
 

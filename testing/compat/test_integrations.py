@@ -52,7 +52,9 @@ class Site:
         """Start a server, and check that it has loaded the intended version."""
         member = self.fleet.members[name] = self.launch(name)
         line = self.fleet.wait(f"{name} starts", lambda: self.fleet.last(name, ("started",)))
-        is_released = Path(line.words[0]).is_relative_to(self.released.node.parent)
+        is_released = (
+            Path(line.words[0]).resolve().is_relative_to(self.released.node.parent.resolve())
+        )
         assert is_released == name.startswith("old"), line
         return member
 
