@@ -44,11 +44,21 @@ RUNNERS = {
     "tests in go": "cd examples/go && go test -count=1 ./...",
 }
 
+# In a container, today's nodes need `arbiter = none` to lead alone, as the changelog says. These
+# files of the release remove all settings from the environment, and must keep that one.
+ENVIRONMENTS = (
+    "testing/lab/harness/process.py",
+    "tools/checks/programs.py",
+    "py/tests/conftest.py",
+    "py/frameworks/conftest.py",
+)
+
 
 def run(tree: Path, line: str) -> None:
     """Run a line of shell at the top of the copy."""
     libraries = tree / "target" / CURRENT_BUILD.name
     env = clean_environment() | {
+        "SEAFOAM_ARBITER": "none",
         "BUILT": "1",
         "SLOW_TESTS": "1",
         "PROFILE": CURRENT_BUILD.name,
@@ -79,6 +89,12 @@ def tree(tmp_path_factory: pytest.TempPathFactory) -> Path:
     for entry in (TREE / "node").iterdir():
         if entry.name not in ("test", "README.md"):
             link(entry, copy / "node" / entry.name)
+    for name in ENVIRONMENTS:
+        text, removal = (copy / name).read_text(), 'name.startswith("SEAFOAM_")'
+        assert removal in text, name
+        (copy / name).write_text(
+            text.replace(removal, f'({removal} and name != "SEAFOAM_ARBITER")')
+        )
     libraries = copy / "target" / CURRENT_BUILD.name
     libraries.mkdir(parents=True)
     for name in LIBRARIES:
