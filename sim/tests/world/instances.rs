@@ -7,6 +7,7 @@ use crate::steps::Steps;
 use crate::support::{
     cluster, millis, name_of, plain, plain_or_encrypted, seconds, started, whole,
 };
+use seafoam_proto::api::task::LockOptions;
 use seafoam_proto::unstable::name_wait;
 use seafoam_proto::{Config, ErrorCode, Event, NodeStatus, Notice};
 use seafoam_sim::World;
@@ -213,6 +214,30 @@ fn successors_that_meet_each_other_first_still_wait_for_their_names() {
             assert_eq!(run_and_close(&mut world, seconds(2)), [], "seed {seed}");
         }
         assert!((4..8).all(|node| world.healthy(node) == 4), "seed {seed}");
+    }
+}
+
+#[test]
+fn a_lone_node_keeps_its_name_once_it_has_won_a_claim_or_a_lock() {
+    for (takes_lock, first_asks) in [(false, false), (false, true), (true, false), (true, true)] {
+        let mut world = World::new(1, plain().wait_for_name(true));
+        let first = start_named(&mut world, TWIN, &[], 0);
+        if takes_lock {
+            let options = LockOptions::default();
+            let id = world.call(first, |engine, now| engine.begin_lock(now, "lock", options));
+            let grant = (0..200).find_map(|_| {
+                world.run(millis(10));
+                world.command(first, |engine, now| engine.start_run(now, id)).unwrap()
+            });
+            assert!(grant.is_some());
+        } else {
+            assert_eq!(world.claim(first, "claim", seconds(60), seconds(2)), Ok(true));
+        }
+        let second = start_named(&mut world, TWIN, &[], 0);
+        let (from, to) = if first_asks { (first, second) } else { (second, first) };
+        world.contact(from, &[to]);
+        assert_eq!(run_and_close(&mut world, seconds(10)), []);
+        assert_eq!((waits(&world, first), waits(&world, second)), (false, true), "{takes_lock}");
     }
 }
 

@@ -307,6 +307,7 @@ impl ClaimCalls {
         } else {
             self.queued.retain(|queued| *queued != caller);
         }
+        io.ctx.has_decided |= result == Ok(true);
         let outcome = match result {
             Ok(true) => AttemptEnd::Won(taken),
             Ok(false) => AttemptEnd::Lost(taken),

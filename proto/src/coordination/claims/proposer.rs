@@ -497,6 +497,7 @@ impl Proposer {
         else {
             return;
         };
+        ctx.has_decided = true;
         self.remember_write(began, key, processes, ballot, &content);
         self.complete(ctx, key, began, Ok(verdict));
     }
