@@ -36,9 +36,6 @@ from seafoam.blocking import Cluster
 
 __all__ = ["AsyncIOExecutor", "ThreadPoolExecutor"]
 
-_WITHOUT_TASK = (ErrorCode.NOT_VALID, ErrorCode.BUSY)
-"""The errors after which the claims alone decide: an unreadable task, or too many tasks."""
-
 _STARTUP_SECONDS = 5.0
 """Time after a scheduler's start in which the first move of a job counts as part of the startup."""
 
@@ -252,8 +249,8 @@ class _ClaimingExecutor(base.BaseExecutor):  # type: ignore[misc]
         self._logger.warning(text, job, job.max_instances)
 
     def _fall_back(self, job: Job, error: SeafoamError) -> None:
-        """Raise the error of a task, unless the claims alone can decide the run."""
-        if error.code not in _WITHOUT_TASK:
+        """Raise the error of a task, unless there are too many tasks: the claims then decide."""
+        if error.code != ErrorCode.BUSY:
             raise error
         self._logger.warning('Runs of job "%s" can overlap across processes: %s', job, error)
 
