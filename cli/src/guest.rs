@@ -35,7 +35,8 @@ pub async fn run(
 
 /// Removes everything that belongs to the configured node: its name, port, tags, files, endpoint and roles.
 fn configure(command: &str, config: Config) -> Outcome<Config> {
-    let (settings, has_arbiter) = (config.resolve()?, config.resolve()?.arbiter.is_some());
+    let settings = config.resolve()?;
+    let has_arbiter = settings.arbiter.is_some();
     let mut config = member::with_any_port(command, config, &settings)?;
     // `with_any_port` has added the configured node as a seed, but the arbiter lists the members.
     if has_arbiter {
