@@ -100,6 +100,8 @@ pub struct Network {
     pub loss_permille: u64,
     /// TCP segments lost, per thousand. TCP sends them again, so exchanges take longer or fail.
     pub stream_loss_permille: u64,
+    /// Whether tunnels fail although short exchanges over TCP pass, as behind some proxies.
+    pub drops_tunnels: bool,
     /// Loss in bursts.
     pub bursts: Option<Bursts>,
     /// Datagrams that arrive twice, per thousand.
@@ -150,6 +152,7 @@ impl Network {
             far_loss_permille: 0,
             loss_permille: 0,
             stream_loss_permille: 0,
+            drops_tunnels: false,
             bursts: None,
             duplicate_permille: 0,
             reorder_permille: 0,

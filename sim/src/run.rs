@@ -609,6 +609,7 @@ impl World {
             if let Some(to) = self.host_at(to)
                 && let Some(delay) = self.network.stream(self.now, from, to, packet.len(), false)
                 && self.share_key(from, to)
+                && !self.network.drops_tunnels
             {
                 self.post(self.now + delay, to, Arrival::Tunneled { from, packet });
             }

@@ -67,6 +67,7 @@ public class Locks {
       }
       case "unlock" -> held.get(words[1] + words[2]).unlock();
       case "lease" -> leased = cluster.tryLock("leased");
+      case "release" -> leased.close();
       case "borrow" -> borrowed.add(pool.getConnection());
       case "password" -> pool.unwrap(HikariDataSource.class).setPassword(words[1]);
       case "url" -> {

@@ -97,7 +97,7 @@ def test_an_exhausted_pool_stops_no_renewal(orders: Orders, pool: str) -> None:
         deadline = time.monotonic() + 2 * LEASE_S
         while time.monotonic() < deadline:
             locks.do("is-leased", "lock seafoam report", "unlock seafoam report")
-        locks.do("close")
+        locks.do("release", "close")
         until("the threads exit", lambda: locks.ask("has-threads") == "false", 20)
         if pool == "dbcp":
             locks.do("borrow")

@@ -130,11 +130,12 @@ fn with_sidecars_killed_processes_are_declared_dead_and_paused_ones_are_not() {
 
 #[test]
 #[ignore = "long"]
-fn a_member_behind_a_firewall_that_drops_udp_is_logged_once() {
+fn a_member_that_neither_udp_nor_a_tunnel_reaches_is_logged_once() {
     for count in [2, 3, 10] {
         for seed in 0..5 {
             let mut world = in_some_phase(seed, count);
             world.watch();
+            world.network.drops_tunnels = true;
             world.network.close_udp(1, true);
             world.run(seconds(120));
             let seen = world.take_warnings("UDP between");
