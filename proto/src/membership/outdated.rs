@@ -10,8 +10,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use super::Membership;
-use super::name_conflict::is_young;
-use crate::output::Notice;
+use super::name_conflict::{NEWCOMER, is_young};
 use crate::support::token_bucket::WarningLimit;
 use crate::time::Time;
 use crate::wire::{Identity, Message, Record, first_packet};
@@ -33,8 +32,10 @@ struct RejectedNode {
 pub(super) struct OutdatedNodes {
     /// The latest one is first.
     rejected: VecDeque<RejectedNode>,
-    /// Whether this node has had an exchange with another node that is not outdated.
+    /// Whether this node has had an exchange with a node that is neither outdated nor new.
     has_supported_peer: bool,
+    /// Why this node must close.
+    reason_to_close: Option<Arc<str>>,
     warnings: WarningLimit,
 }
 
@@ -57,29 +58,46 @@ impl Membership {
         else {
             return false;
         };
-        if flags & IS_SUPPORTED != 0 {
-            self.outdated.has_supported_peer |= from != self.ctx.short_id();
+        let is_supported = flags & IS_SUPPORTED != 0;
+        if is_supported && self.outdated.has_supported_peer {
             return false;
         }
-        let name = packet.records.map_while(Result::ok).find_map(|record| {
+        let sender = packet.records.map_while(Result::ok).find_map(|record| {
             let (Record::Member(member) | Record::Newcomer(member)) = record else { return None };
-            (member.identity.short_id() == from).then(|| member.identity.name.to_string())
+            Some(member.identity).filter(|identity| identity.short_id() == from)
         });
-        let name = name.unwrap_or_else(|| format!("the node at {}", address.ip()));
+        if is_supported {
+            // Nodes that start together are no running cluster. A generation is the time of a start.
+            let age =
+                |sender: Identity| self.ctx.wall_millis(now).saturating_sub(sender.generation);
+            self.outdated.has_supported_peer = from != self.ctx.short_id()
+                && sender.is_some_and(|sender| Duration::from_millis(age(sender)) >= NEWCOMER);
+            return false;
+        }
+        let name = sender.map_or_else(
+            || format!("the node at {}", address.ip()),
+            |sender| sender.name.to_string(),
+        );
         let reason: Arc<str> =
             format!("{name} runs a version before 0.6.0: upgrade all nodes to 0.6.0 first").into();
-        let OutdatedNodes { rejected, has_supported_peer, warnings } = &mut self.outdated;
+        let OutdatedNodes { rejected, has_supported_peer, reason_to_close, warnings } =
+            &mut self.outdated;
         rejected.retain(|node| node.short_id != from);
         rejected.truncate(REMEMBERED - 1);
         rejected.push_front(RejectedNode { short_id: from, reason: Arc::clone(&reason), at: now });
         // A new node would otherwise form a second cluster beside the one that it was meant to join. Any other node
         // keeps running, so that an outdated one cannot end a working cluster.
         if !*has_supported_peer && is_young(&self.ctx, now) {
-            self.ctx.notices.push_back(Notice::OutdatedCluster { reason });
+            *reason_to_close = Some(reason);
         } else if warnings.take(now) {
             self.ctx.warn(&*reason);
         }
         true
+    }
+
+    /// Returns why this node must close, once.
+    pub(crate) const fn take_reason_to_close(&mut self) -> Option<Arc<str>> {
+        self.outdated.reason_to_close.take()
     }
 
     /// Describes an outdated node that is a member, or was rejected recently.

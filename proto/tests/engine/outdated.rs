@@ -1,6 +1,6 @@
 //! Nodes before version 0.6.0, whose table exchanges lack a flag.
 
-use crate::support::{Bench, IS_SUPPORTED, PEER, alive, identity, seconds, stream};
+use crate::support::{Bench, IS_SUPPORTED, PEER, WALL_MILLIS, alive, identity, seconds, stream};
 use seafoam_proto::wire::{Message, Record};
 use seafoam_proto::{Notice, Transmit};
 
@@ -33,6 +33,18 @@ fn a_new_node_closes_if_its_seed_is_outdated() {
     bench.engine.handle_stream(bench.now, token.unwrap(), Ok(table));
     assert_eq!(reason_to_close(&mut bench).as_deref(), Some(REASON));
     assert!(bench.engine.record_of("old").is_none());
+}
+
+#[test]
+fn nodes_that_start_together_are_no_cluster() {
+    let mut bench = Bench::new();
+    let mut twin = alive("twin");
+    twin.identity.generation = WALL_MILLIS;
+    let message = Message::SyncRequest { from: twin.identity.short_id(), flags: IS_SUPPORTED };
+    let table = stream(&message, &[Record::Member(twin)]);
+    assert!(bench.engine.serve_stream(bench.now, PEER.parse().unwrap(), &table).is_some());
+    assert!(!request(&mut bench, "old", 0));
+    assert_eq!(reason_to_close(&mut bench).as_deref(), Some(REASON));
 }
 
 #[test]

@@ -204,6 +204,11 @@ impl StoreClaims {
         self.queues.is_empty()
     }
 
+    /// Returns whether a caller has yet to get its result.
+    pub(crate) fn has_calls(&self) -> bool {
+        !self.is_idle() || !self.results.is_empty()
+    }
+
     /// Returns the index of the queue of a record.
     fn queue_of(&self, index: u8) -> u8 {
         if self.moved.contains(index) { ALL_ROWS } else { index }

@@ -57,7 +57,13 @@ impl Engine {
 
     /// Returns the next output for the host program.
     pub fn poll_notice(&mut self) -> Option<Notice> {
-        self.membership.poll_notice()
+        self.membership.poll_notice().or_else(|| {
+            // A claim that the store has granted would be lost with this node, so its caller gets the result first.
+            if self.coordination.arbiter.as_ref().is_some_and(|it| it.claims.has_calls()) {
+                return None;
+            }
+            self.membership.take_reason_to_close().map(|reason| Notice::OutdatedCluster { reason })
+        })
     }
 
     /// Returns the next change of the member table. Take the changes before the notices, so that a

@@ -30,6 +30,9 @@ pub struct Bench {
     pub nodes: std::collections::BTreeMap<String, NodeStatus>,
 }
 
+/// The wall clock when the node on the bench starts.
+pub const WALL_MILLIS: u64 = 5_000_000;
+
 /// Returns the identity of the node on the bench.
 pub fn me() -> LocalNode {
     LocalNode {
@@ -55,7 +58,7 @@ impl Bench {
 
     pub fn with(config: Config) -> Self {
         let settings = config.without_env().multicast_enabled(false).resolve().unwrap();
-        let engine = Engine::new(Time::ZERO, 5_000_000, &settings, me());
+        let engine = Engine::new(Time::ZERO, WALL_MILLIS, &settings, me());
         let mut bench = Self {
             engine,
             now: Time::ZERO,
