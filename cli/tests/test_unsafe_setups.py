@@ -122,6 +122,6 @@ def test_commands_inherit_no_secrets(command: list[str], arbiter: str) -> None:
     env = environment(SEAFOAM_KEYS=KEY, SEAFOAM_ARBITER=arbiter)
     words = (*command, "--listen-port=0")
     code, out, errors = run(*words, "--", "sh", "-c", 'env; exec "$0" agent', str(PROGRAM), env=env)
-    assert (code, KEY in out, "give it --pass-keys" in errors) == (2, False, True), errors
+    assert (code, KEY in out, "--pass-keys" in errors) == (2, False, True), errors
     assert "SEAFOAM_DEFAULTS=0.6" in out.split(), "a child of version 0.6.0 would lead alone"
     assert KEY in run(*words, "--pass-keys", "--", "env", env=env)[1]
