@@ -139,6 +139,7 @@ var (
 	seafoamFlatReadNode                     = declare("seafoam_flat_read_node")
 	seafoamFlatReadNodes                    = declare("seafoam_flat_read_nodes")
 	seafoamFlatReadableAsync                = declare("seafoam_flat_readable_async")
+	seafoamFlatRunNoteIdle                  = declare("seafoam_flat_run_note_idle")
 	seafoamFlatRunNoteStop                  = declare("seafoam_flat_run_note_stop")
 	seafoamFlatRunWatchAsync                = declare("seafoam_flat_run_watch_async")
 	seafoamFlatServeBegin                   = declare("seafoam_flat_serve_begin")

@@ -145,6 +145,7 @@ void seafoam_flat_log_open(void);
 void seafoam_flat_read_node(void);
 void seafoam_flat_read_nodes(void);
 void seafoam_flat_readable_async(void);
+void seafoam_flat_run_note_idle(void);
 void seafoam_flat_run_note_stop(void);
 void seafoam_flat_run_watch_async(void);
 void seafoam_flat_serve_begin(void);
@@ -454,6 +455,7 @@ static const struct {
   {"seafoam_flat_read_node", seafoam_flat_read_node},
   {"seafoam_flat_read_nodes", seafoam_flat_read_nodes},
   {"seafoam_flat_readable_async", seafoam_flat_readable_async},
+  {"seafoam_flat_run_note_idle", seafoam_flat_run_note_idle},
   {"seafoam_flat_run_note_stop", seafoam_flat_run_note_stop},
   {"seafoam_flat_run_watch_async", seafoam_flat_run_watch_async},
   {"seafoam_flat_serve_begin", seafoam_flat_serve_begin},

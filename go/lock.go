@@ -101,6 +101,7 @@ func (c *Cluster) Lock(ctx context.Context, name string, options LockOptions, fu
 		return err
 	}
 	defer lock.Release()
+	defer c.work.beginFunction(lock.run)()
 	inside, _ := lock.run.watch(ctx, ErrLockLost)
 	observed := &observedContext{Context: inside}
 	err = function(observed, lock)

@@ -94,9 +94,19 @@ func (r *Run) noteStop(callers context.Context, own *observedContext) {
 	}
 }
 
+// noteIdle reports that the function waits for Leave. The library knows a leader's work only by its system
+// thread, so with sharesLead it could mistake the work of another goroutine for idle too.
+func (r *Run) noteIdle(sharesLead bool) {
+	r.with(func(raw uintptr) {
+		if isLeader := isTrue(seafoamRunRetriesAfterPanic.call(raw)); !isLeader || !sharesLead {
+			seafoamFlatRunNoteIdle.call(raw)
+		}
+	})
+}
+
 // drive calls the function for each run, and frees the handle. It returns whether there was a run, the
 // error of the last one, and that of the library.
-func (r *runner) drive(ctx context.Context, function func(context.Context, *Run) error) (ran bool, last, err error) {
+func (r *runner) drive(ctx context.Context, work *runningWork, function func(context.Context, *Run) error) (ran bool, last, err error) {
 	defer r.free()
 	defer context.AfterFunc(ctx, r.cancel)()
 	for ctx.Err() == nil {
@@ -106,7 +116,10 @@ func (r *runner) drive(ctx context.Context, function func(context.Context, *Run)
 		run := r.last()
 		inside, over := run.watch(ctx, ErrLeadershipLost)
 		observed := &observedContext{Context: inside}
-		ran, last = true, r.call(observed, run, function)
+		ran, last = true, r.call(observed, run, func(inside context.Context, run *Run) error {
+			defer work.beginFunction(run)()
+			return function(inside, run)
+		})
 		run.noteStop(ctx, observed)
 		if last == nil {
 			r.end("")

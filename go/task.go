@@ -88,7 +88,7 @@ func (c *Cluster) RunTask(ctx context.Context, name string, scheduled time.Time,
 		return false, err
 	}
 	runs := &runner{raw: raw}
-	ran, last, err := runs.drive(ctx, function)
+	ran, last, err := runs.drive(ctx, &c.work, function)
 	if !ran && err == nil && ctx.Err() != nil {
 		err = contextError(ctx, "run_task")
 	}
@@ -127,7 +127,7 @@ func (c *Cluster) RunAsLeader(ctx context.Context, options LeaderOptions, functi
 		return err
 	}
 	runs := &runner{raw: raw}
-	_, _, err = runs.drive(ctx, func(inside context.Context, run *Run) error {
+	_, _, err = runs.drive(ctx, &c.work, func(inside context.Context, run *Run) error {
 		if err := function(inside, run); inside.Err() == nil || !errors.Is(err, context.Canceled) {
 			return err
 		}

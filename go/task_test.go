@@ -45,6 +45,26 @@ func TestTheFunctionOfALeaderIsRetriedAndEndsWithItsContext(t *testing.T) {
 	}
 }
 
+func TestLeaveDoesNotWaitForTheFunctionsThatCallIt(t *testing.T) {
+	t.Parallel()
+	cluster := start(t, seafoam.WithArbiter("in-process"))
+	ctx, cancel := context.WithTimeout(context.Background(), 15*time.Second) // less than work_timeout_millis
+	defer cancel()
+	left := errIntended
+	leave := func(context.Context, *seafoam.Lock) error {
+		left = cluster.Leave(ctx)
+		cancel()
+		return nil
+	}
+	task := func(context.Context, *seafoam.Run) error {
+		return cluster.Lock(ctx, "table", seafoam.LockOptions{}, leave)
+	}
+	_ = cluster.RunAsLeader(ctx, seafoam.LeaderOptions{Job: "mailer"}, func(context.Context, *seafoam.Run) error {
+		return errorOf(cluster.RunTask(ctx, "report", time.Time{}, seafoam.TaskOptions{}, task))
+	})
+	must(t, left)
+}
+
 func TestATaskThatReturnsAfterItsContextHasEndedFails(t *testing.T) {
 	t.Parallel()
 	cluster := start(t, seafoam.WithArbiter("in-process"))

@@ -11,13 +11,15 @@ import (
 // maxDumpBytes limits the list of all goroutines. If it is longer, every goroutine counts as running.
 const maxDumpBytes = 16 << 20
 
-// runningWork has the tenures and the exclusive groups of a cluster. The library makes Leave wait for
+// runningWork has the tenures, functions and exclusive groups of a cluster. The library makes Leave wait for
 // their work. This type tells it which work cannot stop meanwhile.
 type runningWork struct {
 	lock sync.Mutex
 	// The goroutine of each loop body that runs.
 	tenures map[*Tenure]string
-	groups  map[*Group]struct{}
+	// The goroutine of each function of a task, a leader or a lock.
+	functions map[*Run]string
+	groups    map[*Group]struct{}
 }
 
 // reader is the goroutine that handles the work events of a group.
@@ -50,6 +52,21 @@ func (w *runningWork) end(tenure *Tenure) {
 	_ = tenure.cluster.callWithText(seafoamFlatWorkReturned, "job", tenure.job, uintptr(tenure.Term))
 }
 
+// beginFunction notes that the calling goroutine works in a run, until it calls the result.
+func (w *runningWork) beginFunction(run *Run) (end func()) {
+	w.lock.Lock()
+	defer w.lock.Unlock()
+	if w.functions == nil {
+		w.functions = map[*Run]string{}
+	}
+	w.functions[run] = goroutine()
+	return func() {
+		w.lock.Lock()
+		defer w.lock.Unlock()
+		delete(w.functions, run)
+	}
+}
+
 // addGroup notes a group with exclusive keys, and forgets those that the application has left.
 func (w *runningWork) addGroup(group *Group) {
 	w.lock.Lock()
@@ -77,10 +94,18 @@ func (w *runningWork) forgetGroups() {
 func (w *runningWork) skipOwn() (others []*Group) {
 	self := goroutine()
 	var own []*Tenure
+	sharesLead := false
 	w.lock.Lock()
 	for tenure, worker := range w.tenures {
 		if worker == self {
 			own = append(own, tenure)
+		} else if tenure.job == "" {
+			sharesLead = true
+		}
+	}
+	for run, worker := range w.functions {
+		if worker == self {
+			run.noteIdle(sharesLead)
 		}
 	}
 	for group := range w.groups {

@@ -5287,6 +5287,19 @@ pub unsafe extern "C" fn seafoam_flat_run_note_stop(
     }) }
 }
 
+/// Declares that the function of the run in progress waits for a leave, which therefore must not wait for it.
+///
+/// cbindgen:ignore
+#[unsafe(no_mangle)]
+pub unsafe extern "C" fn seafoam_flat_run_note_idle(
+    run: *const seafoam_run,
+) {
+    // SAFETY: the caller passes the pointers that the header describes.
+    unsafe { abi::guard(|| {
+        Some(crate::flat_work::seafoam_flat_run_note_idle(run.as_ref()?))
+    }) }
+}
+
 /// Calls a function at each change of a node's status.
 ///
 /// The function gets the node and its new status. In all other respects, this call works like
@@ -5568,6 +5581,9 @@ pub unsafe extern "C" fn seafoam_invalidator_free(
 /// the lead of the cluster. `job` has 1 to 64 letters, digits and `._:/@-`. The node asks for the
 /// job while this call waits, and keeps it until `seafoam_cluster_job_leadership_resign`. The terms
 /// of a job are below 2^53, and are not comparable with those of other jobs.
+///
+/// A job runs once in a process too: while an earlier call has the job, this one waits, even on
+/// the same thread. Resign before you call it again.
 ///
 /// Ownership: `remaining_millis` and `quality` can be NULL.
 /// Threads: any. If another thread calls `seafoam_cluster_close`, the wait ends.

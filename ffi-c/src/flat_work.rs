@@ -48,3 +48,10 @@ pub(crate) fn seafoam_flat_run_note_stop(run: &seafoam_run) {
         run.note_stop();
     }
 }
+
+/// Declares that the function of the run in progress waits for a leave, which therefore must not wait for it.
+pub(crate) fn seafoam_flat_run_note_idle(run: &seafoam_run) {
+    if let Some(run) = run.last() {
+        run.note_idle();
+    }
+}

@@ -18,6 +18,9 @@ use crate::words::seafoam_quality;
 /// job while this call waits, and keeps it until `seafoam_cluster_job_leadership_resign`. The terms
 /// of a job are below 2^53, and are not comparable with those of other jobs.
 ///
+/// A job runs once in a process too: while an earlier call has the job, this one waits, even on
+/// the same thread. Resign before you call it again.
+///
 /// Ownership: `remaining_millis` and `quality` can be NULL.
 /// Threads: any. If another thread calls `seafoam_cluster_close`, the wait ends.
 /// Errors: `SEAFOAM_TIMEOUT` after `timeout_millis` (a negative value waits without limit).

@@ -163,6 +163,11 @@ impl Holders {
                 self.functions.remove(&id);
                 self.blocking.retain(|other| *other != id); // a progress timeout also ends a function that hangs
             }
+            Sign::FunctionIdle(id) => {
+                // The function's thread has also taken the tenure.
+                let idle = self.functions.remove(&id);
+                self.threads.retain(|thread| Some(thread) != idle.as_ref());
+            }
             Sign::Blocks(id, true) => self.blocking.push(id),
             Sign::Blocks(id, false) => {
                 // Removes only one entry, because the function can be in several such calls.
@@ -190,6 +195,8 @@ pub(crate) enum Sign {
     /// The calling thread starts the function with this id.
     FunctionBegan(u64),
     FunctionReturned(u64),
+    /// That function waits for a leave.
+    FunctionIdle(u64),
     /// That function begins or ends a call that nothing can interrupt.
     Blocks(u64, bool),
     /// The application ends the tenure, also for calls that have not taken it yet.

@@ -576,6 +576,8 @@ super::define_methods! {
         => crate::exports::seafoam_flat_is_node_running(cluster.get());
     c"flatRunNoteStop" c"(J[J)J" (run: Long) []
         => crate::exports::seafoam_flat_run_note_stop(run.get());
+    c"flatRunNoteIdle" c"(J[J)J" (run: Long) []
+        => crate::exports::seafoam_flat_run_note_idle(run.get());
     c"clusterJobLeadershipLost" c"(J[BJJ[J)J" (cluster: Long, job: Bytes, term: Long, timeout_millis: Long) [error]
         => crate::exports::seafoam_cluster_job_leadership_lost(
             cluster.get(),

@@ -1426,6 +1426,15 @@ final class C {
     }
   }
 
+  static void flatRunNoteIdle(Handle run) {
+    var raw = run.acquire();
+    try {
+      Jni.flatRunNoteIdle(raw, null);
+    } finally {
+      run.release();
+    }
+  }
+
   static void clusterJobLeadershipLost(Handle cluster, String job, long term, long timeoutMillis) {
     var raw = cluster.acquire();
     try {

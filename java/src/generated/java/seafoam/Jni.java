@@ -387,6 +387,8 @@ final class Jni {
 
   static native long flatRunNoteStop(long run, long[] stored);
 
+  static native long flatRunNoteIdle(long run, long[] stored);
+
   static native long clusterJobLeadershipLost(
       long cluster,
       byte[] job,

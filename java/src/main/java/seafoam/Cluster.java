@@ -49,6 +49,11 @@ public final class Cluster extends LockCalls implements Leadership, AutoCloseabl
     return handle;
   }
 
+  @Override
+  RunningWork work() {
+    return work;
+  }
+
   Log log() {
     return log;
   }

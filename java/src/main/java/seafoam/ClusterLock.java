@@ -37,13 +37,15 @@ public final class ClusterLock implements AutoCloseable {
   }
 
   /** Runs a block, releases the lock, and throws if that was lost meanwhile. */
-  <E extends Exception> void run(Block<E> block) throws E, InterruptedException {
+  <E extends Exception> void run(Block<E> block, RunningWork work) throws E, InterruptedException {
     var watch = new LossWatch(runs);
     var hasInterrupted = false;
+    work.beginFunction(runs);
     try {
       try {
         block.run(this);
       } finally {
+        work.endFunction(runs);
         hasInterrupted = watch.detach();
       }
     } catch (Exception failure) {

@@ -17,7 +17,8 @@ import java.util.concurrent.CompletableFuture;
  */
 public sealed interface Leadership permits Cluster, Job {
   /**
-   * Waits until this node leads. If it leads already, returns the current tenure.
+   * Waits until this node leads. If it leads the cluster already, returns the current tenure. A job
+   * runs once in a process too, so close its tenure before you call this again.
    *
    * @throws SeafoamException {@code NOT_VALID}, at once, if this node can never lead; {@code BUSY}
    *     if it has too many jobs

@@ -45,7 +45,7 @@ abstract sealed class LockCalls extends TaskCalls permits Cluster {
                 options.leaseMillis,
                 wait);
     try (var lock = Call.of(start, ClusterLock::finish).get()) {
-      lock.run(block);
+      lock.run(block, work());
     }
   }
 

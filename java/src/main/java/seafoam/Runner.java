@@ -8,14 +8,16 @@ import java.nio.charset.StandardCharsets;
 final class Runner implements AutoCloseable {
   private final Handle runs;
   private final boolean isLeader;
+  private final RunningWork work;
   private volatile LossWatch watch;
   private volatile boolean isStopped;
   private boolean hasRun;
   private Exception thrown;
 
-  Runner(long pointer, boolean isLeader) {
+  Runner(long pointer, boolean isLeader, RunningWork work) {
     runs = handle(pointer);
     this.isLeader = isLeader;
+    this.work = work;
   }
 
   static Handle handle(long pointer) {
@@ -43,6 +45,7 @@ final class Runner implements AutoCloseable {
     var run = new Run(runs);
     watch = new LossWatch(runs);
     Throwable failure = null;
+    work.beginFunction(runs);
     try {
       if (!isStopped) {
         function.handle(run);
@@ -50,6 +53,7 @@ final class Runner implements AutoCloseable {
     } catch (Throwable caught) {
       failure = caught;
     }
+    work.endFunction(runs);
     if (Thread.currentThread().isInterrupted()) {
       C.flatRunNoteStop(runs); // the application's own interrupt stops a function too
     }
@@ -60,6 +64,10 @@ final class Runner implements AutoCloseable {
     var text = failure == null ? "" : describe(failure);
     Call.of(() -> C.runEndAsync(runs, text)).getUninterruptibly();
     watch.join();
+    if (isLeader) {
+      Thread
+          .interrupted(); // this thread is the library's, and would otherwise end the job for good
+    }
     if (failure instanceof Error error && !isLeader) {
       throw error;
     }

@@ -6,8 +6,9 @@ import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 
 /**
- * The open tenures and groups of a cluster. The library makes a leave wait for their work. This
- * class tells it which work cannot stop meanwhile, because its thread leaves or has exited.
+ * The open tenures, functions and groups of a cluster. The library makes a leave wait for their
+ * work. This class tells it which work cannot stop meanwhile, because its thread leaves or has
+ * exited.
  */
 final class RunningWork {
   private static final Duration CHECK_INTERVAL = Duration.ofMillis(50);
@@ -20,6 +21,11 @@ final class RunningWork {
 
   /** The last tenure of each job, and under the empty name that of the cluster's lead. */
   private final Map<String, Held> tenures = new ConcurrentHashMap<>();
+
+  /**
+   * The threads that call the function of a task, a leader or a lock, by the handle of its runs.
+   */
+  private final Map<Handle, Workers> functions = new ConcurrentHashMap<>();
 
   private volatile boolean isClosed;
 
@@ -36,6 +42,16 @@ final class RunningWork {
   void end(String job, long term) {
     tenures.computeIfPresent(key(job), (name, held) -> held.term == term ? null : held);
     closeHandleIfUnused();
+  }
+
+  void beginFunction(Handle runs) {
+    var workers = new Workers();
+    workers.addCurrent();
+    functions.put(runs, workers);
+  }
+
+  void endFunction(Handle runs) {
+    functions.remove(runs);
   }
 
   /**
@@ -88,6 +104,12 @@ final class RunningWork {
         (job, held) -> {
           if (held.workers.areIdle(caller)) {
             C.flatWorkReturned(cluster, job, held.term);
+          }
+        });
+    functions.forEach(
+        (runs, workers) -> {
+          if (workers.areIdle(caller)) {
+            SeafoamException.ignoring(() -> C.flatRunNoteIdle(runs), ErrorCode.CLOSED);
           }
         });
     groups.forEach(group -> group.skipIdleWork(caller));

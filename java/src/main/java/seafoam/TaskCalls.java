@@ -9,6 +9,8 @@ import java.util.concurrent.ExecutionException;
 
 /** The calls of {@link Cluster} for scheduled tasks and the functions of leaders. */
 abstract sealed class TaskCalls extends ClusterCalls permits LockCalls {
+  abstract RunningWork work();
+
   /** Converts a time for a C function to which 0 means the default. */
   static long positive(String name, Duration time) {
     if (time.isNegative() || time.isZero()) {
@@ -54,7 +56,7 @@ abstract sealed class TaskCalls extends ClusterCalls permits LockCalls {
     var runs =
         C.clusterRunTaskWithLease(
             handle(), name, at, options.graceMillis, options.retries, overlap, options.leaseMillis);
-    try (var runner = new Runner(runs, false)) {
+    try (var runner = new Runner(runs, false, work())) {
       var hasRun = runner.drive(function);
       if (runner.thrown() != null) {
         throw new ExecutionException(runner.thrown());
@@ -125,7 +127,8 @@ abstract sealed class TaskCalls extends ClusterCalls permits LockCalls {
     }
     var millis = progressTimeout == null ? 0 : positive("progressTimeout", progressTimeout);
     var patience = Long.parseLong(C.clusterGet(handle(), "work_timeout_millis"));
-    var runner = new Runner(C.clusterRunAsLeader(handle(), job == null ? "" : job, millis), true);
+    var runs = C.clusterRunAsLeader(handle(), job == null ? "" : job, millis);
+    var runner = new Runner(runs, true, work());
     var thread = Threads.start(Threads.platform("seafoam-leads"), () -> lead(runner, function));
     return () -> {
       runner.stop();

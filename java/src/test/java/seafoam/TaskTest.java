@@ -93,4 +93,31 @@ class TaskTest extends Support {
     registration.close();
     assertFalse(a.job("mailer").isLeader());
   }
+
+  @Test
+  void aFunctionThatInterruptsItselfRunsAgain() throws Exception {
+    var runs = new CountDownLatch(2);
+    Handler<Run> work =
+        run -> {
+          runs.countDown();
+          Thread.currentThread().interrupt();
+        };
+    var registration = start("a").runAsLeader("mailer", null, work);
+    assertTrue(runs.await(20, TimeUnit.SECONDS));
+    registration.close();
+  }
+
+  @Test
+  void leaveDoesNotWaitForTheFunctionsThatCallIt() throws Exception {
+    var a = start("a");
+    var hasLeft = new CountDownLatch(1);
+    ClusterLock.Block<RuntimeException> leave =
+        lock -> {
+          a.close();
+          hasLeft.countDown();
+        };
+    Handler<Run> task = run -> a.lock("table", leave);
+    a.runAsLeader("mailer", null, job -> a.runTask("report", null, TaskOptions.DEFAULT, task));
+    assertTrue(hasLeft.await(15, TimeUnit.SECONDS));
+  }
 }
