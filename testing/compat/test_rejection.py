@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import subprocess
+import time
 from collections.abc import Iterator
 from pathlib import Path
 
@@ -74,16 +75,18 @@ def test_a_node_that_joins_older_members_closes(
 def test_members_keep_an_older_node_out(fleet: Fleet, rejected: Path, current: Path) -> None:
     run_until_c_has_left(fleet, current, defaults="", admin_address="127.0.0.1:0")
     members = list(fleet.members.values())
+    time.sleep(3)  # until then, the members are new, and would close
     old = fleet.start("c", rejected)
     old.ask("lead")
     witness = fleet.wait(
         "a member logs the advice",
         lambda: next((it for it in members if advice_of(fleet, it.name, "log")), None),
     )
-    command = [CURRENT_COMMAND, "status", "--admin", witness.ask("get", "admin_address")]
+    # The plain output has the details only of the worst finding.
+    command = [CURRENT_COMMAND, "status", "--json", "--admin", witness.ask("get", "admin_address")]
     env = {**clean_environment(), "SEAFOAM_KEYS": KEYS[0]}
     status = subprocess.run(command, env=env, capture_output=True, text=True, check=False)
-    assert f"c {ADVICE}" in " ".join(status.stdout.split())
+    assert f"c {ADVICE}" in status.stdout
 
     # The older node must not conclude that it is the first member, and decide alone.
     assert old.ask("claim", "order 1") != "1"
