@@ -118,10 +118,12 @@ def test_trouble_with_the_arbiter_fails_the_status_but_no_probe(made: Agents) ->
 
 @pytest.mark.parametrize("arbiter", ["in-process", "none"])
 @pytest.mark.parametrize("command", [["lead"], ["once", "name"]])
-def test_commands_inherit_no_secrets(command: list[str], arbiter: str) -> None:
+def test_commands_inherit_no_secrets(tmp_path: Path, command: list[str], arbiter: str) -> None:
     env = environment(SEAFOAM_KEYS=KEY, SEAFOAM_ARBITER=arbiter)
     words = (*command, "--listen-port=0")
-    code, out, errors = run(*words, "--", "sh", "-c", 'env; exec "$0" agent', str(PROGRAM), env=env)
+    child = ("sh", "-c", 'env; exec "$0" agent', str(PROGRAM))
+    code, out, errors = run(*words, f"--state-dir={tmp_path / 'first'}", "--", *child, env=env)
     assert (code, KEY in out, "--pass-keys" in errors) == (2, False, True), errors
     assert "SEAFOAM_DEFAULTS=0.6" in out.split(), "a child of version 0.6.0 would lead alone"
-    assert KEY in run(*words, "--pass-keys", "--", "env", env=env)[1]
+    options = (f"--state-dir={tmp_path / 'second'}", "--pass-keys")
+    assert KEY in run(*words, *options, "--", "env", env=env)[1]
