@@ -39,6 +39,7 @@ const (
 	KeyLastWillAwaitsChildren           = "last_will_awaits_children"
 	KeyWaitForName                      = "wait_for_name"
 	KeyStateDir                         = "state_dir"
+	KeyStoreDir                         = "store_dir"
 	KeyKeys                             = "keys"
 	KeyKeysFile                         = "keys_file"
 	KeyWorkTimeoutMillis                = "work_timeout_millis"
@@ -95,6 +96,7 @@ const (
 	EnvLastWillAwaitsChildren           = "SEAFOAM_LAST_WILL_AWAITS_CHILDREN"
 	EnvWaitForName                      = "SEAFOAM_WAIT_FOR_NAME"
 	EnvStateDir                         = "SEAFOAM_STATE_DIR"
+	EnvStoreDir                         = "SEAFOAM_STORE_DIR"
 	EnvKeys                             = "SEAFOAM_KEYS"
 	EnvKeysFile                         = "SEAFOAM_KEYS_FILE"
 	EnvWorkTimeoutMillis                = "SEAFOAM_WORK_TIMEOUT_MILLIS"
@@ -151,6 +153,7 @@ const (
 	DefaultLastWillAwaitsChildren           = "false"
 	DefaultWaitForName                      = "false"
 	DefaultStateDir                         = ""
+	DefaultStoreDir                         = ""
 	DefaultKeys                             = ""
 	DefaultKeysFile                         = ""
 	DefaultWorkTimeoutMillis                = "20000"
@@ -200,7 +203,7 @@ const (
 )
 
 var configKeys = []ConfigKey{
-	{"cluster_name", "SEAFOAM_CLUSTER_NAME", "seafoam", "a text of 1 to 255 bytes", false, false, "Name of the cluster, part of every packet. A node ignores packets of other clusters."},
+	{"cluster_name", "SEAFOAM_CLUSTER_NAME", "seafoam", "a text of 1 to 255 bytes", false, false, "Name of the cluster, part of every packet. A node ignores packets of other clusters. Required with an `arbiter`. Groups, maps, jobs, tasks, locks and claims require it too, unless the cluster has voters or a key."},
 	{"listen_ip", "SEAFOAM_LISTEN_IP", "127.0.0.1", "an IPv4 or IPv6 address", false, false, "IPv4 or IPv6 address to listen on. An address beyond loopback requires a key or `insecure`. Default: `127.0.0.1`, or `0.0.0.0` with a store as `arbiter`."},
 	{"listen_port", "SEAFOAM_LISTEN_PORT", "9999", "a whole number from 0 to 65535, or a range of at most 64 ports such as 9999-10030", false, false, "UDP and TCP port to listen on. A range such as `9999-10030` means its first free port, and 0 any free port. Default: `9999-10030` on loopback or with an `arbiter`, or any free port if that is full; otherwise `9999`."},
 	{"advertise_address", "SEAFOAM_ADVERTISE_ADDRESS", "", "host:port, ip:port or [ipv6]:port, or only the host", false, false, "The `host:port` that other members use to reach this node. Without a port, the port that the node listens on. Default: the listen address."},
@@ -228,11 +231,12 @@ var configKeys = []ConfigKey{
 	{"leader_priority", "SEAFOAM_LEADER_PRIORITY", "0", "a whole number from 0 to 255", true, false, "Candidates with a higher priority campaign first."},
 	{"prefer_datacenters", "SEAFOAM_PREFER_DATACENTERS", "", "a comma list of whole numbers from 0 to 254", false, false, "Datacenters in which the leader should run, in order of preference. Does not affect safety."},
 	{"leader_lease_millis", "SEAFOAM_LEADER_LEASE_MILLIS", "3000", "a whole number from 500 to 600000", false, false, "Duration of a leader's lease without renewal, in milliseconds. Default: `3000`; `5000` with PostgreSQL, `10000` with Kubernetes."},
-	{"job_leases", "SEAFOAM_JOB_LEASES", "false", "true or false", false, false, "With voters, give each job a lease of its own, so that it moves sooner after a crash. In return, a shorter pause of its holder also ends it. All nodes need the same value."},
+	{"job_leases", "SEAFOAM_JOB_LEASES", "false", "true or false", false, false, "Has no effect: with voters, each job has a lease of its own. It is accepted because nodes of 0.6.0 need `true`, so keep that value for as long as you might roll back."},
 	{"last_will", "SEAFOAM_LAST_WILL", "true", "true or false", false, false, "Let another member on this host report the exit of this process, so that its leadership and exclusive work move immediately. This node reports the exits of others too. Linux only."},
 	{"last_will_awaits_children", "SEAFOAM_LAST_WILL_AWAITS_CHILDREN", "false", "true or false", false, false, "Report the exit of this process only when its child processes have exited too. They inherit a file descriptor for this."},
 	{"wait_for_name", "SEAFOAM_WAIT_FOR_NAME", "false", "true or false", false, false, "If a running member has this node's name at the start, wait until it has exited instead of closing with `conflict`. Until then, this node is not a member and does not vote, lead or decide claims. Default: `true` with a `name`, except for a sole voter; otherwise `false`."},
-	{"state_dir", "SEAFOAM_STATE_DIR", "", "a path", false, false, "Directory for what must survive a restart: addresses of members, the voter list, terms, claims, tasks and locks. Each node needs its own."},
+	{"state_dir", "SEAFOAM_STATE_DIR", "", "a path", false, false, "Directory in which a node remembers the addresses of members, and a voter also its list, terms, claims, tasks and locks. Each node needs its own. Default: none; for a voter, one in the user's directory."},
+	{"store_dir", "SEAFOAM_STORE_DIR", "", "a path", false, false, "Directory that decides leaders, jobs, tasks, locks and claims on one machine, if there are neither voters nor an `arbiter`. All processes of the cluster need the same one. Default: `seafoam` in the user's directory for state, such as `~/.local/state`."},
 	{"keys", "SEAFOAM_KEYS", "", "comma-separated 32-byte keys in base64 or hexadecimal", false, true, "Keys that encrypt the traffic, 32 bytes each in base64 or hexadecimal. The node encrypts with the first one and decrypts with all. Never shown."},
 	{"keys_file", "SEAFOAM_KEYS_FILE", "", "a path", false, false, "File with one key per line, instead of `keys`. Other users must not be able to read it (mode 0600). If root owns it, its group may."},
 	{"work_timeout_millis", "SEAFOAM_WORK_TIMEOUT_MILLIS", "20000", "a whole number from 0 to 86400000", false, false, "Time in which the application must stop its work, in milliseconds. `leave` then continues, and exclusive keys move regardless. The lead, jobs, tasks and locks stay held until their work has ended. An application that reads no events for this long loses its shared and exclusive keys, and one that does not start a job for this long loses that job. 0 means no limit."},
@@ -254,7 +258,7 @@ var configKeys = []ConfigKey{
 	{"defaults", "SEAFOAM_DEFAULTS", "", "one of 0.2, 0.3, 0.4, 0.5, 0.6, 0.7", false, false, "Has no effect. It is accepted because nodes of 0.6.0 need `0.6`, so keep that value for as long as you might roll back."},
 }
 
-// WithClusterName sets cluster_name. Name of the cluster, part of every packet. A node ignores packets of other clusters.
+// WithClusterName sets cluster_name. Name of the cluster, part of every packet. A node ignores packets of other clusters. Required with an arbiter. Groups, maps, jobs, tasks, locks and claims require it too, unless the cluster has voters or a key.
 //
 // Takes a text of 1 to 255 bytes; seafoam by default.
 func WithClusterName(value string) Option {
@@ -450,7 +454,7 @@ func WithLeaderLeaseMillis(value int) Option {
 	return With("leader_lease_millis", strconv.Itoa(value))
 }
 
-// WithJobLeases sets job_leases. With voters, give each job a lease of its own, so that it moves sooner after a crash. In return, a shorter pause of its holder also ends it. All nodes need the same value.
+// WithJobLeases sets job_leases. Has no effect: with voters, each job has a lease of its own. It is accepted because nodes of 0.6.0 need true, so keep that value for as long as you might roll back.
 //
 // Takes true or false; false by default.
 func WithJobLeases(value bool) Option {
@@ -478,11 +482,18 @@ func WithWaitForName(value bool) Option {
 	return With("wait_for_name", strconv.FormatBool(value))
 }
 
-// WithStateDir sets state_dir. Directory for what must survive a restart: addresses of members, the voter list, terms, claims, tasks and locks. Each node needs its own.
+// WithStateDir sets state_dir. Directory in which a node remembers the addresses of members, and a voter also its list, terms, claims, tasks and locks. Each node needs its own. Default: none; for a voter, one in the user's directory.
 //
 // Takes a path.
 func WithStateDir(value string) Option {
 	return With("state_dir", value)
+}
+
+// WithStoreDir sets store_dir. Directory that decides leaders, jobs, tasks, locks and claims on one machine, if there are neither voters nor an arbiter. All processes of the cluster need the same one. Default: seafoam in the user's directory for state, such as ~/.local/state.
+//
+// Takes a path.
+func WithStoreDir(value string) Option {
+	return With("store_dir", value)
 }
 
 // WithKeys sets keys. Keys that encrypt the traffic, 32 bytes each in base64 or hexadecimal. The node encrypts with the first one and decrypts with all. Never shown.

@@ -333,7 +333,7 @@ enum {
 #define SEAFOAM_LIMIT_WAIT_MILLIS INT64_C(1000000000000)
 
 /**
- * Name of the cluster, part of every packet. A node ignores packets of other clusters.
+ * Name of the cluster, part of every packet. A node ignores packets of other clusters. Required with an `arbiter`. Groups, maps, jobs, tasks, locks and claims require it too, unless the cluster has voters or a key.
  * Takes a text of 1 to 255 bytes; fixed at start.
  */
 #define SEAFOAM_KEY_CLUSTER_NAME "cluster_name"
@@ -557,7 +557,7 @@ enum {
 #define SEAFOAM_DEFAULT_LEADER_LEASE_MILLIS "3000"
 
 /**
- * With voters, give each job a lease of its own, so that it moves sooner after a crash. In return, a shorter pause of its holder also ends it. All nodes need the same value.
+ * Has no effect: with voters, each job has a lease of its own. It is accepted because nodes of 0.6.0 need `true`, so keep that value for as long as you might roll back.
  * Takes true or false; fixed at start.
  */
 #define SEAFOAM_KEY_JOB_LEASES "job_leases"
@@ -589,12 +589,20 @@ enum {
 #define SEAFOAM_DEFAULT_WAIT_FOR_NAME "false"
 
 /**
- * Directory for what must survive a restart: addresses of members, the voter list, terms, claims, tasks and locks. Each node needs its own.
+ * Directory in which a node remembers the addresses of members, and a voter also its list, terms, claims, tasks and locks. Each node needs its own. Default: none; for a voter, one in the user's directory.
  * Takes a path; fixed at start.
  */
 #define SEAFOAM_KEY_STATE_DIR "state_dir"
 #define SEAFOAM_ENV_STATE_DIR "SEAFOAM_STATE_DIR"
 #define SEAFOAM_DEFAULT_STATE_DIR ""
+
+/**
+ * Directory that decides leaders, jobs, tasks, locks and claims on one machine, if there are neither voters nor an `arbiter`. All processes of the cluster need the same one. Default: `seafoam` in the user's directory for state, such as `~/.local/state`.
+ * Takes a path; fixed at start.
+ */
+#define SEAFOAM_KEY_STORE_DIR "store_dir"
+#define SEAFOAM_ENV_STORE_DIR "SEAFOAM_STORE_DIR"
+#define SEAFOAM_DEFAULT_STORE_DIR ""
 
 /**
  * Keys that encrypt the traffic, 32 bytes each in base64 or hexadecimal. The node encrypts with the first one and decrypts with all. Never shown.

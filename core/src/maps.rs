@@ -9,6 +9,7 @@ use seafoam_proto::unstable::{MapCall, MapId, MapOperation, MapPage};
 
 use crate::cluster::Cluster;
 use crate::cluster::handle::Handle;
+use crate::coordination::usage::Feature;
 use crate::runtime::spawn;
 use crate::shared::calls::Call;
 use crate::shared::pending::{Pending, Promise, pending};
@@ -70,7 +71,7 @@ impl Cluster {
 
     fn open_map(&self, name: &str, options: MapOptions, only_observes: bool) -> Result<Map> {
         self.shared.check_peers("a map")?;
-        self.shared.check_container()?;
+        self.shared.begin_use(Feature::Map)?;
         let machine = machine_id();
         let id = self.shared.with_engine(|engine, now| {
             let id = engine.open_map(now, name, options, machine)?;

@@ -11,7 +11,9 @@ namespace seafoam {
 /// Setters for all configuration keys.
 template <class Self> class ConfigSetters {
 public:
-  /// Name of the cluster, part of every packet. A node ignores packets of other clusters.
+  /// Name of the cluster, part of every packet. A node ignores packets of other clusters. Required
+  /// with an `arbiter`. Groups, maps, jobs, tasks, locks and claims require it too, unless the
+  /// cluster has voters or a key.
   /// Takes a text of 1 to 255 bytes; default `seafoam`; fixed at start.
   Self& cluster_name(std::string_view value) {
     return self().set("cluster_name", value);
@@ -202,8 +204,8 @@ public:
     return self().set("leader_lease_millis", std::to_string(value));
   }
 
-  /// With voters, give each job a lease of its own, so that it moves sooner after a crash. In
-  /// return, a shorter pause of its holder also ends it. All nodes need the same value.
+  /// Has no effect: with voters, each job has a lease of its own. It is accepted because nodes of
+  /// 0.6.0 need `true`, so keep that value for as long as you might roll back.
   /// Takes true or false; default `false`; fixed at start.
   Self& job_leases(detail::Flag value) {
     return self().set("job_leases", value.text());
@@ -231,11 +233,20 @@ public:
     return self().set("wait_for_name", value.text());
   }
 
-  /// Directory for what must survive a restart: addresses of members, the voter list, terms,
-  /// claims, tasks and locks. Each node needs its own.
+  /// Directory in which a node remembers the addresses of members, and a voter also its list,
+  /// terms, claims, tasks and locks. Each node needs its own. Default: none; for a voter, one in
+  /// the user's directory.
   /// Takes a path; fixed at start.
   Self& state_dir(std::string_view value) {
     return self().set("state_dir", value);
+  }
+
+  /// Directory that decides leaders, jobs, tasks, locks and claims on one machine, if there are
+  /// neither voters nor an `arbiter`. All processes of the cluster need the same one. Default:
+  /// `seafoam` in the user's directory for state, such as `~/.local/state`.
+  /// Takes a path; fixed at start.
+  Self& store_dir(std::string_view value) {
+    return self().set("store_dir", value);
   }
 
   /// Keys that encrypt the traffic, 32 bytes each in base64 or hexadecimal. The node encrypts with

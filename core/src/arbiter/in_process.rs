@@ -4,6 +4,8 @@ use std::collections::BTreeMap;
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 
+use seafoam_proto::unstable::first_record;
+
 use super::{Record, RecordWrite, Snapshot, Store, StoreFuture};
 use crate::sync::Mutex;
 use crate::system::fork::ForkLocal;
@@ -21,7 +23,10 @@ impl InProcess {
     pub(super) fn of(cluster: &str) -> Self {
         let mut clusters = CLUSTERS.get().lock();
         clusters.retain(|_, records| records.strong_count() > 0);
-        let records = clusters.get(cluster).and_then(Weak::upgrade).unwrap_or_default();
+        let records = clusters.get(cluster).and_then(Weak::upgrade).unwrap_or_else(|| {
+            let (name, value) = first_record(0);
+            Arc::new(Mutex::new(BTreeMap::from([(name.to_owned(), (1, value))])))
+        });
         clusters.insert(cluster.to_owned(), Arc::downgrade(&records));
         Self(records)
     }

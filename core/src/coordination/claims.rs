@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use crate::cluster::Cluster;
+use crate::coordination::usage::Feature;
 use crate::limits;
 use crate::shared::calls::Call;
 use crate::shared::pending::Pending;
@@ -64,7 +65,7 @@ impl Cluster {
         timeout: Option<Duration>,
     ) -> Pending<bool> {
         let shared = &self.shared;
-        if let Err(error) = shared.check().and_then(|()| shared.check_container()) {
+        if let Err(error) = shared.begin_use(Feature::Claim) {
             return Pending::ready(Err(error));
         }
         let remember = remember.unwrap_or(limits::CLAIM_REMEMBER);

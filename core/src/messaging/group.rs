@@ -10,6 +10,7 @@ use seafoam_proto::{Engine, Time};
 
 use crate::cluster::Cluster;
 use crate::cluster::handle::Handle;
+use crate::coordination::usage::Feature;
 use crate::events::Events;
 use crate::events::any_event::AnyEvents;
 use crate::events::queue::Queue;
@@ -165,6 +166,7 @@ impl Cluster {
     ) -> Result<Group> {
         let shared = &self.shared;
         shared.check_peers("a group")?;
+        shared.begin_use(Feature::Group)?;
         let (id, queue) = shared.with_engine(|engine, now| {
             let id = match reader {
                 Some(options) => engine.join_group(now, name, options.shares_state)?,
@@ -528,7 +530,7 @@ impl Group {
         weight: u8,
     ) -> Result<()> {
         let keys = keys.into_iter().map(|key| key.as_ref().into()).collect();
-        self.shared.check_container()?;
+        self.shared.begin_use(Feature::ExclusiveKeys)?;
         self.shared
             .with_engine(|engine, now| engine.share_work_exclusively(now, self.id, keys, weight))
     }

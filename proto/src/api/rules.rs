@@ -3,7 +3,7 @@
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 use std::time::Duration;
 
-use super::arbiter::ArbiterKind;
+use super::arbiter::{ArbiterAddress, ArbiterKind};
 use super::config::Settings;
 use super::endpoint::Address;
 use super::error::{Error, ErrorCode, Result, invalid};
@@ -104,18 +104,40 @@ pub(super) fn check_arbiter(settings: &Settings) -> Result<()> {
     Err(invalid(format!("arbiter and {other} are both set: use one of them")))
 }
 
-/// Rejects a node that would join every other application on its network that has no settings either.
+/// Rejects a node that would meet every other application that uses its store or its network, and has no name either.
 pub(super) fn check_cluster_name(settings: &Settings) -> Result<()> {
+    let kind = settings.arbiter.as_ref().map(ArbiterAddress::kind);
     let is_announced = settings.multicast_enabled && !settings.listen_ip.is_loopback();
-    let is_open = settings.insecure && !has_keys(settings);
-    if is_announced && is_open && !settings.is_given("cluster_name") {
-        return Err(invalid(
-            "cluster_name is not set and there is no key, so multicast merges unrelated \
-             applications on this network: choose a name for a new cluster, or set \
-             cluster_name = \"seafoam\" to stay in a running one",
-        ));
+    if settings.is_given("cluster_name") {
+        Ok(())
+    } else if kind.is_some_and(|kind| kind != ArbiterKind::InProcess) {
+        Err(unnamed(
+            "all applications that use this arbiter would share their jobs, locks and claims",
+        ))
+    } else if is_announced && settings.insecure && !has_keys(settings) {
+        Err(unnamed("multicast would merge the applications on this network that have no key"))
+    } else {
+        Ok(())
     }
-    Ok(())
+}
+
+/// Returns whether the settings distinguish this cluster from those of other applications.
+pub(super) fn identifies_cluster(settings: &Settings) -> bool {
+    // Without a given name, the only arbiter that starts is the memory of this process.
+    settings.is_given("cluster_name")
+        || settings.arbiter.is_some()
+        || !settings.lighthouses.is_empty()
+        || has_keys(settings)
+}
+
+/// Returns the error for a missing `cluster_name`. Another name than the default would make a
+/// running cluster forget its claims, and give each lock two holders during the rollout.
+fn unnamed(consequence: &str) -> Error {
+    invalid(format!(
+        "cluster_name (SEAFOAM_CLUSTER_NAME) is not set, so {consequence}. If this cluster has run \
+         before, set cluster_name = \"seafoam\", so that it keeps its members, locks and claims. \
+         For a new cluster, set it to the name of your application"
+    ))
 }
 
 /// Overrides the network settings of a node without peers.
@@ -331,6 +353,32 @@ const BROADCAST_OVERHEAD_BYTES: u32 = 160;
 const SEAL_BYTES: u32 = LONG_OVERHEAD_BYTES as u32;
 
 impl Settings {
+    /// Checks that something distinguishes this cluster from those of other applications. Call it before using a
+    /// name that the application has chosen. `what` is the thing with that name, such as "a lock".
+    ///
+    /// # Errors
+    /// `invalid_config` if nothing does.
+    #[doc(hidden)]
+    pub fn check_identity(&self, what: &str) -> Result<()> {
+        if self.is_identified {
+            return Ok(());
+        }
+        Err(unnamed(&format!("other applications would share {what} that has the same name")))
+    }
+
+    /// Returns whether the store of this machine decides for this node: only processes of the machine can
+    /// reach it, and its settings ask for nothing else.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn has_machine_store(&self) -> bool {
+        let has_decider =
+            self.arbiter.is_some() || !self.lighthouses.is_empty() || self.is_lighthouse;
+        self.listen_ip.is_loopback()
+            && self.leader_scope == LeaderScope::Global
+            && !has_decider
+            && !self.fallback
+    }
+
     /// Returns the configured lighthouses, sorted by name.
     #[must_use]
     pub fn lighthouse_entries(&self) -> Vec<LighthouseEntry> {

@@ -23,7 +23,9 @@ class Options(TypedDict, total=False):
     """
 
     cluster_name: str | None
-    """Name of the cluster, part of every packet. A node ignores packets of other clusters.
+    """Name of the cluster, part of every packet. A node ignores packets of other clusters. Required
+    with an `arbiter`. Groups, maps, jobs, tasks, locks and claims require it too, unless the
+    cluster has voters or a key.
 
     Environment: SEAFOAM_CLUSTER_NAME. Default: seafoam.
     """
@@ -183,8 +185,8 @@ class Options(TypedDict, total=False):
     Environment: SEAFOAM_LEADER_LEASE_MILLIS.
     """
     job_leases: bool | str | None
-    """With voters, give each job a lease of its own, so that it moves sooner after a crash. In
-    return, a shorter pause of its holder also ends it. All nodes need the same value.
+    """Has no effect: with voters, each job has a lease of its own. It is accepted because nodes of
+    0.6.0 need `true`, so keep that value for as long as you might roll back.
 
     Environment: SEAFOAM_JOB_LEASES. Default: false.
     """
@@ -208,10 +210,18 @@ class Options(TypedDict, total=False):
     Environment: SEAFOAM_WAIT_FOR_NAME.
     """
     state_dir: PathLike[str] | str | None
-    """Directory for what must survive a restart: addresses of members, the voter list, terms,
-    claims, tasks and locks. Each node needs its own.
+    """Directory in which a node remembers the addresses of members, and a voter also its list,
+    terms, claims, tasks and locks. Each node needs its own. Default: none; for a voter, one in
+    the user's directory.
 
     Environment: SEAFOAM_STATE_DIR.
+    """
+    store_dir: str | None
+    """Directory that decides leaders, jobs, tasks, locks and claims on one machine, if there are
+    neither voters nor an `arbiter`. All processes of the cluster need the same one. Default:
+    `seafoam` in the user's directory for state, such as `~/.local/state`.
+
+    Environment: SEAFOAM_STORE_DIR.
     """
     keys: Collection[str] | str | None
     """Keys that encrypt the traffic, 32 bytes each in base64 or hexadecimal. The node encrypts with

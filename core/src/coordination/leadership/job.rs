@@ -7,6 +7,7 @@ use seafoam_proto::unstable::HoldKey;
 
 use super::{Leadership, LeadershipHandle};
 use crate::cluster::Cluster;
+use crate::coordination::usage::Feature;
 use crate::shared::pending::Pending;
 use crate::{Lease, Result};
 
@@ -87,7 +88,7 @@ impl Job {
     ) -> Result<LeadershipHandle> {
         let shared = &self.cluster.shared;
         shared.can_lead()?;
-        shared.check_container()?;
+        shared.begin_use(Feature::Job)?;
         shared.leadership_callbacks.add(shared, self.key(), Box::new(elected), Box::new(lost))
     }
 

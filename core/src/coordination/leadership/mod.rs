@@ -16,6 +16,7 @@ use std::time::Duration;
 use seafoam_proto::unstable::HoldKey;
 
 use crate::cluster::Cluster;
+use crate::coordination::usage::Feature;
 use crate::shared::Shared;
 use crate::shared::holders::Sign;
 use crate::shared::pending::Pending;
@@ -79,7 +80,7 @@ impl Cluster {
         lost: impl FnMut(u64) + Send + 'static,
     ) -> Result<LeadershipHandle> {
         self.shared.can_lead()?;
-        self.shared.check_container()?;
+        self.shared.begin_use(Feature::Lead)?;
         let callbacks = &self.shared.leadership_callbacks;
         callbacks.add(&self.shared, HoldKey::Lead, Box::new(elected), Box::new(lost))
     }

@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use super::{CloseOnDrop, Run, Runner, Source, while_held};
 use crate::cluster::Cluster;
+use crate::coordination::usage::Feature;
 use crate::shared::pending::{Pending, pending};
 use crate::{Error, LockOptions, Result};
 
@@ -179,7 +180,7 @@ impl Cluster {
         timeout: Option<Duration>,
         options: LockOptions,
     ) -> Result<Runner> {
-        self.shared.check_container()?;
+        self.shared.begin_use(Feature::Lock)?;
         let id = self
             .shared
             .with_engine(|engine, now| engine.begin_waiting_lock(now, name, options, timeout))?;
@@ -189,7 +190,7 @@ impl Cluster {
     /// Begins [`try_lock`](Self::try_lock) for a binding.
     #[doc(hidden)]
     pub fn lock_runner(&self, name: &str, options: LockOptions) -> Result<Runner> {
-        self.shared.check_container()?;
+        self.shared.begin_use(Feature::Lock)?;
         let id = self.shared.with_engine(|engine, now| engine.begin_lock(now, name, options))?;
         Ok(Runner::new(self, Source::Lock(id, name.into())))
     }

@@ -16,6 +16,7 @@ use std::time::{Duration, SystemTime};
 
 use crate::cluster::Cluster;
 use crate::coordination::leadership::{key_of, run_until_lost};
+use crate::coordination::usage::Feature;
 use crate::shared::calls::Call;
 use crate::shared::pending::Pending;
 use crate::{Error, Result, TaskOptions, TaskRecord};
@@ -194,7 +195,7 @@ impl Cluster {
         scheduled_millis: Option<u64>,
         options: TaskOptions,
     ) -> Result<Runner> {
-        self.shared.check_container()?;
+        self.shared.begin_use(Feature::Task)?;
         let id = self
             .shared
             .with_engine(|engine, now| engine.begin_task(now, name, scheduled_millis, options))?;
@@ -216,7 +217,7 @@ impl Cluster {
             return Err(Error::invalid(text));
         }
         self.shared.can_lead()?;
-        self.shared.check_container()?;
+        self.shared.begin_use(job.map_or(Feature::Lead, |_| Feature::Job))?;
         let role = key_of(job);
         let progress_timeout = progress_timeout.map(|timeout| timeout.min(crate::limits::WAIT));
         let supervisor = Supervisor::new(Arc::clone(&self.shared), role, progress_timeout);

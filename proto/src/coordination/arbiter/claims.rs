@@ -439,7 +439,7 @@ impl StoreClaims {
             match source {
                 BucketSource::Record(version) => {
                     let (expected, value) = (version.take(), bucket.encode());
-                    let write = RecordWrite { expected, value, holder: None };
+                    let write = RecordWrite::new(expected, value, None);
                     records.push((bucket::name_of(*index), write));
                 }
                 BucketSource::Rows(excerpt) => {

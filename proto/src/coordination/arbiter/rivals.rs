@@ -67,7 +67,8 @@ impl Rivals {
         record: Option<&LeaderRecord>,
         may_be_stale: bool,
     ) {
-        match record {
+        // The first record of a store has no writer, and so belongs to no cluster.
+        match record.filter(|record| record.entry.sequence != 0) {
             Some(record) if self.shares_key(&record.keys) => {
                 self.on_own_record(now, record);
                 // A mark in a stale record does not show that its node still waits.

@@ -76,13 +76,16 @@ pub struct RecordWrite {
     pub value: String,
     /// Name of the member that holds the record, which a store can show to operators.
     pub holder: Option<Arc<str>>,
+    /// Whether the write must survive a power cut. A store can ignore this, unless it serves only one machine: there, a
+    /// power cut also ends all holders, so a record may return to the last value for which this was true.
+    pub must_last: bool,
 }
 
 impl RecordWrite {
     /// Returns a write with these fields, for the tests of a store.
     #[must_use]
     pub const fn new(expected: Option<String>, value: String, holder: Option<Arc<str>>) -> Self {
-        Self { expected, value, holder }
+        Self { expected, value, holder, must_last: true }
     }
 }
 

@@ -12,9 +12,10 @@ abstract sealed class ConfigKeys permits Config {
   abstract Config set(String key, String value);
 
   /**
-   * Name of the cluster, part of every packet. A node ignores packets of other clusters. Takes a
-   * text of 1 to 255 bytes. Default: <code>seafoam</code>. Variable:
-   * <code>SEAFOAM_CLUSTER_NAME</code>.
+   * Name of the cluster, part of every packet. A node ignores packets of other clusters. Required
+   * with an <code>arbiter</code>. Groups, maps, jobs, tasks, locks and claims require it too,
+   * unless the cluster has voters or a key. Takes a text of 1 to 255 bytes. Default:
+   * <code>seafoam</code>. Variable: <code>SEAFOAM_CLUSTER_NAME</code>.
    */
   public Config clusterName(String value) {
     return set("cluster_name", value);
@@ -284,8 +285,8 @@ abstract sealed class ConfigKeys permits Config {
   }
 
   /**
-   * With voters, give each job a lease of its own, so that it moves sooner after a crash. In
-   * return, a shorter pause of its holder also ends it. All nodes need the same value. Takes true
+   * Has no effect: with voters, each job has a lease of its own. It is accepted because nodes of
+   * 0.6.0 need <code>true</code>, so keep that value for as long as you might roll back. Takes true
    * or false. Default: <code>false</code>. Variable: <code>SEAFOAM_JOB_LEASES</code>.
    */
   public Config jobLeases(boolean value) {
@@ -322,12 +323,22 @@ abstract sealed class ConfigKeys permits Config {
   }
 
   /**
-   * Directory for what must survive a restart: addresses of members, the voter list, terms, claims,
-   * tasks and locks. Each node needs its own. Takes a path. Variable:
-   * <code>SEAFOAM_STATE_DIR</code>.
+   * Directory in which a node remembers the addresses of members, and a voter also its list, terms,
+   * claims, tasks and locks. Each node needs its own. Default: none; for a voter, one in the user's
+   * directory. Takes a path. Variable: <code>SEAFOAM_STATE_DIR</code>.
    */
   public Config stateDir(Path value) {
     return set("state_dir", value.toString());
+  }
+
+  /**
+   * Directory that decides leaders, jobs, tasks, locks and claims on one machine, if there are
+   * neither voters nor an <code>arbiter</code>. All processes of the cluster need the same one.
+   * Default: <code>seafoam</code> in the user's directory for state, such as
+   * <code>~/.local/state</code>. Takes a path. Variable: <code>SEAFOAM_STORE_DIR</code>.
+   */
+  public Config storeDir(Path value) {
+    return set("store_dir", value.toString());
   }
 
   /**

@@ -41,6 +41,7 @@ final class Manifest {
           new Settings.Key("last_will_awaits_children", Settings.Shape.TEXT),
           new Settings.Key("wait_for_name", Settings.Shape.TEXT),
           new Settings.Key("state_dir", Settings.Shape.TEXT),
+          new Settings.Key("store_dir", Settings.Shape.TEXT),
           new Settings.Key("keys", Settings.Shape.LIST),
           new Settings.Key("keys_file", Settings.Shape.TEXT),
           new Settings.Key("work_timeout_millis", Settings.Shape.TEXT),

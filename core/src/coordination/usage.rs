@@ -1,0 +1,61 @@
+//! What a node needs before its application may use a feature.
+
+use std::sync::atomic::Ordering;
+
+use crate::shared::Shared;
+use crate::{Error, Result};
+
+/// What it means for an application that it runs in a container without an arbiter, and the fix.
+pub(crate) const CONTAINER_ADVICE: &str = "Replicas in other containers would get the same leads, \
+    claims, tasks and locks, and have separate groups, caches and maps. Set arbiter (SEAFOAM_ARBITER) to their \
+    store, or to none if this is the only container.";
+
+/// The features that go wrong if a node meets strangers, or misses its own replicas.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Feature {
+    Lead,
+    Job,
+    ExclusiveKeys,
+    Task,
+    Lock,
+    Claim,
+    Map,
+    Group,
+}
+
+impl Feature {
+    /// Returns how messages call one instance of the feature.
+    const fn noun(self) -> &'static str {
+        match self {
+            Self::Lead => "the lead",
+            Self::Job => "a job",
+            Self::ExclusiveKeys => "exclusive work",
+            Self::Task => "a task",
+            Self::Lock => "a lock",
+            Self::Claim => "a claim",
+            Self::Map => "a map",
+            Self::Group => "a group",
+        }
+    }
+}
+
+impl Shared {
+    /// Call this before each use of a feature.
+    pub(crate) fn begin_use(&self, feature: Feature) -> Result<()> {
+        self.check()?;
+        // The lead has no name that another application could have chosen too.
+        if feature != Feature::Lead {
+            self.settings.read().check_identity(feature.noun())?;
+        }
+        self.check_container()
+    }
+
+    /// Fails on loopback inside a container, where a node cannot know whether other containers run replicas.
+    fn check_container(&self) -> Result<()> {
+        if !self.machine.may_miss_replicas.load(Ordering::Relaxed) {
+            return Ok(());
+        }
+        self.machine.is_container_reported.store(true, Ordering::Relaxed);
+        Err(Error::not_valid(format!("no arbiter is set inside a container. {CONTAINER_ADVICE}")))
+    }
+}
