@@ -16,6 +16,7 @@ use std::time::Duration;
 
 use socket2::{Domain, Socket, Type};
 
+pub mod disk;
 mod files;
 mod named;
 #[cfg(not(target_os = "linux"))]

@@ -7,6 +7,7 @@ pub(crate) mod executor;
 pub(crate) mod fork;
 pub(crate) mod host;
 pub(crate) mod thread_mark;
+pub(crate) mod user_dir;
 
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{SystemTime, UNIX_EPOCH};

@@ -1,0 +1,116 @@
+//! What a directory that several processes share needs from the system: its owner, its file system, and locks
+//! that end with their process.
+
+use std::fs::File;
+use std::io;
+use std::path::{Path, PathBuf};
+
+#[cfg_attr(unix, path = "unix.rs")]
+#[cfg_attr(windows, path = "windows.rs")]
+mod system;
+
+/// Where a file system keeps its files.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Medium {
+    /// A disk of this machine. An unknown type of file system counts as one, except in user space (FUSE).
+    Disk,
+    /// Memory.
+    Memory,
+    /// The top layer of a container, which is deleted with it.
+    Container,
+    /// A server, or the host of a virtual machine. Other kernels may use the same files.
+    Network,
+}
+
+/// Returns where the file system of an existing path keeps its files.
+///
+/// # Errors
+/// The error of the system.
+pub fn medium(path: &Path) -> io::Result<Medium> {
+    system::medium(path)
+}
+
+/// Returns the id of the user who owns a path, unless that is the effective user or root. Always `None` on
+/// Windows, where new files inherit the rights of their directory.
+///
+/// # Errors
+/// The error of the system.
+pub fn other_owner(path: &Path) -> io::Result<Option<u32>> {
+    system::other_owner(path)
+}
+
+/// Checks that this process may create files in a directory. On Windows, it only has to exist.
+///
+/// # Errors
+/// The reason why it may not.
+pub fn check_writable(directory: &Path) -> io::Result<()> {
+    system::check_writable(directory)
+}
+
+/// Returns the places in which the effective user keeps state, in the order of preference: the one that the
+/// environment names, and on Unix the one in the home directory of the password database.
+pub fn state_homes() -> impl Iterator<Item = PathBuf> {
+    system::state_homes().filter(|path| path.is_absolute())
+}
+
+/// Returns a temporary directory that only the effective user can access, and creates it if it is missing. Its name
+/// begins with `prefix`. On Unix, `TMPDIR` is the last choice, because it differs between the processes of a user.
+///
+/// # Errors
+/// Why the first of the usual places cannot be used, if none can.
+pub fn private_temporary_directory(prefix: &str) -> io::Result<PathBuf> {
+    system::private_temporary_directory(prefix)
+}
+
+/// Creates a directory with mode 0700, but not its parents. Does nothing if it exists.
+///
+/// # Errors
+/// The error of the system.
+pub fn create_directory(path: &Path) -> io::Result<()> {
+    match system::create_directory(path) {
+        Err(error) if error.kind() == io::ErrorKind::AlreadyExists => Ok(()),
+        result => result,
+    }
+}
+
+/// Creates a file with mode 0600, and opens it for writing.
+///
+/// # Errors
+/// `AlreadyExists`, or another error of the system.
+pub fn create_file(path: &Path) -> io::Result<File> {
+    system::create_file(path)
+}
+
+/// Makes the names of a file in its directory survive a power cut.
+///
+/// # Errors
+/// The error of the system. On Windows, `NotFound` if the file was deleted.
+pub fn sync_names(file: &Path) -> io::Result<()> {
+    system::sync_names(file)
+}
+
+/// Creates a file that is locked until the result and all of its copies are closed. It can be renamed and
+/// deleted meanwhile. On Unix, the file exists for a moment before it is locked.
+///
+/// # Errors
+/// `AlreadyExists`, or another error of the system.
+pub fn create_locked(path: &Path) -> io::Result<File> {
+    system::create_locked(path)
+}
+
+/// Returns whether a file of [`create_locked`] is no longer locked. That is never true for a file that was deleted
+/// before it was closed. Concurrent calls do not affect each other.
+///
+/// # Errors
+/// The error of the system.
+pub fn is_abandoned(path: &Path) -> io::Result<bool> {
+    system::is_abandoned(path)
+}
+
+/// Returns a copy of a file that programs inherit, with its lock, if they are started while the copy is open.
+///
+/// # Errors
+/// The process has no free file descriptors.
+pub fn inheritable(file: &File) -> io::Result<File> {
+    system::inheritable(file)
+}

@@ -1,0 +1,185 @@
+//! Linux and Apple's systems.
+
+use std::ffi::{CStr, CString, OsStr};
+use std::fs::{self, DirBuilder, File, TryLockError};
+use std::io;
+use std::mem::MaybeUninit;
+use std::os::unix::ffi::OsStrExt;
+use std::os::unix::fs::{DirBuilderExt, MetadataExt, OpenOptionsExt};
+use std::path::{Path, PathBuf};
+
+use rustix::io::{FdFlags, fcntl_setfd};
+
+use super::Medium;
+
+fn effective_user() -> u32 {
+    // SAFETY: the call has no arguments and cannot fail.
+    unsafe { libc::geteuid() }
+}
+
+pub(super) fn medium(path: &Path) -> io::Result<Medium> {
+    let text = CString::new(path.as_os_str().as_bytes())?;
+    let mut found = MaybeUninit::uninit();
+    // SAFETY: the path ends with NUL, and the call fills the struct unless it fails.
+    let found = unsafe {
+        if libc::statfs(text.as_ptr(), found.as_mut_ptr()) != 0 {
+            return Err(io::Error::last_os_error());
+        }
+        found.assume_init()
+    };
+    Ok(medium_of(&found, path))
+}
+
+/// The numbers are those of `linux/magic.h`, and of the file systems that are not part of Linux.
+#[cfg(target_os = "linux")]
+fn medium_of(found: &libc::statfs, path: &Path) -> Medium {
+    const TMPFS_RAMFS: [u32; 2] = [0x0102_1994, 0x8584_58f6];
+    const OVERLAY_AUFS: [u32; 2] = [0x794c_7630, 0x6175_6673];
+    const FUSE: u32 = 0x6573_5546;
+    const NETWORK: [u32; 15] = [
+        0x0000_6969, // NFS
+        0x0000_517b, // SMB
+        0xff53_4d42, // CIFS
+        0xfe53_4d42, // SMB2
+        0x0102_1997, // 9P
+        0x00c3_6400, // Ceph
+        0x5346_414f, // OpenAFS
+        0x6b41_4653, // kAFS
+        0x7375_7245, // Coda
+        0x0116_1970, // GFS2
+        0x7461_636f, // OCFS2
+        0x0bd0_0bd0, // Lustre
+        0x4750_4653, // GPFS
+        0x1983_0326, // BeeGFS
+        0x786f_4256, // VirtualBox
+    ];
+    // The type of the field differs between architectures and C libraries. All numbers have 32 bits.
+    match found.f_type as u32 {
+        kind if TMPFS_RAMFS.contains(&kind) => Medium::Memory,
+        kind if OVERLAY_AUFS.contains(&kind) => Medium::Container,
+        kind if NETWORK.contains(&kind) => Medium::Network,
+        FUSE => match mounted_type(path).as_deref() {
+            Some("fuse.fuse-overlayfs") => Medium::Container,
+            Some("fuseblk" | "fuse.gocryptfs" | "fuse.encfs") => Medium::Disk,
+            // Most others are remote: sshfs, virtiofs, GlusterFS, and buckets of object stores.
+            _ => Medium::Network,
+        },
+        _ => Medium::Disk,
+    }
+}
+
+/// Returns the name of the type of a file system, from proc_pid_mountinfo(5).
+#[cfg(target_os = "linux")]
+fn mounted_type(path: &Path) -> Option<String> {
+    let device = fs::metadata(path).ok()?.dev();
+    let device = format!("{}:{}", libc::major(device), libc::minor(device));
+    let mounts = fs::read("/proc/self/mountinfo").ok()?;
+    let mounts = String::from_utf8_lossy(&mounts);
+    let mount = mounts.lines().find(|line| line.split(' ').nth(2) == Some(&device))?;
+    mount.split_once(" - ")?.1.split(' ').next().map(str::to_owned)
+}
+
+#[cfg(target_vendor = "apple")]
+fn medium_of(found: &libc::statfs, _: &Path) -> Medium {
+    let name = found.f_fstypename.map(i8::cast_unsigned);
+    if found.f_flags & libc::MNT_LOCAL.cast_unsigned() == 0 {
+        Medium::Network
+    } else if name.starts_with(b"tmpfs\0") {
+        Medium::Memory
+    } else {
+        Medium::Disk
+    }
+}
+
+pub(super) fn other_owner(path: &Path) -> io::Result<Option<u32>> {
+    let owner = fs::metadata(path)?.uid();
+    Ok((owner != 0 && owner != effective_user()).then_some(owner))
+}
+
+pub(super) fn check_writable(directory: &Path) -> io::Result<()> {
+    // With the dot, the call fails for a file. Unlike `AT_EACCESS`, access(2) checks the real user, but it needs no
+    // system call that old sandboxes reject.
+    let path = CString::new(directory.join(".").as_os_str().as_bytes())?;
+    // SAFETY: the path ends with NUL.
+    let failed = unsafe { libc::access(path.as_ptr(), libc::W_OK | libc::X_OK) } != 0;
+    if failed { Err(io::Error::last_os_error()) } else { Ok(()) }
+}
+
+pub(super) fn state_homes() -> impl Iterator<Item = PathBuf> {
+    let in_home = |home: PathBuf| home.join(".local").join("state");
+    let named = std::env::var_os("XDG_STATE_HOME").map(PathBuf::from);
+    let named = named.filter(|path| path.is_absolute());
+    let named = named.or_else(|| std::env::home_dir().map(in_home));
+    // The password database may be on a server, so it is only read if the first place is not accepted.
+    named.into_iter().chain(std::iter::once_with(registered_home).flatten().map(in_home))
+}
+
+/// Returns the home directory of the effective user in the password database.
+fn registered_home() -> Option<PathBuf> {
+    let mut entry = MaybeUninit::uninit();
+    let mut texts = vec![0; 16 << 10];
+    let mut found = std::ptr::null_mut();
+    // SAFETY: the call writes at most the given number of bytes into `texts`. `found` stays null, or
+    // points to the filled `entry`, whose directory is null or a C string in `texts`.
+    let home = unsafe {
+        let user = effective_user();
+        libc::getpwuid_r(user, entry.as_mut_ptr(), texts.as_mut_ptr(), texts.len(), &raw mut found);
+        CStr::from_ptr(Some(found.as_ref()?.pw_dir).filter(|home| !home.is_null())?)
+    };
+    Some(OsStr::from_bytes(home.to_bytes()).into())
+}
+
+pub(super) fn private_temporary_directory(prefix: &str) -> io::Result<PathBuf> {
+    let user = effective_user();
+    let create_in = |place: &Path| {
+        let path = place.join(format!("{prefix}-{user}"));
+        super::create_directory(&path)?;
+        // Any user can have created this name, also as a link.
+        let found = fs::symlink_metadata(&path)?;
+        if !found.is_dir() || found.uid() != user || found.mode() & 0o077 != 0 {
+            return Err(io::Error::other(format!("other users have access to {}", path.display())));
+        }
+        if medium(&path)? == Medium::Network {
+            return Err(io::Error::other(format!("{} is on the network", path.display())));
+        }
+        check_writable(&path).map(|()| path)
+    };
+    create_in(Path::new("/tmp")).or_else(|error| {
+        let others = ["/var/tmp".into(), "/dev/shm".into(), std::env::temp_dir()];
+        others.iter().find_map(|place| create_in(place).ok()).ok_or(error)
+    })
+}
+
+pub(super) fn create_directory(path: &Path) -> io::Result<()> {
+    DirBuilder::new().mode(0o700).create(path)
+}
+
+pub(super) fn create_file(path: &Path) -> io::Result<File> {
+    File::options().write(true).create_new(true).mode(0o600).open(path)
+}
+
+pub(super) fn sync_names(file: &Path) -> io::Result<()> {
+    crate::sync_folder(file.parent().unwrap_or(file))
+}
+
+pub(super) fn create_locked(path: &Path) -> io::Result<File> {
+    let file = create_file(path)?;
+    file.try_lock()?;
+    Ok(file)
+}
+
+pub(super) fn is_abandoned(path: &Path) -> io::Result<bool> {
+    let file = File::open(path)?;
+    match file.try_lock_shared() {
+        // The owner may have deleted and closed the file since it was opened here.
+        Ok(()) => Ok(file.metadata()?.nlink() > 0 && path.try_exists()?),
+        Err(TryLockError::WouldBlock) => Ok(false),
+        Err(TryLockError::Error(error)) => Err(error),
+    }
+}
+
+pub(super) fn inheritable(file: &File) -> io::Result<File> {
+    let copy = file.try_clone()?;
+    fcntl_setfd(&copy, FdFlags::empty())?;
+    Ok(copy)
+}

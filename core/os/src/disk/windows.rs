@@ -1,0 +1,83 @@
+//! Windows. A file is locked by its share mode: unlike a lock of `LockFileEx`, that passes to child processes with the
+//! handle.
+
+use std::fs::{self, File};
+use std::io;
+use std::os::windows::fs::OpenOptionsExt;
+use std::os::windows::io::AsRawHandle;
+use std::path::{Component, Path, PathBuf, Prefix};
+
+use windows_sys::Win32::Foundation::{
+    ERROR_SHARING_VIOLATION, HANDLE_FLAG_INHERIT, SetHandleInformation,
+};
+use windows_sys::Win32::Storage::FileSystem::{FILE_SHARE_DELETE, FILE_SHARE_READ};
+
+use super::Medium;
+
+const EXCEPT_WRITERS: u32 = FILE_SHARE_READ | FILE_SHARE_DELETE;
+
+pub(super) fn medium(path: &Path) -> io::Result<Medium> {
+    // This replaces the letter of a mapped drive by its server.
+    let is_remote = matches!(
+        fs::canonicalize(path)?.components().next(),
+        Some(Component::Prefix(prefix)) if matches!(prefix.kind(), Prefix::VerbatimUNC(..))
+    );
+    Ok(if is_remote { Medium::Network } else { Medium::Disk })
+}
+
+pub(super) fn other_owner(path: &Path) -> io::Result<Option<u32>> {
+    fs::metadata(path).map(|_| None)
+}
+
+pub(super) fn check_writable(directory: &Path) -> io::Result<()> {
+    fs::read_dir(directory).map(drop)
+}
+
+pub(super) fn state_homes() -> impl Iterator<Item = PathBuf> {
+    std::env::var_os("LOCALAPPDATA").map(PathBuf::from).into_iter()
+}
+
+/// Each user has another temporary directory.
+pub(super) fn private_temporary_directory(prefix: &str) -> io::Result<PathBuf> {
+    let path = std::env::temp_dir().join(prefix);
+    crate::create_private_folder(&path).map(|()| path)
+}
+
+/// The rights of the parent may admit other users, so they are not inherited.
+pub(super) fn create_directory(path: &Path) -> io::Result<()> {
+    fs::metadata(path.parent().unwrap_or(path))?;
+    crate::create_private_folder(path)
+}
+
+pub(super) fn create_file(path: &Path) -> io::Result<File> {
+    File::create_new(path)
+}
+
+/// A directory cannot be synced. Syncing a file writes the journal of NTFS, which has the file's names.
+pub(super) fn sync_names(file: &Path) -> io::Result<()> {
+    File::options().write(true).open(file)?.sync_all()
+}
+
+pub(super) fn create_locked(path: &Path) -> io::Result<File> {
+    File::options().write(true).create_new(true).share_mode(EXCEPT_WRITERS).open(path)
+}
+
+pub(super) fn is_abandoned(path: &Path) -> io::Result<bool> {
+    match File::options().read(true).share_mode(EXCEPT_WRITERS).open(path) {
+        Err(error) if error.raw_os_error() == Some(ERROR_SHARING_VIOLATION.cast_signed()) => {
+            Ok(false)
+        }
+        // The owner may have deleted and closed the file after its name was looked up.
+        result => result.and_then(|_| path.try_exists()),
+    }
+}
+
+pub(super) fn inheritable(file: &File) -> io::Result<File> {
+    let copy = file.try_clone()?;
+    let flag = HANDLE_FLAG_INHERIT;
+    // SAFETY: the call takes no pointer, and the handle is open.
+    match unsafe { SetHandleInformation(copy.as_raw_handle(), flag, flag) } {
+        0 => Err(io::Error::last_os_error()),
+        _ => Ok(copy),
+    }
+}

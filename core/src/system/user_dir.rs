@@ -1,0 +1,76 @@
+//! The directory in which the user's processes keep what must outlast them.
+
+use std::io;
+use std::path::{Path, PathBuf};
+
+use seafoam_os::disk::{self, Medium};
+use seafoam_os::{create_private_folder, sync_folder};
+
+/// Returns the user's directory, such as `~/.local/state/seafoam`, and creates it if it is missing. Blocks.
+///
+/// # Errors
+/// Why the user has no directory that lasts, as a clause with the path.
+pub(crate) fn lasting() -> Result<PathBuf, String> {
+    first_own(disk::state_homes())
+}
+
+fn first_own(state_homes: impl Iterator<Item = PathBuf>) -> Result<PathBuf, String> {
+    let mut why = None;
+    for path in state_homes.map(|home| home.join("seafoam")) {
+        // With sudo, the environment can name the home of another user. No other defect leads to the next place: the
+        // user's processes would then change their directory when the defect ends.
+        match check_owner(&path) {
+            Ok(()) => return check_lasts(&path).map(|()| path),
+            Err(foreign) => why = why.or(Some(foreign)),
+        }
+    }
+    Err(why.unwrap_or_else(|| "the user has no home directory".to_owned()))
+}
+
+fn check_lasts(path: &Path) -> Result<(), String> {
+    let defect = match medium(path)? {
+        Medium::Disk => return create(path),
+        Medium::Memory => "is in memory",
+        Medium::Container => "is on the container's own file system",
+        Medium::Network => "is on a network file system",
+    };
+    Err(format!("{} {defect}", path.display()))
+}
+
+/// Returns the path itself if it exists, and otherwise the directory in which it would be created.
+fn nearest_existing(path: &Path) -> &Path {
+    path.ancestors().find(|ancestor| ancestor.exists()).unwrap_or(Path::new("."))
+}
+
+/// Returns the medium on which a directory is, or would be created.
+pub(crate) fn medium(path: &Path) -> Result<Medium, String> {
+    disk::medium(nearest_existing(path)).map_err(|error| format!("{}: {error}", path.display()))
+}
+
+/// Fails if a directory belongs to another user than root, or would be created in one that does. That user could not
+/// open the files of this process.
+pub(crate) fn check_owner(path: &Path) -> Result<(), String> {
+    let existing = nearest_existing(path);
+    match disk::other_owner(existing) {
+        Ok(None) => Ok(()),
+        Ok(Some(user)) => Err(format!("{} belongs to another user ({user})", existing.display())),
+        Err(error) => Err(format!("{}: {error}", existing.display())),
+    }
+}
+
+/// Creates a private directory and its missing parents so that they survive a power cut, and checks that it is writable.
+pub(crate) fn create(path: &Path) -> Result<(), String> {
+    let create = || {
+        let missing: Vec<_> = path.ancestors().take_while(|ancestor| !ancestor.exists()).collect();
+        create_private_folder(path)?;
+        for parent in missing.into_iter().filter_map(Path::parent) {
+            match sync_folder(&Path::new(".").join(parent)) {
+                // Opening a directory requires read permission, which may be missing.
+                Err(error) if error.kind() != io::ErrorKind::PermissionDenied => return Err(error),
+                _ => {}
+            }
+        }
+        disk::check_writable(path)
+    };
+    create().map_err(|error| format!("{} is not writable: {error}", path.display()))
+}
