@@ -50,6 +50,8 @@
 //! ```
 
 mod conformance;
+#[allow(dead_code, unused_imports)]
+pub(crate) mod directory;
 mod in_process;
 pub(crate) mod open;
 #[cfg(feature = "postgres")]

@@ -1,0 +1,256 @@
+//! The store of the machine: a directory that the processes of one user share.
+//!
+//! ```text
+//! ROOT/                    see `place`
+//!   store-NAME-CHECKSUM/   the store of a cluster
+//!     id/                  a record whose value is ID
+//!     ID/                  a random number, so that a process never uses a store that has replaced its own
+//!       leader/, ...       the cluster's records, see `record`
+//!       processes/         see `presence`
+//! ```
+
+mod place;
+mod presence;
+mod record;
+#[cfg(test)]
+mod tests;
+
+use std::fs;
+use std::io::{self, ErrorKind};
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+use std::time::Duration;
+
+use seafoam_os::{disk, sync_folder};
+use seafoam_proto::hash::checksum;
+use seafoam_proto::secure::KeyList;
+use seafoam_proto::unstable::first_record;
+
+use super::{RecordWrite, Snapshot, Store, StoreFuture};
+use crate::Settings;
+use crate::log::logged;
+use crate::system::executor::waiting_for_disk;
+use crate::system::{user_dir, wall_millis};
+use place::Root;
+pub(crate) use presence::Presence;
+use record::RecordFiles;
+
+/// The record of a store that has its id.
+const ID: &str = "id";
+const PROCESSES: &str = "processes";
+
+/// The store of one cluster. It keeps no file open. Except for those of [`Store`], its functions that access files block.
+#[derive(Clone)]
+pub(crate) struct Directory(Arc<Opened>);
+
+struct Opened {
+    root: Root,
+    /// The name of the store, if the keys have selected it.
+    name_of_keys: Option<String>,
+    path: PathBuf,
+    id: u64,
+}
+
+impl Directory {
+    /// Opens the store that the settings select, and creates it if it is missing. `settings.keys` must include those of
+    /// `keys_file`.
+    ///
+    /// # Errors
+    /// The reason and the remedy, for the user.
+    pub(crate) fn open(settings: &Settings) -> Result<Self, String> {
+        Self::open_in(Root::open(settings, user_dir::lasting)?, settings)
+    }
+
+    fn open_in(root: Root, settings: &Settings) -> Result<Self, String> {
+        let name_of_keys = place::is_identified_by_keys(settings)
+            .then(|| store_of_keys(&root.path, &settings.keys, None))
+            .transpose()?;
+        let name = name_of_keys.clone();
+        let path =
+            root.path.join(name.unwrap_or_else(|| place::store_of_name(&settings.cluster_name)));
+        if path.exists() {
+            place::check_owner(&path)?;
+        }
+        let id = open_or_create(&path, settings).map_err(|error| describe(&path, &error))?;
+        Ok(Self(Arc::new(Opened { root, name_of_keys, path, id })))
+    }
+
+    /// Returns the random number that the store got when it was created.
+    pub(crate) fn id(&self) -> u64 {
+        self.0.id
+    }
+
+    pub(crate) fn path(&self) -> &Path {
+        &self.0.path
+    }
+
+    /// Returns why the user's directory would not last, if the store is therefore in a temporary one.
+    pub(crate) fn why_temporary(&self) -> Option<&str> {
+        self.0.root.why_temporary.as_deref()
+    }
+
+    /// Makes further keys lead to this store, if the keys identify the cluster.
+    ///
+    /// # Errors
+    /// A key belongs to another store, or the directory cannot be written.
+    pub(crate) fn add_keys(&self, keys: &KeyList) -> Result<(), String> {
+        let Some(name) = &self.0.name_of_keys else { return Ok(()) };
+        store_of_keys(&self.0.root.path, keys, Some(name)).map(drop)
+    }
+
+    /// Does what [`add_keys`](Self::add_keys) does for a node that has not opened its store, and does not create that.
+    /// Otherwise a cluster that uses no store during a rotation would not find its claims afterwards.
+    ///
+    /// # Errors
+    /// Those of `add_keys`.
+    pub(crate) fn follow_rotation(settings: &Settings) -> Result<(), String> {
+        if place::is_identified_by_keys(settings) && settings.keys.0.len() > 1 {
+            store_of_keys(&Root::open(settings, user_dir::lasting)?.path, &settings.keys, None)?;
+        }
+        Ok(())
+    }
+
+    /// Registers a node of this process, so that [`exited`](Self::exited) reports it when the process has exited.
+    pub(crate) fn register(&self, instance: u64, short_id: u32) -> io::Result<Presence> {
+        Presence::new(&self.records().join(PROCESSES), instance, short_id)
+            .map_err(|error| io::Error::new(error.kind(), describe(self.path(), &error)))
+    }
+
+    /// Returns the instance and the short id of the last nodes whose processes are certain to have exited.
+    pub(crate) fn exited(&self) -> Vec<(u64, u32)> {
+        presence::exited(&self.records().join(PROCESSES))
+    }
+
+    fn records(&self) -> PathBuf {
+        records_of(self.path(), self.id())
+    }
+
+    /// Accesses a record on a thread that may wait for the disk.
+    async fn access<T: Send + 'static>(
+        &self,
+        name: &str,
+        access: impl FnOnce(&RecordFiles) -> io::Result<T> + Send + 'static,
+    ) -> Result<T, String> {
+        let (store, files) = (self.clone(), RecordFiles(self.records().join(name)));
+        let result = waiting_for_disk(move || {
+            let result = access(&files);
+            // This comes last, so that a record that was deleted with its store never counts as missing.
+            if read_id(store.path())?.1 != Some(store.id()) {
+                return Ok(None);
+            }
+            result.map(Some)
+        });
+        result.await.map_err(|error| describe(self.path(), &error))?.ok_or_else(|| {
+            format!(
+                "the store in {} was deleted while this process used it: stop all processes of the \
+                 cluster, and restart them",
+                self.path().display()
+            )
+        })
+    }
+}
+
+impl Store for Directory {
+    fn read<'a>(&'a self, name: &'a str) -> StoreFuture<'a, Snapshot> {
+        Box::pin(self.access(name, |files| {
+            let record = files.read()?;
+            let clock = Duration::from_millis(wall_millis());
+            Ok(Snapshot::new(record, clock, Duration::from_millis(1)))
+        }))
+    }
+
+    fn write<'a>(
+        &'a self,
+        name: &'a str,
+        write: &'a RecordWrite,
+    ) -> StoreFuture<'a, Option<String>> {
+        let RecordWrite { expected, value, must_last, .. } = write.clone();
+        Box::pin(
+            self.access(name, move |files| files.write(expected.as_deref(), &value, must_last)),
+        )
+    }
+}
+
+fn store_of_keys(root: &Path, keys: &KeyList, preferred: Option<&str>) -> Result<String, String> {
+    place::store_of_keys(root, keys, preferred).map_err(|error| describe(root, &error))
+}
+
+fn records_of(store: &Path, id: u64) -> PathBuf {
+    store.join(format!("{id:016x}"))
+}
+
+/// Returns the version of a store's record [`ID`], and the id unless the store is missing or its records were deleted.
+fn read_id(store: &Path) -> io::Result<(Option<String>, Option<u64>)> {
+    let Some(record) = RecordFiles(store.join(ID)).read()? else { return Ok((None, None)) };
+    let id = u64::from_str_radix(&record.value, 16).map_err(io::Error::other)?;
+    Ok((Some(record.version), records_of(store, id).try_exists()?.then_some(id)))
+}
+
+/// Returns the id of a store. Several processes can create it concurrently: each prepares a directory of records, and the
+/// first one to write the id wins.
+fn open_or_create(store: &Path, settings: &Settings) -> io::Result<u64> {
+    let (version, None) = read_id(store)? else { return remove_losers(store) };
+    let create = || {
+        let id = random()?;
+        disk::create_directory(store)?;
+        disk::create_directory(&records_of(store, id))?;
+        let (name, value) = first_record(last_term(settings));
+        RecordFiles(records_of(store, id).join(name)).write(None, &value, true)?;
+        sync_folder(store.parent().unwrap_or(store))?;
+        sync_folder(store)?;
+        RecordFiles(store.join(ID)).write(version.as_deref(), &format!("{id:016x}"), true)
+    };
+    // A winner can delete this process's directory at any time, so an error counts only if there is none.
+    let created = create();
+    remove_losers(store).map_err(|error| created.err().unwrap_or(error))
+}
+
+/// Deletes the directories of records that have not become the store's, and returns its id.
+fn remove_losers(store: &Path) -> io::Result<u64> {
+    // The listing comes first, so that it has no directory of a store that replaces this one later.
+    let names: Vec<_> = fs::read_dir(store)?.flatten().map(|entry| entry.file_name()).collect();
+    let id = read_id(store)?.1.ok_or_else(|| io::Error::other("it is being deleted"))?;
+    let ids = names.iter().filter_map(|name| u64::from_str_radix(name.to_str()?, 16).ok());
+    for loser in ids.filter(|other| *other != id) {
+        let _ = fs::remove_dir_all(records_of(store, loser)); // the next process tries again
+    }
+    Ok(id)
+}
+
+/// Returns the highest term that a node of 0.6.0 has stored in `state_dir`, or 0. Terms must not fall in an upgrade, even
+/// if the clock was set back.
+fn last_term(settings: &Settings) -> u64 {
+    let Some(state_dir) = &settings.state_dir else { return 0 };
+    let path = Path::new(state_dir).join("machine-term");
+    let header = format!("seafoam machine term 1\ncluster {:?}\n", settings.cluster_name);
+    let term = match fs::read_to_string(&path) {
+        Err(error) if error.kind() == ErrorKind::NotFound => return 0,
+        text => text.ok().and_then(|text| {
+            // An editor or a backup tool may have added these.
+            let text = text.trim_start_matches('\u{feff}').replace("\r\n", "\n");
+            checked(text.as_bytes())?.strip_prefix(&header)?.trim_end().parse().ok()
+        }),
+    };
+    term.unwrap_or_else(|| {
+        logged!(Warn, "{} is ignored: it is damaged, or of another cluster", path.display());
+        0
+    })
+}
+
+/// Returns the text of a file before its last line, if that has the right checksum.
+fn checked(file: &[u8]) -> Option<&str> {
+    let text = str::from_utf8(file).ok()?;
+    let (body, last) = text.split_at(text.rfind("end ")?);
+    (last == format!("end {:016x}\n", checksum(body.as_bytes()))).then_some(body)
+}
+
+fn random() -> io::Result<u64> {
+    crate::system::random().map_err(io::Error::other)
+}
+
+fn describe(store: &Path, error: &io::Error) -> String {
+    let store = store.display();
+    format!(
+        "the store in {store} cannot be used: {error} (the setting store_dir selects its place)"
+    )
+}
