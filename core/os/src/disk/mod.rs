@@ -106,11 +106,3 @@ pub fn create_locked(path: &Path) -> io::Result<File> {
 pub fn is_abandoned(path: &Path) -> io::Result<bool> {
     system::is_abandoned(path)
 }
-
-/// Returns a copy of a file that programs inherit, with its lock, if they are started while the copy is open.
-///
-/// # Errors
-/// The process has no free file descriptors.
-pub fn inheritable(file: &File) -> io::Result<File> {
-    system::inheritable(file)
-}

@@ -8,8 +8,6 @@ use std::os::unix::ffi::OsStrExt;
 use std::os::unix::fs::{DirBuilderExt, MetadataExt, OpenOptionsExt};
 use std::path::{Path, PathBuf};
 
-use rustix::io::{FdFlags, fcntl_setfd};
-
 use super::Medium;
 
 fn effective_user() -> u32 {
@@ -176,10 +174,4 @@ pub(super) fn is_abandoned(path: &Path) -> io::Result<bool> {
         Err(TryLockError::WouldBlock) => Ok(false),
         Err(TryLockError::Error(error)) => Err(error),
     }
-}
-
-pub(super) fn inheritable(file: &File) -> io::Result<File> {
-    let copy = file.try_clone()?;
-    fcntl_setfd(&copy, FdFlags::empty())?;
-    Ok(copy)
 }

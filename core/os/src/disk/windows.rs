@@ -1,15 +1,11 @@
-//! Windows. A file is locked by its share mode: unlike a lock of `LockFileEx`, that passes to child processes with the
-//! handle.
+//! Windows. A file is locked by its share mode, which applies from its creation.
 
 use std::fs::{self, File};
 use std::io;
 use std::os::windows::fs::OpenOptionsExt;
-use std::os::windows::io::AsRawHandle;
 use std::path::{Component, Path, PathBuf, Prefix};
 
-use windows_sys::Win32::Foundation::{
-    ERROR_SHARING_VIOLATION, HANDLE_FLAG_INHERIT, SetHandleInformation,
-};
+use windows_sys::Win32::Foundation::ERROR_SHARING_VIOLATION;
 use windows_sys::Win32::Storage::FileSystem::{FILE_SHARE_DELETE, FILE_SHARE_READ};
 
 use super::Medium;
@@ -69,15 +65,5 @@ pub(super) fn is_abandoned(path: &Path) -> io::Result<bool> {
         }
         // The owner may have deleted and closed the file after its name was looked up.
         result => result.and_then(|_| path.try_exists()),
-    }
-}
-
-pub(super) fn inheritable(file: &File) -> io::Result<File> {
-    let copy = file.try_clone()?;
-    let flag = HANDLE_FLAG_INHERIT;
-    // SAFETY: the call takes no pointer, and the handle is open.
-    match unsafe { SetHandleInformation(copy.as_raw_handle(), flag, flag) } {
-        0 => Err(io::Error::last_os_error()),
-        _ => Ok(copy),
     }
 }

@@ -190,8 +190,8 @@ fn read_id(store: &Path) -> io::Result<(Option<String>, Option<u64>)> {
 /// first one to write the id wins.
 fn open_or_create(store: &Path, settings: &Settings) -> io::Result<u64> {
     let (version, None) = read_id(store)? else { return remove_losers(store) };
+    let id = random()?;
     let create = || {
-        let id = random()?;
         disk::create_directory(store)?;
         disk::create_directory(&records_of(store, id))?;
         let (name, value) = first_record(last_term(settings));
@@ -202,7 +202,13 @@ fn open_or_create(store: &Path, settings: &Settings) -> io::Result<u64> {
     };
     // A winner can delete this process's directory at any time, so an error counts only if there is none.
     let created = create();
-    remove_losers(store).map_err(|error| created.err().unwrap_or(error))
+    remove_losers(store).map_err(|error| {
+        // Otherwise each attempt on a full disk would leave a directory.
+        if matches!(read_id(store), Ok((_, None))) {
+            let _ = fs::remove_dir_all(records_of(store, id));
+        }
+        created.err().unwrap_or(error)
+    })
 }
 
 /// Deletes the directories of records that have not become the store's, and returns its id.

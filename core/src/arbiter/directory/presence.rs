@@ -41,15 +41,6 @@ impl Presence {
         let open = locked.inspect_err(|_| drop(fs::remove_file(&draft)))?;
         Ok(Self { path, home: Home::here(), open: Some(open) })
     }
-
-    /// Returns a copy that programs inherit if they are started while it exists. The exit of this process then counts
-    /// only when they have exited too.
-    pub(crate) fn inheritable(&self) -> io::Result<File> {
-        match &self.open {
-            Some((_, file)) if self.home.is_here() => disk::inheritable(file),
-            _ => Err(io::Error::other("the node belongs to the parent of this process")),
-        }
-    }
 }
 
 impl Drop for Presence {
