@@ -1,6 +1,13 @@
+use std::collections::BTreeSet;
+use std::sync::Barrier;
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::time::SystemTime;
+
+use seafoam_proto::secure::Key;
+
 use super::*;
 use crate::Config;
-use crate::arbiter::check_store;
+use crate::arbiter::{Record, check_store};
 
 /// A directory that is deleted at the end of the test.
 struct Scratch(PathBuf);
@@ -42,3 +49,326 @@ async fn it_keeps_the_contract_of_a_store() {
     fs::remove_dir_all(one.records().join("leader")).unwrap(); // the test needs an empty store
     check_store(&one, &other).await.unwrap();
 }
+
+/// Returns the sorted names in a directory.
+fn names(directory: &Path) -> Vec<String> {
+    let name = |entry: io::Result<fs::DirEntry>| entry.unwrap().file_name().into_string().unwrap();
+    let mut names: Vec<_> = fs::read_dir(directory).unwrap().map(name).collect();
+    names.sort();
+    names
+}
+
+/// Replaces the value of a record.
+fn put(files: &RecordFiles, value: &str, must_last: bool) -> String {
+    let version = files.read().unwrap().map(|record| record.version);
+    files.write(version.as_deref(), value, must_last).unwrap().unwrap()
+}
+
+/// Increments the number in a record, and returns the new one. Every eighth write is synced.
+fn increment(files: &RecordFiles) -> u64 {
+    loop {
+        let record = files.read().unwrap();
+        let next = record.as_ref().map_or(0, |record| record.value.parse::<u64>().unwrap()) + 1;
+        let expected = record.as_ref().map(|record| &*record.version);
+        if files.write(expected, &next.to_string(), next.is_multiple_of(8)).unwrap().is_some() {
+            return next;
+        }
+    }
+}
+
+fn in_threads<T: Send>(count: usize, work: impl Fn() -> T + Sync) -> Vec<T> {
+    let start = Barrier::new(count);
+    let begin = || {
+        start.wait();
+        work()
+    };
+    std::thread::scope(|scope| {
+        let threads: Vec<_> = (0..count).map(|_| scope.spawn(begin)).collect();
+        threads.into_iter().map(|thread| thread.join().unwrap()).collect()
+    })
+}
+
+#[test]
+fn racing_writers_lose_and_repeat_no_increment() {
+    let root = Scratch::new();
+    let files = RecordFiles(root.0.join("counter"));
+    let mut all =
+        in_threads(6, || (0..100).map(|_| increment(&files)).collect::<Vec<_>>()).concat();
+    all.sort_unstable();
+    assert_eq!(all, (1..=600).collect::<Vec<_>>());
+    put(&files, "synced", true);
+    put(&files, "last", false);
+    assert_eq!(names(&files.0), ["601.synced", "602", "written"]);
+}
+
+#[test]
+fn concurrent_creators_get_one_store() {
+    for _ in 0..10 {
+        let root = Scratch::new();
+        let mut settings = settings_in(&root.0.join("missing").join("root"));
+        settings.keys = keys(&[1]);
+        let ids = in_threads(6, || Directory::open(&settings).unwrap().id());
+        let store = Directory::open(&settings).unwrap();
+        assert_eq!(ids, [store.id(); 6]);
+        assert_eq!(names(store.path()), [format!("{:016x}", store.id()), ID.to_owned()]);
+    }
+}
+
+#[test]
+fn a_torn_value_is_replaced_by_the_last_synced_one() {
+    let root = Scratch::new();
+    let files = RecordFiles(root.0.join("record"));
+    let versions = [put(&files, "synced", true), put(&files, "a", false), put(&files, "b", false)];
+    let whole = fs::read(files.0.join("3")).unwrap();
+    let cut = (0..whole.len()).map(|length| whole[..length].to_vec());
+    for torn in cut.chain([vec![0; whole.len()], vec![0xff; whole.len()]]) {
+        fs::write(files.0.join("3"), torn).unwrap();
+        let record = files.read().unwrap().unwrap();
+        assert!(record.value == "synced" && record.may_be_stale, "{record:?}");
+        assert!(!versions.contains(&record.version));
+    }
+    let version = put(&files, "c", false);
+    assert_eq!(files.read().unwrap(), Some(Record::new(version, "c".into())));
+}
+
+#[test]
+fn a_torn_record_that_was_never_synced_is_missing() {
+    let root = Scratch::new();
+    let files = RecordFiles(root.0.join("record"));
+    put(&files, "a", false);
+    fs::write(files.0.join("1"), "").unwrap();
+    assert_eq!(files.read().unwrap(), None);
+    assert!(files.write(None, "b", false).unwrap().is_some());
+}
+
+#[test]
+fn a_damaged_lost_or_unknown_synced_value_is_an_error() {
+    let root = Scratch::new();
+    let files = RecordFiles(root.0.join("record"));
+    put(&files, "a", true);
+    put(&files, "b", true);
+    let assert_fails = |why: &str| {
+        for error in [files.read().unwrap_err(), files.write(None, "c", true).unwrap_err()] {
+            assert!(error.to_string().contains(why), "{error}");
+        }
+    };
+    let whole = fs::read(files.0.join("2")).unwrap();
+    for at in 0..whole.len() {
+        let mut damaged = whole.clone();
+        damaged[at] ^= 1;
+        fs::write(files.0.join("2"), damaged).unwrap();
+        assert_fails("2.synced is damaged");
+    }
+    fs::write(files.0.join("2"), with_checksum("seafoam record 2\n2-0 1\nb\n")).unwrap();
+    assert_fails("has a format that this version of seafoam does not know");
+    for name in ["2", "2.synced"] {
+        fs::remove_file(files.0.join(name)).unwrap();
+        assert_fails("has lost its value");
+    }
+}
+
+fn with_checksum(body: &str) -> String {
+    format!("{body}end {:016x}\n", checksum(body.as_bytes()))
+}
+
+#[test]
+fn a_reader_completes_the_sync_of_a_killed_writer() {
+    let root = Scratch::new();
+    let files = RecordFiles(root.0.join("record"));
+    let version = put(&files, "a", true);
+    fs::rename(files.0.join("1.synced"), files.0.join(format!("{version}.new"))).unwrap();
+    put(&files, "b", false);
+    assert_eq!(names(&files.0), ["1.synced", "2", "written"]);
+}
+
+#[tokio::test]
+async fn format_1_opens() {
+    let root = Scratch::new();
+    let store = root.0.join("store-seafoam-e0d4ff4b86a2ba43");
+    for (path, text) in [
+        (
+            "id/1",
+            "seafoam record 1\n1-0000000000000001 1\n00000000000000ab\nend 553f7f8845907af5\n",
+        ),
+        (
+            "00000000000000ab/claims-00/7",
+            "seafoam record 1\n7-0000000000000002 1\nv\nend d155cb6d5761c336\n",
+        ),
+        ("00000000000000ab/processes/0000000000000003-00000004", ""),
+    ] {
+        fs::create_dir_all(store.join(path).parent().unwrap()).unwrap();
+        fs::write(store.join(path), text).unwrap();
+    }
+    let store = root.open();
+    assert_eq!((store.id(), store.exited()), (0xab, vec![(3, 4)]));
+    let record = store.read("claims-00").await.unwrap().record;
+    assert_eq!(record, Some(Record::new("7-0000000000000002".into(), "v".into())));
+    let keyed = open_with_keys(&root, &[1]).unwrap();
+    assert_eq!(keyed.path(), root.0.join("store-key-5c9bebc8ba771f1dcb147f920ca0d969"));
+}
+
+#[tokio::test]
+async fn a_deleted_store_fails_its_users_and_is_created_again() {
+    let root = Scratch::new();
+    let parts: [fn(&Directory) -> PathBuf; 4] = [
+        |store| store.0.root.path.clone(),
+        |store| store.path().to_owned(),
+        |store| store.path().join(ID),
+        Directory::records,
+    ];
+    for part in parts {
+        let old = root.open();
+        fs::remove_dir_all(part(&old)).unwrap();
+        let write = RecordWrite::new(None, "a".into(), None);
+        for _ in ["before a new store exists", "afterwards"] {
+            let read = old.read("claims-00").await.unwrap_err();
+            for error in [read, old.write("claims-00", &write).await.unwrap_err()] {
+                assert!(error.contains("was deleted") && error.contains("restart"), "{error}");
+            }
+            let new = root.open();
+            assert_ne!(new.id(), old.id());
+            assert_eq!(new.read("claims-00").await.unwrap().record, None);
+            assert_eq!(names(new.path()).len(), 2);
+        }
+    }
+}
+
+#[test]
+fn each_name_has_its_own_store() {
+    let root = Scratch::new();
+    let long = "x".repeat(300);
+    let clusters = ["reef", "Reef", "../reef", "...reef", "nul", "\u{e4}\n", &long, &long[1..]];
+    for cluster in clusters {
+        let mut settings = root.settings();
+        settings.cluster_name = cluster.into();
+        assert_eq!(Directory::open(&settings).unwrap().path().parent(), Some(&*root.0));
+    }
+    let stores: BTreeSet<_> = names(&root.0).iter().map(|name| name.to_lowercase()).collect();
+    assert_eq!(stores.len(), clusters.len());
+}
+
+fn keys(bytes: &[u8]) -> KeyList {
+    KeyList(bytes.iter().map(|byte| Key::new([*byte; 32]).unwrap()).collect())
+}
+
+fn open_with_keys(root: &Scratch, bytes: &[u8]) -> Result<Directory, String> {
+    let mut settings = root.settings();
+    settings.keys = keys(bytes);
+    Directory::open(&settings)
+}
+
+#[test]
+fn a_store_follows_its_keys() {
+    let root = Scratch::new();
+    let id = |bytes: &[u8]| open_with_keys(&root, bytes).unwrap().id();
+    let first = open_with_keys(&root, &[1]).unwrap();
+    assert_eq!([id(&[2, 1]), id(&[2])], [first.id(); 2]);
+    first.add_keys(&keys(&[3])).unwrap();
+    let mut dormant = root.settings();
+    dormant.keys = keys(&[4, 3]);
+    Directory::follow_rotation(&dormant).unwrap();
+    assert_eq!(id(&[4]), first.id());
+    assert_eq!(BTreeSet::from([first.id(), id(&[9]), id(&[])]).len(), 3);
+    let both = open_with_keys(&root, &[1, 9]).err().unwrap();
+    for error in [both, first.add_keys(&keys(&[9])).unwrap_err()] {
+        assert!(error.contains("belong to two clusters"), "{error}");
+    }
+}
+
+#[test]
+fn the_keys_of_a_named_cluster_select_nothing() {
+    let root = Scratch::new();
+    let mut settings = root.settings();
+    settings.cluster_name = "reef".into();
+    let plain = Directory::open(&settings).unwrap();
+    settings.keys = keys(&[1, 2]);
+    Directory::follow_rotation(&settings).unwrap();
+    plain.add_keys(&settings.keys).unwrap();
+    assert_eq!(Directory::open(&settings).unwrap().id(), plain.id());
+    assert_eq!(names(&root.0).len(), 1);
+}
+
+#[tokio::test]
+async fn a_new_store_continues_the_terms_of_state_dir() {
+    let file = with_checksum("seafoam machine term 1\ncluster \"seafoam\"\n77\n");
+    let foreign = with_checksum("seafoam machine term 1\ncluster \"reef\"\n77\n");
+    let (crlf, damaged) = (file.replace('\n', "\r\n"), file.replacen("77", "78", 1));
+    for (text, term) in [(file, 77), (crlf, 77), (damaged, 0), (foreign, 0)] {
+        let root = Scratch::new();
+        fs::write(root.0.join("machine-term"), text).unwrap();
+        let mut settings = root.settings();
+        settings.state_dir = settings.store_dir.clone();
+        let read = Directory::open(&settings).unwrap().read("leader").await.unwrap();
+        assert_eq!(read.record.unwrap().value, first_record(term).1);
+    }
+}
+
+#[test]
+fn a_node_with_a_state_dir_never_changes_its_root() {
+    let open = |state: &Scratch, home: Result<&str, &str>| {
+        let mut settings = state.settings();
+        settings.state_dir = settings.store_dir.take();
+        let root = Root::open(&settings, || home.map(PathBuf::from).map_err(str::to_owned))?;
+        assert_eq!(root.why_temporary, None);
+        Ok::<_, String>(root.path)
+    };
+    let homeless = Scratch::new();
+    for home in [Err("no home"), Ok("/home")] {
+        assert_eq!(open(&homeless, home), Ok(homeless.0.join("stores")));
+    }
+    let state = Scratch::new();
+    for home in [Err("no home"), Ok("/other")] {
+        assert_eq!(open(&state, Ok("/home")), Ok("/home".into()));
+        let error = open(&state, home).unwrap_err();
+        assert!(error.contains("are in /home, but") && error.contains("store_dir"), "{error}");
+    }
+}
+
+#[test]
+fn a_store_dir_that_is_a_file_is_named_in_the_error() {
+    let root = Scratch::new();
+    fs::write(root.0.join("file"), "").unwrap();
+    let error = Directory::open(&settings_in(&root.0.join("file"))).err().unwrap();
+    assert!(error.contains("store_dir") && error.contains("file is not writable"), "{error}");
+}
+
+#[test]
+fn a_node_that_runs_or_has_closed_never_counts_as_exited() {
+    let root = Scratch::new();
+    let store = root.open();
+    let _stays = store.register(0, 0).unwrap();
+    let next = AtomicU64::new(1);
+    in_threads(4, || {
+        for _ in 0..500 {
+            let presence = store.register(next.fetch_add(1, Ordering::Relaxed), 1).unwrap();
+            assert_eq!(store.exited(), []);
+            drop(presence);
+        }
+    });
+    assert_eq!(names(&store.records().join(PROCESSES)), ["0000000000000000-00000000"]);
+}
+
+#[test]
+fn the_exits_that_were_noticed_last_are_remembered() {
+    let root = Scratch::new();
+    let store = root.open();
+    let processes = store.records().join(PROCESSES);
+    fs::create_dir(&processes).unwrap();
+    let leave = |name: &str, time| {
+        fs::File::create(processes.join(name)).unwrap().set_modified(time).unwrap();
+    };
+    for instance in 1..100 {
+        leave(&format!("{instance:016x}-00000001"), SystemTime::now());
+    }
+    assert_eq!(store.exited().len(), presence::REMEMBERED_EXITS);
+    std::thread::sleep(Duration::from_millis(50)); // the times of files are coarse
+    leave("0000000000000100-00000002", SystemTime::UNIX_EPOCH); // a process that has run for long
+    leave("0000000000000101-00000002.new", SystemTime::UNIX_EPOCH);
+    for _ in 0..2 {
+        assert_eq!(store.exited()[0], (0x100, 2));
+        assert_eq!(names(&processes).len(), presence::REMEMBERED_EXITS);
+    }
+}
+
+#[cfg(unix)]
+mod processes;
