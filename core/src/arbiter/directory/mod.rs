@@ -194,10 +194,13 @@ fn open_or_create(store: &Path, settings: &Settings) -> io::Result<u64> {
     let create = || {
         disk::create_directory(store)?;
         disk::create_directory(&records_of(store, id))?;
-        let (name, value) = first_record(last_term(settings));
-        RecordFiles(records_of(store, id).join(name)).write(None, &value, true)?;
-        sync_folder(store.parent().unwrap_or(store))?;
-        sync_folder(store)?;
+        let last_term = last_term(settings);
+        let (name, value) = first_record(last_term);
+        // If a power cut loses a record without a term, the next leader only has to wait.
+        RecordFiles(records_of(store, id).join(name)).write(None, &value, last_term > 0)?;
+        // The names in the store are synced by the first write of its id, but not by a later one.
+        let unsynced = if version.is_none() { store.parent().unwrap_or(store) } else { store };
+        sync_folder(unsynced)?;
         RecordFiles(store.join(ID)).write(version.as_deref(), &format!("{id:016x}"), true)
     };
     // A winner can delete this process's directory at any time, so an error counts only if there is none.

@@ -166,7 +166,7 @@ async fn a_full_or_read_only_disk_fails_writes_and_keeps_the_records() {
             assert!(parts.iter().all(|part| error.contains(part)), "{error}");
         }
         assert_eq!(store.read("leader").await.unwrap().record.as_ref(), Some(&before));
-        assert_eq!(names(&store.records().join("leader")), ["1", "1.synced"]);
+        assert_eq!(names(&store.records().join("leader")), ["1"]);
         assert_eq!(names(&root.join(place::store_of_name("other"))), [""; 0]);
     };
     fs::write(root.join("filler"), vec![1; 64 << 10]).unwrap_err();
