@@ -18,6 +18,7 @@ mod bounds;
 mod catalogue;
 mod change;
 mod claims;
+mod directory;
 mod election;
 mod explore;
 mod job_leases;
@@ -33,6 +34,10 @@ pub use arbiter::{Arbiter, ArbiterFault, ArbiterState, ArbiterStep, BrokenArbite
 pub use bounds::{Bounds, Change};
 pub use catalogue::{Case, broken, broken_at_length, rules, rules_at_length};
 pub use claims::{BrokenClaimRule, Claim, ClaimState, ClaimStep};
+pub use directory::{
+    BrokenDirectoryRule, Directory, DirectoryState, DirectoryStep, FRESH_READ, ONE_WRITER,
+    VALUE_LASTS,
+};
 pub use election::{Election, Fate, Step};
 pub use explore::{Found, explore};
 pub use job_leases::{BrokenJobRule, JobLeases, JobLeasesState, JobLeasesStep};
