@@ -138,8 +138,6 @@ pub(crate) enum CoordinationTimer {
     /// Continues the election: a lease ends, a message is repeated, or this node's turn to campaign
     /// has come.
     Election,
-    /// Continues leadership without voters: the lease is renewed, or this node's turn has come.
-    MachineLock,
     /// Checks the custodian of this node's will, or looks for one.
     Will,
     /// Repeats the wills of processes that have ended.

@@ -5,8 +5,6 @@ use std::time::Duration;
 use seafoam::{Cluster, Job, Lease, Pending, Result};
 
 use super::run::Permit;
-use super::times::Times;
-use crate::outcome::{Failure, Outcome, REFUSED};
 
 pub enum Role {
     Leader(Cluster),
@@ -67,24 +65,4 @@ impl Permit for Tenure<'_> {
     fn variables(&self) -> Vec<(&'static str, u64)> {
         vec![("SEAFOAM_TERM", self.1)]
     }
-}
-
-/// Returns how long a new leader waits before it starts its command. The lock of one machine needs no such time,
-/// because it is free only after the previous command has ended.
-pub fn pause(cluster: &Cluster, times: Times) -> Duration {
-    if cluster.has_machine_lock() { Duration::ZERO } else { times.pause() }
-}
-
-/// Calls `start`, and lets the processes that it starts inherit the machine lock: the sockets that
-/// keep other nodes from this node's jobs, and with `with_lead` from its lead. If this process is
-/// killed, no successor starts before those processes have exited.
-pub fn sharing<T>(
-    cluster: &Cluster,
-    with_lead: bool,
-    start: impl FnOnce() -> Outcome<T>,
-) -> Outcome<T> {
-    let _inherited = cluster.share_machine_lock(with_lead).map_err(|error| {
-        Failure::new(REFUSED, format!("cannot pass the lock on to the command: {error}"))
-    })?;
-    start()
 }

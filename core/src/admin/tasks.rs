@@ -73,9 +73,10 @@ pub(super) struct Scrapes(Mutex<Option<(Instant, Arc<Records>)>>);
 
 impl Scrapes {
     /// Returns the records that this node stores. With an arbiter, only the leader has any, so that the load on
-    /// the store does not grow with the number of nodes.
+    /// the store does not grow with the number of nodes. On one machine, each node that uses the store has all.
     pub(super) async fn records(&self, cluster: &Cluster) -> Result<Arc<Records>> {
-        if cluster.settings()?.arbiter.is_none() || !cluster.is_leader() {
+        let leads_by_arbiter = cluster.settings()?.arbiter.is_some() && cluster.is_leader();
+        if !leads_by_arbiter && !cluster.shared.machine.has_joined() {
             return cluster.shared.with_engine(|engine, now| {
                 let (tasks, locks) = (engine.kept_tasks(now), Some(engine.kept_locks(now)));
                 Ok(Arc::new(Records { tasks, locks }))

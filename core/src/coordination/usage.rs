@@ -1,5 +1,6 @@
 //! What a node needs before its application may use a feature.
 
+use std::sync::Weak;
 use std::sync::atomic::Ordering;
 
 use crate::shared::Shared;
@@ -47,7 +48,29 @@ impl Shared {
         if feature != Feature::Lead {
             self.settings.read().check_identity(feature.noun())?;
         }
-        self.check_container()
+        self.check_container()?;
+        if feature == Feature::Group { Ok(()) } else { self.join_machine_store(feature) }
+    }
+
+    /// Opens the store of this machine if it decides, so that the caller learns immediately why it cannot.
+    fn join_machine_store(&self, feature: Feature) -> Result<()> {
+        let store = self.machine.store.get().and_then(Weak::upgrade);
+        // If a seed has ruled the store out, the engine explains that.
+        let Some(store) = store.filter(|_| self.engine.lock().has_store()) else { return Ok(()) };
+        let what = feature.noun();
+        match store.join() {
+            Err(why) => {
+                Err(Error::not_valid(format!("{what} needs the store of this machine: {why}")))
+            }
+            // Work would be done again after a restart.
+            Ok(Some(why)) if matches!(feature, Feature::Task | Feature::Claim) => {
+                Err(Error::not_valid(format!(
+                    "{what} must be remembered, but {why}: set store_dir (SEAFOAM_STORE_DIR) to a \
+                     directory that lasts, or set an arbiter"
+                )))
+            }
+            Ok(_) => Ok(()),
+        }
     }
 
     /// Fails on loopback inside a container, where a node cannot know whether other containers run replicas.

@@ -21,7 +21,7 @@ const FREQUENT_IDLE: Duration = Duration::from_secs(15);
 /// them.
 pub(super) async fn run(shared: Arc<Shared>, store: Arc<dyn Store>) {
     shared.store.get_or_init(|| Arc::downgrade(&store));
-    let mut is_first = true;
+    let mut is_first = shared.engine.lock().has_arbiter();
     let mut idle = IDLE;
     // Set from the closing of the connections until the next request.
     let mut closed_at: Option<Instant> = None;
@@ -32,7 +32,7 @@ pub(super) async fn run(shared: Arc<Shared>, store: Arc<dyn Store>) {
         if let Some(request) = request {
             let (task_shared, store, in_flight) =
                 (Arc::clone(&shared), Arc::clone(&store), Arc::clone(&requests));
-            // The first request reads the addresses of the members.
+            // The first request to an outside arbiter reads the addresses of the members.
             let is_search = std::mem::take(&mut is_first);
             super::spawn(&shared, async move {
                 let response = perform(&*store, &request).await;

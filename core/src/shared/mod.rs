@@ -13,7 +13,7 @@ pub(crate) mod holders;
 pub(crate) mod holds;
 mod inboxes;
 mod leaving;
-mod machine;
+pub(crate) mod machine;
 mod outbox;
 mod output;
 mod peers;
@@ -56,7 +56,7 @@ use counters::Counters;
 use holds::{HoldCalls, Waiter};
 use inboxes::Inboxes;
 use leaving::Leaving;
-use machine::MachineSockets;
+use machine::Machine;
 use outbox::{Burst, Outbox};
 use peers::PeerAddresses;
 use search::{Found, Search};
@@ -101,7 +101,7 @@ pub(crate) struct Shared {
     pub(crate) store: OnceLock<Weak<dyn seafoam_stores::Store>>,
     pub(crate) holds: Mutex<HoldCalls>,
     pub(crate) leaving: Leaving,
-    pub(crate) machine: MachineSockets,
+    pub(crate) machine: Machine,
     pub(crate) counters: Counters,
     pub(crate) tasks: Tasks,
     /// Wakes the driver, because there is something to send or an earlier deadline.
@@ -163,7 +163,7 @@ impl Shared {
             claims_changed: Notify::new(),
             store_requested: Notify::new(),
             store: OnceLock::new(),
-            machine: MachineSockets::default(),
+            machine: Machine::default(),
             counters: Counters::default(),
             tasks,
             wake: Notify::new(),

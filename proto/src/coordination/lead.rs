@@ -1,4 +1,4 @@
-//! What the three deciders of the lead share: voters, the lock of one machine, and an arbiter.
+//! What the two deciders of the lead share: voters and a store.
 
 use std::sync::Arc;
 use std::time::Duration;

@@ -8,7 +8,6 @@ pub(crate) mod holds;
 pub(crate) mod job_leases;
 mod layer;
 pub(crate) mod lead;
-pub(crate) mod machine;
 pub(crate) mod map_record;
 pub(crate) mod quorum;
 pub(crate) mod register;

@@ -6,7 +6,7 @@
 use std::time::Duration;
 
 use crate::context::Context;
-use crate::time::{Time, from_millis, whole_micros};
+use crate::time::{Time, from_millis};
 
 /// Time for which a node still asks for the lead after the application has stopped waiting for it. It
 /// covers the pauses of an application that resigns after each piece of work.
@@ -39,27 +39,6 @@ pub(crate) fn stop_time_after(permit: Duration) -> Duration {
 /// Returns the time for which the holder of the arbiter's record may assign work after a renewal.
 pub(crate) fn arbiter_authority_of(lease: Duration) -> Duration {
     lease * 2 / 5
-}
-
-/// Returns the interval between two heartbeats of the kernel lock's holder.
-pub(crate) fn beat_of(lease: Duration) -> Duration {
-    lease / 6
-}
-
-/// Returns the number of those intervals that have passed at `now`.
-pub(crate) fn beat_number(now: Time, lease: Duration) -> u64 {
-    now.0 / whole_micros(beat_of(lease)).max(1)
-}
-
-/// Returns the time for which that holder may assign work after it has checked that it has no rival.
-pub(crate) fn authority_of(lease: Duration) -> Duration {
-    lease / 3
-}
-
-/// Returns the time without a heartbeat after which a deputy takes over. Permits last two leases, which
-/// also covers the deputy's wait for the holder's authority to end.
-pub(crate) fn silence_of(lease: Duration) -> Duration {
-    lease * 5 / 6
 }
 
 /// The duration of a permit, and the time after which the leader regards it as expired. The application

@@ -98,12 +98,8 @@ impl Layers for UpperLayers<'_> {
         }
     }
 
-    fn on_keys_changed(&mut self, keys: &KeyList) {
-        // The kernel lock excludes the nodes that have any of the present keys.
-        if let Some(machine) = &mut self.coordination.machine {
-            machine.set_keys(keys);
-        }
-        self.coordination.claims.are_marks_stale = true;
+    fn on_keys_changed(&mut self, ctx: &mut Context) {
+        self.coordination.follow_keys(ctx);
     }
 
     fn write_first(

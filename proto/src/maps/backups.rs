@@ -39,14 +39,13 @@ impl Backups {
         io: &MapIo<'_>,
         feeds: &PagedMap<u32, Feed>,
         peers: &MapPeers,
-        only_servers: bool,
     ) {
         self.probation_until.retain(|_, until| io.now < *until);
         let mut candidates = Vec::new();
         // A feed without a session belongs to a backup of the previous primary that has not
         // reported yet. It counts as suitable in each respect until it does.
         let is_server = |feed: &Feed| feed.report.is_server || !feed.has_session();
-        for (&id, feed) in feeds.iter().filter(|(_, feed)| !only_servers || is_server(feed)) {
+        for (&id, feed) in feeds.iter() {
             if !responds(io, id, feed) {
                 if self.includes(id) {
                     self.probation_until.insert(id, io.now + PROBATION);

@@ -31,6 +31,8 @@ pub(crate) struct LocalFacts {
     pub(crate) label: Arc<str>,
     /// Whether requests to the store have failed shortly before its last response.
     pub(crate) follows_outage: bool,
+    /// Whether all processes of the cluster run on this machine.
+    pub(crate) is_one_machine: bool,
 }
 
 /// The result of a call.

@@ -7,30 +7,13 @@
 //! it, and it would store each key twice more.
 
 use super::io::RegisterAccess;
-use super::map::MapDecider;
 use super::{MapId, Maps};
-use crate::api::error::{Error, Result};
 use crate::context::Context;
 use crate::coordination::Coordination;
-use crate::coordination::lead::Decider;
 use crate::ids::PeerRef;
 use crate::messaging::groups::{Env, Group, Groups, map_frames};
 use crate::messaging::transport::Extension;
 use crate::time::Time;
-
-/// Fails unless voters, an arbiter or the lock of this machine can decide who has a map.
-pub(crate) fn check_decider(ctx: &Context, coordination: &Coordination, name: &str) -> Result<()> {
-    let has_voters = !ctx.settings.lighthouses.is_empty() && !ctx.settings.fallback;
-    if has_voters || coordination.arbiter.is_some() || coordination.has_machine_lock() {
-        return Ok(());
-    }
-    let why = match ctx.settings.fallback {
-        true => "fallback is set".into(),
-        false => coordination.lacks_lighthouses(ctx),
-    };
-    let text = format!("nobody can decide who has the map {name:?}: {why}");
-    Err(Error::not_valid(text))
-}
 
 impl Maps {
     /// Takes the inputs that the lower layers have collected, lets the maps act, and passes their outputs down.
@@ -53,19 +36,13 @@ impl Maps {
                 self.receive_packet(ctx, now, from, packet);
             }
         }
-        let decider = match &coordination.machine {
-            None => MapDecider::ArbiterOrVoters,
-            Some(machine) if machine.reported().is_none() => MapDecider::MembersWithoutLeader,
-            Some(machine) if machine.misses_process(ctx) => MapDecider::SomeMembers,
-            Some(_) => MapDecider::Members,
-        };
         loop {
             while let Some((id, response)) = coordination.tasks.poll_map_response() {
                 self.with_map(ctx, now, MapId(id), |map, io| {
                     map.on_register_response(io, response);
                 });
             }
-            self.advance_all(ctx, now, decider);
+            self.advance_all(ctx, now);
             let Some((id, key, access)) = self.out.accesses.pop_front() else { break };
             coordination.with_tasks(ctx, now, |tasks, io| match access {
                 RegisterAccess::Submit { request, has_written } => {

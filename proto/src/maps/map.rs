@@ -26,28 +26,8 @@ use crate::wire::DecodeError;
 /// immediately. It is longer than a failover.
 const OUTAGE: Duration = Duration::from_secs(5);
 
-/// Time without a leader on this machine after which the holder of its lock is probably paused.
-/// When that process resumes, it releases the lock before it has met this node. The node therefore
-/// waits as long again before it creates a map.
-const MEETING_TIME: Duration = Duration::from_secs(2);
-
 /// Age from which a process that has not called `ready` no longer counts as a script.
 const LASTING: Duration = Duration::from_secs(30);
-
-/// Who keeps the register.
-#[derive(Clone, Copy, PartialEq, Eq, Default)]
-pub(crate) enum MapDecider {
-    #[default]
-    ArbiterOrVoters,
-    /// The members on one machine.
-    Members,
-    /// The members on one machine, while none of them holds its lock. This node may then not have
-    /// found the others.
-    MembersWithoutLeader,
-    /// The members on one machine, while a process that takes part in its lock is no member, or has
-    /// never responded to the holder.
-    SomeMembers,
-}
 
 /// The steps of a leave.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Default)]
@@ -70,7 +50,6 @@ pub(super) struct OpenMap {
     pub(super) is_cache: bool,
     /// Whether the process of that adapter reads from a terminal.
     pub(super) has_terminal: bool,
-    pub(super) decider: MapDecider,
     pub(super) register: MapRegister,
     pub(super) session: Session,
     pub(super) succession: MapSuccession,
@@ -91,8 +70,6 @@ pub(super) struct OpenMap {
     has_handed_over: bool,
     /// Whether a call has failed immediately since the last read of the register.
     has_rejected_call: bool,
-    /// The end of a pause in which the members may have changed the register without this node's part of it.
-    pub(super) doubtful_since: Option<Time>,
     pub(super) resets: u64,
     /// Whether an input has arrived since the last step.
     pub(super) is_due: bool,
@@ -252,10 +229,10 @@ impl OpenMap {
     pub(super) fn on_register_response(&mut self, io: &mut MapIo<'_>, response: Response) {
         self.check_for_pause(io);
         let basis = response.basis;
-        let Some((reading, began)) = self.register.take_reading(io.now, response) else { return };
+        let Some(reading) = self.register.take_reading(io.now, response) else { return };
         self.has_rejected_call = false;
         self.adopt(io, reading.record.clone());
-        let (record, me) = (&self.register.record, io.ctx.short_id());
+        let record = &self.register.record;
         // The rest of the lease says nothing about a newer record that a member has passed on.
         if reading.record.serial != record.serial {
             return;
@@ -264,11 +241,6 @@ impl OpenMap {
         if let Some(primary) = self.primary.as_mut().filter(|_| reading.is_written) {
             primary.on_renewal(io, basis);
         }
-        // After a pause, a read counts only if it began afterwards, and another listed copy is
-        // healthy. This node could otherwise have read only its own, outdated part of the register.
-        let has_witness =
-            record.copies.iter().any(|copy| copy.id != me && is_healthy(io.ctx, copy.id));
-        self.doubtful_since.take_if(|since| *since <= began && has_witness);
     }
 
     /// Adopts a record if it is newer than the known one, and takes the role that it gives this
@@ -369,7 +341,6 @@ impl OpenMap {
         self.session.send_report(io);
         if let Some((primary, replica)) = self.primary.as_mut().zip(self.session.replica.as_mut()) {
             primary.is_cache = self.is_cache;
-            primary.is_on_one_machine = self.decider != MapDecider::ArbiterOrVoters;
             primary.serve_calls(
                 io,
                 replica,
@@ -436,14 +407,6 @@ impl OpenMap {
         if io.now <= self.next_tick + TICK {
             return;
         }
-        // On one machine, the members can change the register without a process that they have
-        // declared dead. This node's record may then be outdated without any sign of that.
-        let may_have_been_dead =
-            io.now + TICK >= self.next_tick + io.ctx.settings.hung_patience() * 9 / 10;
-        if self.decider != MapDecider::ArbiterOrVoters && may_have_been_dead {
-            (self.doubtful_since, self.succession.next_read) = (Some(io.now), io.now);
-            self.session.has_final_log = false;
-        }
         (self.next_tick, self.worked_at, self.session.silent_since) = (io.now, io.now, io.now);
         if let Some(primary) = &mut self.primary {
             primary.excuse_silence(io.now);
@@ -486,10 +449,8 @@ impl OpenMap {
     fn intent(&mut self, io: &mut MapIo<'_>) -> Option<MapIntent> {
         let (record, is_idle) = (&self.register.record, self.session.calls.len() == 0);
         let is_listed = record.lists(io.ctx.short_id());
-        // Nobody can succeed the only listed copy.
-        self.doubtful_since.take_if(|_| !is_listed || record.copies.len() == 1);
         // Only a listed copy, or one with the final log, is known to have all committed changes.
-        let may_lead = (is_listed || self.session.has_final_log) && self.doubtful_since.is_none();
+        let may_lead = is_listed || self.session.has_final_log;
         if let Some(replica) = self.session.replica.as_ref().filter(|_| may_lead) {
             let may_release = self.stage >= LeaveStage::Closing && is_idle;
             return match &mut self.primary {
@@ -527,32 +488,16 @@ impl OpenMap {
             // A failover is usually over by then, so it does not make all members connect to the store.
             self.succession.next_read = io.now + SILENCE;
         }
-        // A listed copy always continues: after a pause, only a read of the register can end its doubt.
+        // A copy that is listed, but has lost its entries, must let the map continue without it.
         if !is_listed && (has_primary || !needs_map) {
             return None;
         }
-        let is_searching =
-            self.decider == MapDecider::MembersWithoutLeader || self.awaits_process(io.now);
-        if is_searching && io.now > self.worked_at + MEETING_TIME {
-            self.succession.creates_from = io.now + MEETING_TIME;
-        }
-        // The new primary must keep a copy. It must not replace a map that a process may have which this node
-        // has not found yet, or that a member can continue from the final log.
-        let may_restart = self.can_be_listed()
-            && !is_searching
-            && !self.peers.include_successor(io, record.epoch);
-        let is_one_machine = self.decider != MapDecider::ArbiterOrVoters;
-        if may_restart && let Some(restart) = self.succession.restart(io, record, is_one_machine) {
+        // The new primary must keep a copy. It must not replace a map that a member can continue from the final log.
+        let may_restart = self.can_be_listed() && !self.peers.include_successor(io, record.epoch);
+        if may_restart && let Some(restart) = self.succession.restart(io, record) {
             return Some(restart);
         }
         io.has_come(self.succession.next_read).then_some(MapIntent::Read)
-    }
-
-    /// Returns whether a paused process of this machine may have both the map and its only record.
-    pub(super) fn awaits_process(&self, now: Time) -> bool {
-        self.decider == MapDecider::SomeMembers
-            && self.register.record.serial == 0
-            && now < self.opened + self.options.lease
     }
 
     /// Enters this stage of the leave. Returns whether the leave must still wait for this map.

@@ -36,14 +36,13 @@ use crate::support::paged::PagedMap;
 use crate::time::Time;
 use crate::timers::Timer;
 use io::{MapIo, Outputs};
-use map::{MapDecider, OpenMap};
+use map::OpenMap;
 use packet::MapPacket;
 
 pub(crate) use arguments::check_options;
 pub use arguments::{MapCall, is_valid_map_key};
 pub use change::MapOperation;
 pub use io::{MapId, MapReply};
-pub(crate) use layer::check_decider;
 pub(crate) use map::{LeaveStage, has_left};
 pub use reads::{ListedCopies, MapPage};
 
@@ -225,7 +224,7 @@ impl Maps {
 
     /// Steps each map that has had an input, or all of them if the timer is due, and sets the
     /// timer.
-    fn advance_all(&mut self, ctx: &mut Context, now: Time, decider: MapDecider) {
+    fn advance_all(&mut self, ctx: &mut Context, now: Time) {
         if self.out.wake_at <= now {
             self.out.wake_at = Time::NEVER;
             self.with_each(ctx, now, |_, _| ()); // marks all maps as due
@@ -243,10 +242,8 @@ impl Maps {
             while let Some(packet) = self.out.local_packets.pop_front() {
                 self.receive_packet(ctx, now, ctx.short_id(), &packet);
             }
-            for (id, map) in
-                self.open.iter_mut().filter(|(_, map)| map.is_due || map.decider != decider)
-            {
-                (map.is_due, map.decider) = (false, decider);
+            for (id, map) in self.open.iter_mut().filter(|(_, map)| map.is_due) {
+                map.is_due = false;
                 map.step(&mut MapIo { ctx, now, map: *id, out: &mut self.out, local: &self.local });
             }
             if self.out.local_packets.is_empty() {

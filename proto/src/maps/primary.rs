@@ -39,7 +39,6 @@ struct QueuedCall {
 pub(super) struct Primary {
     options: MapOptions,
     pub(super) is_cache: bool,
-    pub(super) is_on_one_machine: bool,
     epoch: u64,
     since: Time,
     /// The map's clock at `since`.
@@ -253,15 +252,7 @@ impl Primary {
     /// Chooses the backups again, and checks whether all required members respond.
     fn review_backups(&mut self, io: &MapIo<'_>, register: &MapRegister, peers: &MapPeers) {
         let before = self.backups.wanted.clone();
-        // On one machine, a paused backup also blocks the register that would replace it. A server would
-        // rather lose its cache in a crash than wait for a suspended shell. One that leaves would lose it for
-        // certain, and so takes any backup.
-        let own = self.feeds.get(&io.ctx.short_id());
-        let only_servers = self.is_on_one_machine
-            && self.is_cache
-            && !self.is_leaving
-            && own.is_some_and(|feed| feed.report.is_server);
-        self.backups.choose_among(io, &self.feeds, peers, only_servers);
+        self.backups.choose_among(io, &self.feeds, peers);
         // A new round makes the new backups acknowledge, without waiting for the next heartbeat.
         self.round += u64::from(self.backups.wanted != before);
         self.has_all_backups = self

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use super::arguments::{check_key, check_prefix};
 use super::io::{MapIo, is_healthy, member};
-use super::map::{MapDecider, OpenMap};
+use super::map::OpenMap;
 use super::row::Row;
 use super::succession::SILENCE;
 use super::table::Table;
@@ -156,8 +156,6 @@ impl OpenMap {
             "no process has opened it with a copy".into()
         } else if let Some(trouble) = &self.register.trouble {
             format!("its copies cannot be changed or confirmed: {trouble}")
-        } else if self.doubtful_since.is_some() {
-            "this process was paused, and the copies that may have continued without it do not respond".into()
         } else if session.is_confirmed()
             && !copies.is_empty()
             && now < session.silent_since + SILENCE
@@ -167,10 +165,6 @@ impl OpenMap {
             format!("its primary {primary} does not respond to this node")
         } else if !self.can_be_listed() {
             "this node reaches no process that keeps a copy".into()
-        } else if self.awaits_process(now) {
-            "a process of this cluster on this machine does not respond, and may have the map. Resume or end it".into()
-        } else if self.decider == MapDecider::MembersWithoutLeader {
-            "no member holds the lock of this machine. Its processes must find each other, and one needs leader_eligible".into()
         } else if copies.is_empty() {
             "it is being created".into()
         } else {

@@ -121,11 +121,7 @@ impl MapRegister {
 
     /// Handles the response to the open request. Returns the register's content and when the
     /// request began, or `None` if it has failed.
-    pub(super) fn take_reading(
-        &mut self,
-        now: Time,
-        response: Response,
-    ) -> Option<(MapReading, Time)> {
+    pub(super) fn take_reading(&mut self, now: Time, response: Response) -> Option<MapReading> {
         let open = self.open.take()?;
         self.trouble = response.result.as_ref().err().map(|error| error.message().to_owned());
         let Ok(Verdict::Map(reading)) = response.result else {
@@ -143,6 +139,6 @@ impl MapRegister {
             self.trouble =
                 Some("the store may have lost writes, and changes nothing for a lease".into());
         }
-        Some((*reading, open.since))
+        Some(*reading)
     }
 }

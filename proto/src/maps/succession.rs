@@ -27,8 +27,6 @@ pub(super) struct MapSuccession {
     due_since: Option<Time>,
     first_read: Option<Time>,
     pub(super) next_read: Time,
-    /// The earliest time at which this node creates a map of which it knows no record.
-    pub(super) creates_from: Time,
     /// The rest of the lease at the last read.
     pub(super) held: Option<Duration>,
     /// For how long the register has responded with an expired lease, and when it last did.
@@ -98,22 +96,15 @@ impl MapSuccession {
     }
 
     /// Returns the request that starts the map empty, if no other listed copy can serve any more.
-    pub(super) fn restart(
-        &mut self,
-        io: &mut MapIo<'_>,
-        record: &MapRecord,
-        is_one_machine: bool,
-    ) -> Option<MapIntent> {
+    pub(super) fn restart(&mut self, io: &mut MapIo<'_>, record: &MapRecord) -> Option<MapIntent> {
         self.probe_copies(io, record);
         let is_released = record.serial != 0 && record.copies.is_empty();
-        // A released record states that no copy is left, so no report of a member is needed. Without any
-        // record, the node also waits until it has had time to meet the other processes of its machine.
-        let may_decide = (is_released || self.has_heard_peers(io))
-            && (record.serial != 0 || io.has_come(self.creates_from));
+        // A released record states that no copy is left, so no report of a member is needed.
+        let may_decide = is_released || self.has_heard_peers(io);
         if !may_decide {
             return None;
         }
-        let most_held = self.tolerable_lease(io, record, is_one_machine)?;
+        let most_held = self.tolerable_lease(io, record)?;
         // Unless any lease is tolerable, a read must have shown that little enough of it remains.
         (most_held == Duration::MAX || self.held? <= most_held)
             .then_some(MapIntent::Restart { most_held })
@@ -121,21 +112,17 @@ impl MapSuccession {
 
     /// Returns how much of the record's lease may remain at a restart, or `None` if a listed copy may still serve.
     /// Restarting beside such a copy would give the map two primaries.
-    fn tolerable_lease(
-        &self,
-        io: &MapIo<'_>,
-        record: &MapRecord,
-        is_one_machine: bool,
-    ) -> Option<Duration> {
+    fn tolerable_lease(&self, io: &MapIo<'_>, record: &MapRecord) -> Option<Duration> {
         let ctx = &*io.ctx;
         let lease = ctx.lease();
         let others = || record.copies.iter().filter(|copy| copy.id != ctx.short_id());
         let have_left = others().all(|copy| has_left(ctx, copy));
         let have_exited = others().all(|copy| {
-            has_left(ctx, copy) || is_replaced(ctx, copy) || self.refused.contains(&copy.id)
+            let is_gone = is_replaced(ctx, copy) || self.refused.contains(&copy.id);
+            has_left(ctx, copy) || is_gone || ctx.exited.contains(&copy.id)
         });
         // A leave is the copy's own statement, and on one machine an address has one meaning.
-        if have_left || (have_exited && is_one_machine) {
+        if have_left || (have_exited && io.local.is_one_machine) {
             return Some(Duration::MAX);
         }
         // Two networks can use the same addresses. A copy that runs in the other one would have renewed the record.

@@ -142,7 +142,7 @@ impl Membership {
         let ring = self.channel.as_mut().ok_or_else(unencrypted_cluster)?.ring_mut();
         change(ring)?;
         self.ctx.settings.keys = ring.list();
-        layers.on_keys_changed(&self.ctx.settings.keys);
+        layers.on_keys_changed(&mut self.ctx);
         Ok(())
     }
 }

@@ -126,7 +126,7 @@ pub(crate) trait Layers {
         payload: &[u8],
     );
 
-    fn on_keys_changed(&mut self, keys: &KeyList);
+    fn on_keys_changed(&mut self, ctx: &mut Context);
 
     /// Adds the records that take precedence over member updates.
     fn write_first(

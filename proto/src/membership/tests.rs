@@ -37,7 +37,7 @@ impl Layers for Listener {
         _: &[u8],
     ) {
     }
-    fn on_keys_changed(&mut self, _: &KeyList) {}
+    fn on_keys_changed(&mut self, _: &mut Context) {}
     fn write_first(&mut self, _: &Membership, _: Time, _: Piggyback<'_>, _: &mut PacketWriter<'_>) {
     }
     fn write_last(&mut self, _: bool, _: Time, _: &mut PacketWriter<'_>) {}

@@ -25,7 +25,6 @@ mod joining;
 mod keys;
 mod links;
 mod log_lines;
-mod machine;
 mod outdated;
 mod rules;
 mod seal_hostile;

@@ -45,8 +45,6 @@ mod cell;
 mod endings;
 mod handle;
 mod judge;
-mod kernel;
-pub(crate) mod machine;
 mod replica;
 mod site;
 mod summary;

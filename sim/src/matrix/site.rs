@@ -7,7 +7,6 @@ use seafoam_proto::Config;
 
 use super::cell::{Cell, Control, Decider, Setup};
 use super::judge::{Judge, Rule};
-use super::machine::Machine;
 use super::replica::Replica;
 use crate::network::Delay;
 use crate::random::Random;
@@ -28,7 +27,6 @@ pub(super) struct Site {
     pub(super) replicas: BTreeMap<usize, Replica>,
     /// The present occurrence of the task.
     pub(super) scheduled_millis: u64,
-    machine: Machine,
 }
 
 impl Site {
@@ -57,7 +55,6 @@ impl Site {
             random,
             judge: Judge::new(&setup),
             replicas: BTreeMap::new(),
-            machine: Machine::default(),
         };
         if cell.decider == Decider::Rows {
             site.convert_store(true);
@@ -98,7 +95,6 @@ impl Site {
         self.note(format_args!("node {node} exits"));
         self.judge.stopped(self.world.now, node);
         self.replicas.remove(&node);
-        self.machine.kill(node);
         self.world.crash(node);
     }
 
@@ -151,14 +147,10 @@ impl Site {
     }
 
     fn run_replicas(&mut self) {
-        let uses_kernel = self.world.is_one_machine && !self.setup.cell.has_register();
         let mut finished = None;
         for (&node, replica) in &mut self.replicas {
             if self.world.is_held_up(node) {
                 continue;
-            }
-            if uses_kernel {
-                self.machine.run(&mut self.world, node);
             }
             replica.run(&mut self.world, &mut self.judge, self.scheduled_millis);
             // The process outlives its work, so that its exit cannot hide an early handover.

@@ -14,8 +14,6 @@
 
 mod calls;
 mod groups;
-mod kernel;
-mod machine;
 mod packets;
 mod script;
 mod source;
@@ -29,7 +27,6 @@ mod world;
 pub mod mutate;
 
 pub use groups::{Reached, groups, play_groups};
-pub use machine::{LockReached, machine, play_machine};
 pub use script::engine;
 pub use tags::tags;
 pub use wire::{datagram, stream};
@@ -44,7 +41,6 @@ pub const TARGETS: &[(&str, Target)] = &[
     ("tags", tags),
     ("engine", engine),
     ("groups", groups),
-    ("machine", machine),
 ];
 
 /// Name of the cluster in all targets.

@@ -95,17 +95,3 @@ fn the_corpus_of_groups_reaches_connections_and_batches() {
     assert!(reached.iter().any(|it| it.batches > 0), "{reached:?}");
     assert!(reached.iter().any(|it| it.written > 0), "{reached:?}");
 }
-
-#[test]
-fn machine() {
-    target("machine", 200);
-}
-
-#[test]
-fn the_corpus_of_machine_reaches_both_ends_of_the_lock() {
-    let reached: Vec<_> =
-        corpus("machine").iter().map(|(_, bytes)| seafoam_fuzz::play_machine(bytes)).collect();
-    assert!(reached.iter().any(|it| it.tenures > 1), "{reached:?}");
-    assert!(reached.iter().any(|it| it.statuses > 0), "{reached:?}");
-    assert!(reached.iter().any(|it| it.was_deputy), "{reached:?}");
-}

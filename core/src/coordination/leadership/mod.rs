@@ -2,7 +2,6 @@
 
 mod callbacks;
 mod job;
-mod machine;
 mod shutdown;
 mod tenures;
 mod until_lost;
@@ -198,12 +197,19 @@ impl Cluster {
 }
 
 impl Shared {
+    /// Fails the calls that wait for leadership or a job, if this node can no longer lead.
+    pub(crate) fn fail_candidates(&self) {
+        if let Err(error) = self.can_lead() {
+            self.feed(|_, _| self.holds.lock().fail_candidates(&error));
+        }
+    }
+
     /// Fails with `not_valid` if this node can never lead with its configuration.
     pub(crate) fn can_lead(&self) -> Result<()> {
         self.check()?;
         let engine = self.engine.lock();
         let has_voters = engine.election_configuration().is_some();
-        if has_voters || engine.has_machine_lock() || engine.has_arbiter() {
+        if has_voters || engine.has_store() {
             return Ok(());
         }
         let settings = self.settings.read();

@@ -1,4 +1,4 @@
-//! Whether the seeds are on this machine. If one is not, the lock of this machine cannot decide.
+//! Whether the seeds are on this machine. If one is not, the store of this machine cannot decide.
 
 use std::collections::BTreeSet;
 use std::net::SocketAddr;
@@ -10,7 +10,7 @@ use crate::system::host::is_elsewhere;
 
 impl Shared {
     /// Announces a seed or an added node. Until a name has resolved, this node does not begin to use the
-    /// lock.
+    /// store.
     pub(in crate::runtime) fn expect_seed(&self, seed: &str) {
         match Target::parse(seed, self.default_port).and_then(|target| target.literal()) {
             Some(address) => self.place_seed(seed, &[address], true),
@@ -18,7 +18,7 @@ impl Shared {
         }
     }
 
-    /// Rules out the lock if the seed has an address on another machine. Otherwise marks the seed
+    /// Rules out the store if the seed has an address on another machine. Otherwise marks the seed
     /// as local, provided that all of its hosts have resolved (`is_complete`).
     pub(in crate::runtime) fn place_seed(
         &self,
@@ -26,12 +26,12 @@ impl Shared {
         addresses: &[SocketAddr],
         is_complete: bool,
     ) {
-        if !self.engine.lock().has_machine_lock() {
+        if self.machine.store.get().is_none() {
             return;
         }
         // A connection to the unspecified address stays on this machine.
         if addresses.iter().any(|at| !at.ip().is_unspecified() && is_elsewhere(at)) {
-            self.feed(|engine, now| engine.rule_out_lock(now, seed));
+            self.feed(|engine, now| engine.rule_out_machine(now, seed));
             self.fail_candidates();
         } else if is_complete {
             self.change_unplaced(|unplaced| unplaced.remove(seed));
@@ -39,11 +39,11 @@ impl Shared {
     }
 
     /// Changes the set of unresolved seeds, and passes the first of them to the engine as the
-    /// reason not to use the lock. `change` returns whether it has changed the set.
+    /// reason not to use the store. `change` returns whether it has changed the set.
     fn change_unplaced(&self, change: impl FnOnce(&mut BTreeSet<String>) -> bool) {
         self.feed(|engine, now| {
             let mut unplaced = self.machine.unplaced.lock();
-            if !engine.has_machine_lock() || !change(&mut unplaced) {
+            if self.machine.store.get().is_none() || !change(&mut unplaced) {
                 return;
             }
             let doubt = unplaced.first().map(|seed| {
@@ -52,7 +52,7 @@ impl Shared {
                      remove it"
                 ))
             });
-            engine.set_lock_doubt(now, doubt);
+            engine.set_machine_doubt(now, doubt);
         });
     }
 }

@@ -28,7 +28,11 @@ pub(super) struct ReceivedWills(VecDeque<ReceivedWill>);
 impl ReceivedWills {
     /// Stores a will. Returns whether it is new.
     pub(super) fn insert(&mut self, now: Time, will: &Will) -> bool {
-        if self.get(will.short_id).is_some() {
+        if let Some(known) = self.0.iter_mut().find(|known| known.will.short_id == will.short_id) {
+            // The store of a machine can show an exit before the will with its note arrives.
+            if known.will.note.is_empty() {
+                known.will = will.clone();
+            }
             return false;
         }
         if self.0.len() >= limits::WILLS {
@@ -56,6 +60,8 @@ pub(crate) struct StoreCandidates<'a> {
     pub(super) foreign_leader: Option<u32>,
     /// Short id of the holder of the record.
     pub(super) holder: Option<u32>,
+    /// Whether only the members that wait for the lead are certain to take the record.
+    pub(super) has_dormant_members: bool,
 }
 
 impl<'a> StoreCandidates<'a> {
@@ -99,6 +105,9 @@ impl<'a> StoreCandidates<'a> {
     pub(crate) fn successor(self, node: &str) -> Result<u32> {
         let (id, member) = find_successor(self.ctx, node)?;
         let is_candidate = self.iter().any(|(other, _)| other == id);
+        if is_candidate && self.has_dormant_members && !member.candidacy.seeks && id != SELF {
+            return Err(cannot_lead(node, ", or its application does not wait for the lead"));
+        }
         is_candidate.then_some(member.short_id).ok_or_else(|| cannot_lead(node, ""))
     }
 }

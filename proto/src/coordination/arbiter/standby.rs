@@ -18,6 +18,10 @@ use crate::limits::TERMS_PER_MILLI;
 use crate::time::Time;
 use crate::wire::Status;
 
+/// Time by which the turns of two candidates differ on one machine, where a candidate needs no connection to take the
+/// record, and a dormant one lets its turn pass.
+const MACHINE_STEP: Duration = Duration::from_millis(15);
+
 /// Leaves the record to its holder after a restart of the store, for as long as that can continue its tenure. A successor
 /// would state no terms for a lease, which stops the jobs in the store.
 #[derive(Default)]
@@ -53,6 +57,7 @@ impl Arbiter {
             wills: &self.wills,
             foreign_leader: self.identity.foreign_leader(),
             holder,
+            has_dormant_members: self.machine.is_some(),
         }
     }
 
@@ -68,9 +73,10 @@ impl Arbiter {
             return Time::NEVER;
         }
         let lease = self.timing.lease;
-        let may_lead = self.watch.obstacle(ctx, local).is_none();
+        let may_lead = self.obstacle(ctx, local).is_none();
         let rank = if may_lead { self.candidates(ctx).rank() } else { STANDBYS as u32 };
-        self.is_standby = rank < STANDBYS as u32;
+        // On one machine, the first candidates can be dormant, and all others can afford to watch the record.
+        self.is_standby = rank < STANDBYS as u32 || (may_lead && self.machine.is_some());
         let (turn, pause) = self.turn(ctx, rank);
         let turn = turn.max(self.precedence.until.unwrap_or(Time::ZERO));
         let read_at =
@@ -121,7 +127,8 @@ impl Arbiter {
     /// Returns when this node reads the record unless an announcement arrives first, and how long it then
     /// waits before it takes it.
     fn turn(&self, ctx: &Context, rank: u32) -> (Time, Duration) {
-        let (step, lease) = (self.timing.step(), self.announcements.lease());
+        let lease = self.announcements.lease();
+        let step = if self.machine.is_some() { MACHINE_STEP } else { self.timing.step() };
         let Some((latest, at)) = self.announcements.latest() else {
             return (Time::ZERO, Duration::ZERO);
         };

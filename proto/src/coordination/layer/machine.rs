@@ -1,55 +1,74 @@
-//! The calls of the engine that concern leadership without voters, and the effects of [`MachineLock`]
-//! on the other parts.
+//! The calls of the driver for the store of this machine.
 
 use super::Coordination;
+use crate::api::level::LogLevel;
 use crate::api::value::LeaderScope;
 use crate::context::Context;
-use crate::coordination::machine::{Input, MachineLock, Plan, WorkTenure};
-use crate::coordination::work::note_of;
 use crate::membership::Membership;
 use crate::time::Time;
 
 impl Coordination {
-    /// Lets a lock of the kernel decide who leads, if only processes of this machine can reach this node and it has
-    /// no lighthouses. Returns whether the lock is used.
-    pub(crate) fn use_machine_lock(&mut self, ctx: &mut Context) -> bool {
-        let settings = &ctx.settings;
-        let is_local = settings.listen_ip.is_loopback() && ctx.me().address.ip().is_loopback();
-        let has_decider =
-            !settings.lighthouses.is_empty() || settings.is_lighthouse || self.arbiter.is_some();
-        let is_global = settings.leader_scope == LeaderScope::Global;
-        if is_local && is_global && !has_decider && !settings.fallback {
-            let machine = self.machine.insert(Box::default());
-            machine.set_keys(&settings.keys);
-            // Only children that are started after the slot was taken inherit it.
-            if settings.last_will && settings.last_will_awaits_children {
-                machine.take_slot();
-            }
+    /// Lets a directory decide, if only processes of this machine can reach this node and nothing else decides.
+    /// Returns whether that is so.
+    pub(crate) fn use_machine_store(&mut self, ctx: &mut Context) -> bool {
+        let is_used = ctx.settings.has_machine_store() && ctx.me().address.ip().is_loopback();
+        if is_used {
+            self.use_store(ctx);
+            self.follow_keys(ctx);
         }
-        self.machine.is_some()
+        is_used
     }
 
-    /// Returns whether a lock of the kernel decides who leads.
-    pub(crate) const fn has_machine_lock(&self) -> bool {
-        matches!(&self.machine, Some(machine) if !machine.is_ruled_out())
+    /// Returns whether a directory of this machine is the store, even if it has been ruled out.
+    pub(crate) fn has_machine_store(&self) -> bool {
+        self.arbiter.as_ref().is_some_and(|arbiter| arbiter.machine.is_some())
     }
 
-    /// Stops using the lock for good, because this seed is on another machine.
-    pub(crate) fn rule_out_lock(&mut self, membership: &mut Membership, now: Time, seed: &str) {
-        let any = if membership.ctx.settings.listen_ip.is_ipv4() { "0.0.0.0" } else { "::" };
+    /// Returns why the store of this machine no longer decides.
+    pub(crate) fn why_ruled_out(&self) -> Option<&str> {
+        self.arbiter.as_ref()?.machine.as_ref()?.ruled_out.as_deref()
+    }
+
+    /// Stops using the store of this machine for good, because this seed is on another one.
+    pub(crate) fn rule_out_machine(&mut self, membership: &mut Membership, now: Time, seed: &str) {
+        let Some(arbiter) = self.arbiter.as_deref_mut() else { return };
+        let is_used = !arbiter.is_dormant();
+        let Some(machine) = arbiter.machine.as_mut().filter(|it| it.ruled_out.is_none()) else {
+            return;
+        };
+        let ctx = &mut membership.ctx;
+        let any = if ctx.settings.listen_ip.is_ipv4() { "0.0.0.0" } else { "::" };
         let why = format!(
-            "the seed {seed} is on another machine, so a lock of this machine cannot decide. Set \
-             listen_ip to {any} and give all nodes the same lighthouses, or remove that seed"
+            "the seed {seed} is on another machine, so this machine cannot decide alone. Set \
+             listen_ip to {any} and give all nodes the same arbiter or lighthouses, or remove that seed"
         );
-        if let Some(machine) = &mut self.machine {
-            machine.rule_out(&mut membership.ctx, why.into());
-            self.update_machine(membership, now);
+        if is_used {
+            let text = format!("{}: gets no lead, job, task, lock or claim: {why}", ctx.name());
+            ctx.log(LogLevel::Error, text);
+        }
+        machine.ruled_out = Some(why.into());
+        self.update_arbiter(membership, now);
+    }
+
+    /// Lets the driver connect the keys of a rotation, if they alone identify the cluster's store. The next process may
+    /// have only the new key, and would otherwise find no claims.
+    pub(crate) fn follow_keys(&mut self, ctx: &mut Context) {
+        if ctx.settings.keys.0.len() > 1 {
+            self.arbiter.iter_mut().for_each(|arbiter| arbiter.visit_store(ctx));
         }
     }
 
-    /// Explains why a node without lighthouses cannot use the lock, and how to configure them.
+    /// Makes this node a candidate for the lead. With the store of a machine, it is none before its application needs
+    /// a leader.
+    pub(crate) fn need_leader(&mut self, membership: &mut Membership, now: Time) {
+        if self.arbiter.as_mut().is_some_and(|it| it.need_leader(&mut membership.ctx, now)) {
+            self.update_arbiter(membership, now);
+        }
+    }
+
+    /// Explains why a node without lighthouses has no store, and how to configure one of the two.
     pub(crate) fn lacks_lighthouses(&self, ctx: &Context) -> String {
-        if let Some(why) = self.machine.as_deref().and_then(MachineLock::ruled_out) {
+        if let Some(why) = self.why_ruled_out() {
             return why.to_owned();
         }
         let (settings, address) = (&ctx.settings, ctx.me().address);
@@ -75,53 +94,5 @@ impl Coordination {
              need no voters if they have a database or run on Kubernetes:\n  \
              SEAFOAM_ARBITER=postgres://user:password@host/database  # or: kubernetes"
         )
-    }
-
-    /// Applies the observations of [`LockSockets`](crate::LockSockets), and returns the plan for the
-    /// sockets.
-    pub(crate) fn handle_lock(
-        &mut self,
-        membership: &mut Membership,
-        now: Time,
-        inputs: Vec<Input>,
-    ) -> Option<Plan> {
-        let machine = self.machine.as_mut()?;
-        for input in inputs {
-            machine.on_input(&mut membership.ctx, now, input);
-        }
-        self.update_machine(membership, now);
-        self.machine.as_ref()?.plan().cloned()
-    }
-
-    /// Takes part in the leadership of this machine from now on, if the lock decides it.
-    pub(crate) fn join_machine(&mut self, membership: &mut Membership, now: Time) {
-        if let Some(machine) = &mut self.machine {
-            machine.take_part();
-            self.update_machine(membership, now);
-        }
-    }
-
-    /// Lets the kernel lock do what is due, and applies the effects to the work.
-    pub(crate) fn update_machine(&mut self, membership: &mut Membership, now: Time) {
-        let is_staying = !membership.has_left() && !membership.may_lack_name();
-        let Some(machine) = self.machine.as_mut().filter(|machine| machine.has_slot()) else {
-            return;
-        };
-        let effects =
-            machine.update(&mut membership.ctx, now, is_staying, self.work.permit_names());
-        self.work.outputs.report_lead(effects.leases);
-        if effects.is_released {
-            self.end_work_tenure(now);
-        }
-        if let Some(WorkTenure { term, workers, hold }) = effects.assigns {
-            let note = workers.map(|workers| note_of(now, &workers));
-            self.begin_work_tenure(&mut membership.ctx, now, term, note.as_deref(), hold);
-        }
-        for short_id in effects.ended {
-            self.on_process_ended(&mut membership.ctx, now, short_id);
-        }
-        if effects.assigner_changed {
-            self.leader_changed(&mut membership.ctx, now);
-        }
     }
 }

@@ -8,6 +8,7 @@ use std::net::SocketAddr;
 
 use super::Coordination;
 use crate::context::Context;
+use crate::coordination::arbiter::Arbiter;
 use crate::coordination::arbiter::identity::StoreStamp;
 use crate::membership::layers::Admission;
 use crate::time::Time;
@@ -16,11 +17,11 @@ use crate::wire::{Carrier, FrameReader, FrameStep, Message, Packet, Record};
 
 impl Admission for Coordination {
     fn is_required(&self) -> bool {
-        self.arbiter.is_some()
+        self.outside_arbiter().is_some()
     }
 
     fn is_undecided(&self) -> bool {
-        self.arbiter.as_ref().is_some_and(|arbiter| arbiter.awaits_first_read())
+        self.outside_arbiter().is_some_and(Arbiter::awaits_first_read)
     }
 
     fn contact_later(&mut self, address: SocketAddr) {
@@ -28,7 +29,7 @@ impl Admission for Coordination {
     }
 
     fn credential(&self, now: Time) -> Option<Record> {
-        Some(self.arbiter.as_ref()?.identity.stamp(now)?.record())
+        Some(self.outside_arbiter()?.identity.stamp(now)?.record())
     }
 
     fn admits(
@@ -38,7 +39,7 @@ impl Admission for Coordination {
         address: SocketAddr,
         mut table: &[u8],
     ) -> Option<bool> {
-        let arbiter = self.arbiter.as_mut()?;
+        let arbiter = self.arbiter.as_mut().filter(|arbiter| arbiter.machine.is_none())?;
         let mut reader = FrameReader::new();
         let Ok(FrameStep::Frame(frame)) = reader.step(&mut table) else { return None };
         let mut packet = Packet::decode(frame, ctx.cluster_tag, Carrier::Stream).ok()?;

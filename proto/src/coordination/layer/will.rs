@@ -5,6 +5,7 @@ use std::net::SocketAddr;
 use super::Coordination;
 use crate::context::Context;
 use crate::coordination::election::own_owner;
+use crate::coordination::election::rules::Owner;
 use crate::coordination::will::{Executions, OwnWill, Place, Will, WillAction, Wills};
 use crate::membership::Membership;
 use crate::time::Time;
@@ -106,6 +107,21 @@ impl Coordination {
             && let Some(wills) = &mut self.wills
         {
             wills.executions.on_acknowledged(short_id, from);
+        }
+    }
+
+    /// Handles a process whose exit the store of this machine proves. Unlike a will, that does not list its permits.
+    pub(crate) fn on_exit(
+        &mut self,
+        membership: &mut Membership,
+        now: Time,
+        instance: u64,
+        short_id: u32,
+    ) {
+        // The store shows an exit at each read.
+        if !membership.ctx.exited.contains(&short_id) {
+            let owner = Owner { instance, ..Owner::default() };
+            self.apply_will(membership, now, &Will { owner, short_id, note: Vec::new() });
         }
     }
 

@@ -305,6 +305,18 @@ impl Operation {
             || matches!(self.step(), Some(Step::Renew(_) | Step::Yield(..) | Step::End(..)))
     }
 
+    /// Returns whether the change still matters after a power cut that has ended all holders.
+    pub(crate) const fn must_last(&self) -> bool {
+        match &self.action {
+            Action::Task(..) | Action::Remove => true,
+            // These options make a lock outlast its process.
+            Action::Lock(LockRequest { options, .. }, _) => {
+                options.at_most.is_some() || !options.at_least.is_zero()
+            }
+            Action::Queue(_) | Action::Revoke { .. } | Action::Map(..) => false,
+        }
+    }
+
     pub(crate) const fn is_renewal(&self) -> bool {
         matches!(self.step(), Some(Step::Renew(_)))
     }

@@ -9,9 +9,9 @@ use crate::engine::Engine;
 use crate::time::Time;
 
 impl Engine {
-    /// Returns whether an arbiter decides.
-    pub const fn has_arbiter(&self) -> bool {
-        self.coordination.arbiter.is_some()
+    /// Returns whether an outside arbiter decides.
+    pub fn has_arbiter(&self) -> bool {
+        self.coordination.outside_arbiter().is_some()
     }
 
     /// Returns whether [`poll_store`](Self::poll_store) has an output.

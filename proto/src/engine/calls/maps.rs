@@ -20,20 +20,18 @@ impl Engine {
         machine: u64,
     ) -> Result<MapId> {
         check_options(name, &options)?;
-        check_decider(&self.membership.ctx, &self.coordination, name)?;
+        self.coordination.check_decider(&self.membership.ctx, &format!("the map {name:?}"))?;
         if self.membership.has_left() {
             return Err(has_left());
         }
         let group = match &self.maps {
             Some(maps) => maps.group,
-            None => {
-                // The first map joins the group that carries the packets of all maps.
-                self.coordination.join_machine(&mut self.membership, now);
-                GroupId(self.join_group_for_sending(now, GROUP)?)
-            }
+            // The first map joins the group that carries the packets of all maps.
+            None => GroupId(self.join_group_for_sending(now, GROUP)?),
         };
         let maps = self.maps.get_or_insert_with(|| Box::new(Maps::in_group(group)));
         maps.local.label = self.coordination.tasks.label(&self.membership.ctx);
+        maps.local.is_one_machine = self.coordination.has_machine_store();
         maps.add_map(&mut self.membership.ctx, now, name, options, machine)
     }
 

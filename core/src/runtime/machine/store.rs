@@ -1,0 +1,204 @@
+//! The store of the machine, as one node uses it. It opens the directory on demand, in two steps: a node that only
+//! reads, as an agent does for its operator, must not keep the processes of another user from their own directory.
+
+use std::sync::atomic::Ordering;
+use std::sync::{Arc, OnceLock};
+
+use seafoam_proto::unstable::LEADER_RECORD;
+use tokio::runtime::Handle;
+use tokio::sync::OnceCell;
+
+use crate::Settings;
+use crate::arbiter::directory::{Directory, Presence};
+use crate::arbiter::import::import;
+use crate::arbiter::neighbours::Neighbours;
+use crate::arbiter::{RecordWrite, Snapshot, Store, StoreFuture};
+use crate::shared::Shared;
+use crate::shared::machine::JoinableStore;
+use crate::sync::Mutex;
+use crate::system::executor::waiting_for_disk;
+
+pub(super) struct MachineStore(Arc<Access>);
+
+struct Access {
+    shared: Arc<Shared>,
+    runtime: Handle,
+    /// With the keys that the node had at its start.
+    settings: Settings,
+    /// Held while one of the next two fields is set. The engine's thread never takes it, because that waits for the disk.
+    opening: Mutex<()>,
+    directory: OnceLock<Directory>,
+    membership: OnceLock<Membership>,
+    /// Set when the files of earlier releases are in the store.
+    imported: OnceCell<()>,
+    /// The ids of the keys that the directory and the neighbours know.
+    key_ids: Mutex<Vec<u16>>,
+}
+
+/// What a node has for as long as it may write.
+struct Membership {
+    neighbours: Neighbours,
+    presence: Option<Presence>,
+}
+
+impl MachineStore {
+    /// Must be called within the engine's runtime.
+    pub(super) fn new(shared: &Arc<Shared>) -> Self {
+        let mut settings = shared.settings.read().clone();
+        settings.keys = shared.engine.lock().ring().list();
+        Self(Arc::new(Access {
+            shared: Arc::clone(shared),
+            runtime: Handle::current(),
+            settings,
+            opening: Mutex::default(),
+            directory: OnceLock::new(),
+            membership: OnceLock::new(),
+            imported: OnceCell::new(),
+            key_ids: Mutex::default(),
+        }))
+    }
+
+    /// Returns the directory, with everything that earlier releases have stored.
+    pub(super) async fn readable(&self) -> Result<&Directory, String> {
+        let access = &*self.0;
+        if access.directory.get().is_none() {
+            self.on_disk(Access::open_for_reading).await?;
+        }
+        if *access.key_ids.lock() != access.present_key_ids() {
+            self.on_disk(Access::follow_keys).await?;
+        }
+        let directory = access.directory()?;
+        access.imported.get_or_try_init(|| import(directory, &access.settings)).await?;
+        Ok(directory)
+    }
+
+    async fn on_disk<T: Send + 'static>(
+        &self,
+        step: fn(&Access) -> Result<T, String>,
+    ) -> Result<T, String> {
+        let access = Arc::clone(&self.0);
+        let result = waiting_for_disk(move || Ok(step(&access))).await;
+        result.map_err(|error| format!("the store of this machine cannot be used: {error}"))?
+    }
+}
+
+impl Access {
+    fn directory(&self) -> Result<&Directory, String> {
+        self.directory.get().ok_or_else(|| "the store of this machine is not open".to_owned())
+    }
+
+    fn present_key_ids(&self) -> Vec<u16> {
+        self.shared.engine.lock().ring().ids().iter().map(|id| id.0).collect()
+    }
+
+    /// Opens the directory, and checks that the other processes of the cluster use the same one. The caller has `opening`.
+    fn open(&self) -> Result<Neighbours, String> {
+        let _runtime = self.runtime.enter();
+        let directory = match self.directory.get() {
+            Some(directory) => directory.clone(),
+            None => Directory::open(&self.settings)?,
+        };
+        let neighbours = Neighbours::join(&self.settings, &self.settings.keys, directory.id())?;
+        // A process that has started after a key rotation knows only the present keys.
+        let keys = self.shared.engine.lock().ring().list();
+        directory.add_keys(&keys)?;
+        neighbours.add_keys(&keys)?;
+        *self.key_ids.lock() = keys.0.iter().map(|key| key.id().0).collect();
+        self.directory.get_or_init(|| directory);
+        Ok(neighbours)
+    }
+
+    fn open_for_reading(&self) -> Result<(), String> {
+        let _opening = self.opening.lock();
+        if self.directory.get().is_none() { self.open().map(drop) } else { Ok(()) }
+    }
+
+    fn join(&self) -> Result<(), String> {
+        if self.membership.get().is_some() {
+            return Ok(());
+        }
+        let _opening = self.opening.lock();
+        if self.membership.get().is_none() {
+            let membership = Membership { neighbours: self.open()?, presence: self.register()? };
+            self.membership.get_or_init(|| membership);
+        }
+        Ok(())
+    }
+
+    /// Lets the other processes notice the exit of this one, unless its work can outlast it.
+    fn register(&self) -> Result<Option<Presence>, String> {
+        if !self.settings.last_will || self.settings.last_will_awaits_children {
+            return Ok(None);
+        }
+        let (instance, short_id) = self.shared.engine.lock().process_ids();
+        self.directory()?.register(instance, short_id).map(Some).map_err(|error| error.to_string())
+    }
+
+    fn follow_keys(&self) -> Result<(), String> {
+        let (_opening, _runtime) = (self.opening.lock(), self.runtime.enter());
+        let keys = self.shared.engine.lock().ring().list();
+        self.directory()?.add_keys(&keys)?;
+        self.membership.get().map_or(Ok(()), |joined| joined.neighbours.add_keys(&keys))?;
+        *self.key_ids.lock() = keys.0.iter().map(|key| key.id().0).collect();
+        Ok(())
+    }
+
+    fn report_exits(&self) -> Result<(), String> {
+        let exits = self.directory()?.exited();
+        self.shared.feed(|engine, now| {
+            // The latest exit comes last, because the engine remembers a limited number.
+            for (instance, short_id) in exits.into_iter().rev() {
+                engine.handle_exit(now, instance, short_id);
+            }
+        });
+        Ok(())
+    }
+}
+
+impl Drop for Access {
+    fn drop(&mut self) {
+        if self.shared.leaving.is_exiting.load(Ordering::Acquire) {
+            // The work ends with the process, and the kernel then shows that to the others.
+            std::mem::forget(self.membership.take().and_then(|membership| membership.presence));
+        }
+    }
+}
+
+impl JoinableStore for MachineStore {
+    fn join(&self) -> Result<Option<&str>, String> {
+        self.0.join()?;
+        Ok(self.0.directory()?.why_temporary())
+    }
+
+    fn has_joined(&self) -> bool {
+        self.0.membership.get().is_some()
+    }
+}
+
+impl Store for MachineStore {
+    fn read<'a>(&'a self, name: &'a str) -> StoreFuture<'a, Snapshot> {
+        Box::pin(async move {
+            let snapshot = self.readable().await?.read(name).await?;
+            if name == LEADER_RECORD {
+                self.on_disk(Access::report_exits).await?;
+            }
+            Ok(snapshot)
+        })
+    }
+
+    fn write<'a>(
+        &'a self,
+        name: &'a str,
+        write: &'a RecordWrite,
+    ) -> StoreFuture<'a, Option<String>> {
+        Box::pin(async move {
+            if !self.has_joined() {
+                self.on_disk(Access::join).await?;
+            }
+            let directory = self.readable().await?;
+            // A process of 0.6.0 that has started since would decide beside this store.
+            self.0.membership.get().map_or(Ok(()), |joined| joined.neighbours.check())?;
+            directory.write(name, write).await
+        })
+    }
+}

@@ -1,0 +1,92 @@
+//! What differs if the store is a directory of this machine: every node on loopback has that store, so it must not
+//! affect an application that never asks for a decision, and it decides only while the cluster has no other host.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use super::Arbiter;
+use crate::context::Context;
+use crate::coordination::tasks::registers::Registers;
+use crate::time::Time;
+use crate::timers::CoordinationTimer;
+
+/// Time between the suspicion of a member and the read with which the driver looks for exits. The last will of a
+/// process arrives within that time. It should come first, because it also frees the exclusive keys of a leader.
+const EXIT_CHECK_DELAY: Duration = Duration::from_millis(10);
+
+#[derive(Default)]
+pub(crate) struct Machine {
+    /// Whether the application has asked for a decision.
+    is_used: bool,
+    /// Whether it has asked for the lead, a job or exclusive keys.
+    pub(super) needs_leader: bool,
+    /// When this node reads the record `leader`, even if it is dormant.
+    reads_at: Option<Time>,
+    /// Why it is not known yet whether all seeds are on this machine.
+    doubt: Option<Arc<str>>,
+    /// Whether the store has been used without a doubt. Later doubts do not end the work.
+    has_begun: bool,
+    /// Why the cluster spans machines. This is final.
+    pub(crate) ruled_out: Option<Arc<str>>,
+}
+
+impl Machine {
+    pub(crate) fn set_doubt(&mut self, doubt: Option<Arc<str>>) {
+        self.doubt = doubt;
+    }
+
+    /// Returns why another machine may decide too.
+    pub(super) fn barrier(&mut self) -> Option<Arc<str>> {
+        self.has_begun |= self.is_used && self.doubt.is_none();
+        self.ruled_out.clone().or(self.doubt.clone().filter(|_| !self.has_begun))
+    }
+
+    /// Handles a member that may have exited.
+    pub(super) fn on_suspicion(&mut self, now: Time) {
+        if self.is_used {
+            self.reads_at.get_or_insert(now + EXIT_CHECK_DELAY);
+        }
+    }
+}
+
+impl Arbiter {
+    /// Returns whether this node leaves the store alone. It still follows the announcements of a leader.
+    pub(crate) fn is_dormant(&self) -> bool {
+        self.machine.as_ref().is_some_and(|machine| !machine.is_used && machine.reads_at.is_none())
+            && self.inspections() == 0
+    }
+
+    /// Ends the dormancy for good.
+    pub(super) fn begin_use(&mut self, ctx: &mut Context, now: Time) {
+        if let Some(machine) = self.machine.as_mut().filter(|machine| !machine.is_used) {
+            machine.is_used = true;
+            // The last read of a dormant node can be of any age.
+            self.read_at = None;
+            ctx.timers.arm(now, CoordinationTimer::Arbiter);
+        }
+    }
+
+    /// Makes this node a candidate for the lead from now on. Returns whether that is new.
+    pub(crate) fn need_leader(&mut self, ctx: &mut Context, now: Time) -> bool {
+        self.begin_use(ctx, now);
+        self.machine.as_mut().is_some_and(|it| !std::mem::replace(&mut it.needs_leader, true))
+    }
+
+    /// Makes the next request a read if one is due. Returns when to call this again.
+    pub(super) fn plan_read(&mut self, now: Time) -> Time {
+        let Some(machine) = &mut self.machine else { return Time::NEVER };
+        // A request in flight may have begun before the reason for the read.
+        if self.lane.is_idle() && machine.reads_at.take_if(|at| *at <= now).is_some() {
+            self.contender.on_conflict();
+        }
+        machine.reads_at.filter(|at| *at > now).unwrap_or(Time::NEVER)
+    }
+
+    /// Makes even a dormant node read the store once.
+    pub(crate) fn visit_store(&mut self, ctx: &mut Context) {
+        if let Some(machine) = &mut self.machine {
+            machine.reads_at = Some(Time::ZERO);
+            ctx.timers.arm(Time::ZERO, CoordinationTimer::Arbiter);
+        }
+    }
+}
