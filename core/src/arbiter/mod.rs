@@ -51,6 +51,8 @@
 
 mod conformance;
 mod in_process;
+#[allow(dead_code)]
+pub(crate) mod neighbours;
 pub(crate) mod open;
 #[cfg(feature = "postgres")]
 pub(crate) mod postgres;

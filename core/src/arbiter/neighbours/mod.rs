@@ -1,0 +1,367 @@
+//! Detects the processes of this machine that belong to the cluster, but do not use its store.
+//!
+//! A directory cannot show who uses another one. Names of the kernel can, because all processes that share a loopback
+//! interface see them, whatever their user, file system or state. Each node takes its names first, and then looks for
+//! those of others. Of two nodes that start concurrently, at least one therefore finds the other.
+//!
+//! | name | held by |
+//! | --- | --- |
+//! | `seafoam/HASH/SLOT` | each node. 0.6.0 takes the first vacant slot, and this version the first from 128 on |
+//! | `seafoam/HASH/SLOT/store-ID` | the node in that slot, unless it runs 0.6.0 |
+//! | `seafoam/HASH/SLOT/key-KEY` | the same, for each of its keys, after the name of its store |
+//! | `seafoam/HASH/SLOT/user-USER` | the same, if it has the default `cluster_name` and no key |
+//! | `seafoam/HASH/SLOT/keys` | the same. Without it, 0.6.0 assumes that the node has all keys |
+//! | `seafoam/HASH/key-KEY` | the leader of 0.6.0, or a node of this version, so that no such leader arises |
+//! | `seafoam/HASH` | a leader of 0.6.0 |
+//! | `seafoam/keeper-SCOPE/SLOT` | each node. 0.6.0 takes one for claims, tasks and locks, and waits while it finds any |
+//!
+//! `HASH` is that of the cluster's name, and `KEY` is derived from the key, or 0 without keys. `SLOT` is decimal, and all
+//! other numbers have 16 hexadecimal digits.
+
+use std::io::{self, ErrorKind};
+use std::ops::Range;
+use std::time::Duration;
+
+use seafoam_os::{NamedSocket, PeerProcess};
+use seafoam_proto::secure::{Key, KeyList};
+use seafoam_proto::{hash, limits};
+
+use crate::Settings;
+use crate::sync::Mutex;
+
+/// The slots in which nodes of 0.6.0 are expected.
+const OLD_SLOTS: Range<u16> = 0..128;
+/// If all of those were vacant, the next nodes of 0.6.0 take these.
+const FIRST_OLD_SLOTS: Range<u16> = 0..4;
+/// The slots of this version.
+const SLOTS: Range<u16> = OLD_SLOTS.end..640;
+/// Those of them that 0.6.0 looks at.
+const VISIBLE_SLOTS: Range<u16> = OLD_SLOTS.end..256;
+/// Maximum number of present and retired keys. Retired ones count, because a process may have missed the rotation.
+const MAX_KEYS: usize = 2 * limits::KEYS;
+/// A process that exits, or fails to join, looks like a conflict for a moment. So a node tries several times.
+const ATTEMPTS: u32 = 5;
+const PAUSE: Duration = Duration::from_millis(10);
+const DEFAULT_CLUSTER: &str = "seafoam";
+
+/// The names by which other processes find this node and its store.
+pub(crate) struct Neighbours {
+    // Declared before the slot, so that these names never describe its next node.
+    scopes: Mutex<Vec<Scope>>,
+    slot: Option<Slot>,
+    names: Names,
+}
+
+/// The processes with which a node must share its store.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Audience {
+    /// All that have the key with this digest, or no key if it is 0.
+    Key(u64),
+    /// Those of the user with this digest. A cluster with neither a name nor a key is separate for each user.
+    User(u64),
+}
+
+/// The names that a node holds for one audience.
+struct Scope {
+    audience: Audience,
+    /// Set once the node has found no other store.
+    mark: Option<NamedSocket>,
+    /// Whether the last search has found no process of 0.6.0.
+    is_clear: bool,
+    /// The lock of 0.6.0. Only one node can hold it.
+    lock: Option<NamedSocket>,
+    keeper: Option<NamedSocket>,
+}
+
+struct Slot {
+    number: u16,
+    _sockets: [NamedSocket; 3],
+}
+
+struct Names {
+    cluster: String,
+    prefix: String,
+    /// The settings by which nodes of 0.6.0 meet.
+    multicast: String,
+    store_id: u64,
+}
+
+impl Neighbours {
+    /// Announces that this node uses the store with this id. Must be called within a runtime.
+    ///
+    /// # Errors
+    /// A process of the cluster uses another store or runs 0.6.0, or a system call has failed.
+    pub(crate) fn join(settings: &Settings, keys: &KeyList, store_id: u64) -> Result<Self, String> {
+        let attempt = || {
+            let (names, audiences) = (Names::new(settings, store_id), audiences(settings, keys));
+            let slot = (!audiences.is_empty()).then(|| names.take_slot()).transpose();
+            let scopes = Mutex::new(audiences.into_iter().map(Scope::new).collect());
+            let neighbours = Self { scopes, slot: slot.map_err(describe)?, names };
+            neighbours.check().map(|()| neighbours)
+        };
+        for _ in 1..ATTEMPTS {
+            if let Ok(neighbours) = attempt() {
+                return Ok(neighbours);
+            }
+            // Two nodes that have found each other must not meet again.
+            std::thread::sleep(PAUSE + PAUSE * (std::process::id() % 8) / 4);
+        }
+        attempt()
+    }
+
+    /// Extends the guarantee to the processes that have one of these keys.
+    ///
+    /// # Errors
+    /// Those of [`check`](Self::check), which then fails too until the cause is gone.
+    pub(crate) fn add_keys(&self, keys: &KeyList) -> Result<(), String> {
+        let mut scopes = self.scopes.lock();
+        for audience in keys.0.iter().map(|key| Audience::Key(digest_of(key))) {
+            // The present keys go to the end, so that only retired ones are dropped.
+            let known = scopes.iter().position(|scope| scope.audience == audience);
+            let scope = known.map_or_else(|| Scope::new(audience), |index| scopes.remove(index));
+            scopes.push(scope);
+        }
+        let excess = scopes.len().saturating_sub(MAX_KEYS);
+        scopes.drain(..excess);
+        drop(scopes);
+        self.check()
+    }
+
+    /// Checks that no process of 0.6.0 can decide beside this node. Call it before each write to the store, within a
+    /// runtime. It normally takes about ten system calls for each key.
+    ///
+    /// # Errors
+    /// Those of [`join`](Self::join). The node must not write until a later check succeeds.
+    pub(crate) fn check(&self) -> Result<(), String> {
+        let Some(slot) = &self.slot else { return Ok(()) };
+        let mut scopes = self.scopes.lock();
+        scopes.iter_mut().try_for_each(|scope| scope.check(&self.names, slot)).map_err(describe)
+    }
+}
+
+/// Returns whom a node with these settings must share its store with.
+fn audiences(settings: &Settings, keys: &KeyList) -> Vec<Audience> {
+    if !keys.0.is_empty() {
+        return keys.0.iter().map(|key| Audience::Key(digest_of(key))).collect();
+    }
+    let user = || Audience::User(hash::configuration(seafoam_os::user_name().as_deref()));
+    match (settings.is_given("cluster_name"), settings.cluster_name == DEFAULT_CLUSTER) {
+        // Nodes without a given name are members of this cluster too.
+        (true, true) => vec![Audience::Key(0), user()],
+        (true, false) => vec![Audience::Key(0)],
+        // `seafoam once` without settings belongs to no application. Its directory alone defines what it shares.
+        (false, _) if settings.check_identity("a claim").is_ok() => Vec::new(),
+        (false, _) => vec![user()],
+    }
+}
+
+/// Returns the number that stands for a key in the names, which all users can see.
+fn digest_of(key: &Key) -> u64 {
+    u64::from_be_bytes(key.derive("seafoam lock 1").first_chunk().copied().unwrap_or_default())
+}
+
+impl Scope {
+    const fn new(audience: Audience) -> Self {
+        Self { audience, mark: None, is_clear: false, lock: None, keeper: None }
+    }
+
+    fn check(&mut self, names: &Names, slot: &Slot) -> io::Result<()> {
+        // One search for other stores is enough, because each later node finds this one.
+        if self.mark.is_none() {
+            let mark = NamedSocket::mark(&names.mark(slot.number, self.audience))?;
+            names.reject_other_stores(self.audience)?;
+            self.mark = Some(mark);
+        }
+        let slots = if self.is_clear { FIRST_OLD_SLOTS } else { OLD_SLOTS };
+        let outcome = match self.audience {
+            Audience::Key(key) => self.exclude_old_nodes(names, key, slots),
+            Audience::User(_) => names.reject_own_old_leader(slots),
+        };
+        self.is_clear = outcome.is_ok();
+        outcome
+    }
+
+    /// Takes the names for which later nodes of 0.6.0 wait, and fails if it finds a node that they do not stop.
+    fn exclude_old_nodes(&mut self, names: &Names, key: u64, slots: Range<u16>) -> io::Result<()> {
+        let keepers = names.keepers(key);
+        let keeper = |slot| format!("{keepers}/{slot}");
+        if self.keeper.is_none() {
+            // If all are taken, they do the same for this node.
+            self.keeper = first_vacant(VISIBLE_SLOTS, |slot| NamedSocket::listen(&keeper(slot)))?;
+        }
+        if let Some(slot) = first_occupied(slots.clone(), keeper)? {
+            return Err(names.old_process(owner_of(&keeper(slot))));
+        }
+        if self.lock.is_none() {
+            let lock = unless_taken(NamedSocket::listen(&names.lock(key)))?;
+            // Even if another node of this version holds the lock, a waiting node of 0.6.0 is a danger: it leads as
+            // soon as that one exits, long before a lease of this node would expire.
+            if first_occupied(slots, |slot| names.mark(slot, Audience::Key(key)))?.is_some() {
+                drop(lock);
+                return Err(names.old_process(names.old_leader(key)));
+            }
+            self.lock = lock;
+        }
+        Ok(())
+    }
+}
+
+impl Names {
+    fn new(settings: &Settings, store_id: u64) -> Self {
+        let cluster = settings.cluster_name.clone();
+        let prefix = format!("seafoam/{:016x}", hash::configuration([cluster.as_str()]));
+        let multicast = format!("{} {}", settings.multicast_group(), settings.multicast_port);
+        Self { cluster, prefix, multicast, store_id }
+    }
+
+    fn slot(&self, slot: u16) -> String {
+        format!("{}/{slot}", self.prefix)
+    }
+
+    fn store(&self, slot: u16) -> String {
+        format!("{}/{slot}/store-{:016x}", self.prefix, self.store_id)
+    }
+
+    fn mark(&self, slot: u16, audience: Audience) -> String {
+        match audience {
+            Audience::Key(key) => format!("{}/{slot}/key-{key:016x}", self.prefix),
+            Audience::User(user) => format!("{}/{slot}/user-{user:016x}", self.prefix),
+        }
+    }
+
+    fn lock(&self, key: u64) -> String {
+        format!("{}/key-{key:016x}", self.prefix)
+    }
+
+    /// Returns the beginning of the names of the keepers' slots.
+    fn keepers(&self, key: u64) -> String {
+        let network = format!("{} loopback true {key}", self.multicast);
+        let scope = hash::configuration([self.cluster.as_str(), network.as_str()]);
+        format!("seafoam/keeper-{scope:016x}")
+    }
+
+    /// Takes the first vacant slot. A leader of 0.6.0 gets no response from it, and therefore waits for a lease before
+    /// it assigns jobs. That leaves this node time to stop its own.
+    fn take_slot(&self) -> io::Result<Slot> {
+        let slot = first_vacant(SLOTS, |number| {
+            let slot = NamedSocket::listen(&self.slot(number))?;
+            let keys = NamedSocket::mark(&format!("{}/keys", self.slot(number)))?;
+            Ok(Slot { number, _sockets: [NamedSocket::mark(&self.store(number))?, keys, slot] })
+        });
+        let (count, cluster) = (SLOTS.len(), &self.cluster);
+        slot?.ok_or_else(|| {
+            conflict(format!(
+                "{count} nodes of the cluster {cluster:?} use the store of this machine, which is the limit"
+            ))
+        })
+    }
+
+    fn reject_other_stores(&self, audience: Audience) -> io::Result<()> {
+        for slot in SLOTS {
+            // A node takes its mark last, so one that is suspended before it has named its store is no obstacle.
+            if NamedSocket::is_listening(&self.mark(slot, audience))?
+                && !NamedSocket::is_listening(&self.store(slot))?
+            {
+                return Err(self.other_store(owner_of(&self.slot(slot))));
+            }
+        }
+        Ok(())
+    }
+
+    /// Fails if a process of this user leads with 0.6.0. Holding its lock would stop the processes of other users too.
+    fn reject_own_old_leader(&self, slots: Range<u16>) -> io::Result<()> {
+        if first_occupied(slots, |slot| self.mark(slot, Audience::Key(0)))?.is_none() {
+            return Ok(());
+        }
+        match self.old_leader(0) {
+            Some(leader) if !is_other_user(leader) => Err(self.old_process(Some(leader))),
+            Some(_) | None => Ok(()),
+        }
+    }
+
+    /// Returns the holder of a key's lock, if a leader of 0.6.0 exists.
+    fn old_leader(&self, key: u64) -> Option<PeerProcess> {
+        owner_of(&self.prefix).and_then(|_| owner_of(&self.lock(key)))
+    }
+
+    fn other_store(&self, process: Option<PeerProcess>) -> io::Error {
+        let cause = match process.filter(|process| is_other_user(*process)) {
+            Some(process) => format!("It runs as user {}", process.user),
+            None => "It has another user, container, store_dir or home directory, or the directory was deleted \
+                     since it started"
+                .to_owned(),
+        };
+        conflict(format!(
+            "{} of this machine uses another store for the cluster {:?}, so both could lead, or get the same \
+             job, lock, task or claim. {cause}. Run all processes of the cluster as one user and with the same \
+             store_dir (SEAFOAM_STORE_DIR), or stop that process. If the two are unrelated, give them different \
+             values of cluster_name",
+            name_of(process),
+            self.cluster
+        ))
+    }
+
+    fn old_process(&self, process: Option<PeerProcess>) -> io::Error {
+        conflict(format!(
+            "{} of this machine runs the cluster {:?} with seafoam 0.6.0 or earlier, which does not use the store \
+             of this machine, so both could lead, or get the same job, lock, task or claim: stop the processes of \
+             0.6.0 first. If the two are unrelated, give them different values of cluster_name",
+            name_of(process),
+            self.cluster
+        ))
+    }
+}
+
+/// Returns the result of `take` for the first slot whose names are free.
+fn first_vacant<T>(
+    slots: Range<u16>,
+    take: impl Fn(u16) -> io::Result<T>,
+) -> io::Result<Option<T>> {
+    slots.map(take).find_map(|result| unless_taken(result).transpose()).transpose()
+}
+
+fn first_occupied(slots: Range<u16>, name: impl Fn(u16) -> String) -> io::Result<Option<u16>> {
+    for slot in slots {
+        if NamedSocket::is_listening(&name(slot))? {
+            return Ok(Some(slot));
+        }
+    }
+    Ok(None)
+}
+
+fn unless_taken<T>(result: io::Result<T>) -> io::Result<Option<T>> {
+    match result {
+        Err(error) if error.kind() == ErrorKind::AddrInUse => Ok(None),
+        result => result.map(Some),
+    }
+}
+
+fn owner_of(name: &str) -> Option<PeerProcess> {
+    NamedSocket::connect(name).and_then(|socket| socket.peer()).ok()
+}
+
+/// Returns false if the user is unknown.
+const fn is_other_user(process: PeerProcess) -> bool {
+    !process.is_same_user && process.user != u32::MAX
+}
+
+fn name_of(process: Option<PeerProcess>) -> String {
+    let id = process.map(|process| process.id).filter(|id| *id != 0);
+    id.map_or_else(|| "a process".to_owned(), |id| format!("process {id}"))
+}
+
+/// Returns an error whose text needs no context.
+fn conflict(text: String) -> io::Error {
+    io::Error::new(ErrorKind::ResourceBusy, text)
+}
+
+#[expect(clippy::needless_pass_by_value, reason = "it is passed to `map_err`")]
+fn describe(error: io::Error) -> String {
+    if error.kind() == ErrorKind::ResourceBusy {
+        return error.to_string();
+    }
+    format!("cannot check that all processes of the cluster use the same store: {error}")
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,85 @@
+use std::sync::Barrier;
+
+use super::*;
+use crate::Config;
+
+/// The nodes of one test, whose cluster no other test uses.
+struct Machine {
+    settings: Settings,
+    runtime: tokio::runtime::Runtime,
+}
+
+impl Machine {
+    fn new(test: &str) -> Self {
+        let config = Config::new().cluster_name(format!("{test}-{}", std::process::id()));
+        let runtime = tokio::runtime::Builder::new_current_thread().enable_io().build().unwrap();
+        Self { settings: config.resolve().unwrap(), runtime }
+    }
+
+    fn join(&self, key_bytes: &[u8], store_id: u64) -> Result<Neighbours, String> {
+        let _entered = self.runtime.enter();
+        Neighbours::join(&self.settings, &keys(key_bytes), store_id)
+    }
+
+    fn join_concurrently(&self, store_ids: &[u64]) -> Vec<Result<Neighbours, String>> {
+        let barrier = Barrier::new(store_ids.len());
+        let join = |id| {
+            barrier.wait();
+            self.join(&[], id)
+        };
+        std::thread::scope(|scope| {
+            let threads: Vec<_> =
+                store_ids.iter().map(|id| scope.spawn(move || join(*id))).collect();
+            threads.into_iter().map(|thread| thread.join().unwrap()).collect()
+        })
+    }
+}
+
+fn keys(bytes: &[u8]) -> KeyList {
+    let key = |first: &u8| Key::new(std::array::from_fn(|index| first + index as u8)).unwrap();
+    KeyList(bytes.iter().map(key).collect())
+}
+
+#[test]
+fn another_store_is_rejected_until_the_last_node_of_the_first_has_gone() {
+    let machine = Machine::new("stores");
+    let (first, second) = (machine.join(&[], 1).unwrap(), machine.join(&[], 1).unwrap());
+    drop(first);
+    let error = machine.join(&[], 2).err().unwrap();
+    assert!(error.starts_with(&format!("process {} ", std::process::id())), "{error}");
+    assert!(error.contains("store_dir"), "{error}");
+    drop(second);
+    assert!(machine.join(&[], 2).is_ok());
+}
+
+#[test]
+fn nodes_that_start_together_succeed_only_with_the_same_store() {
+    let machine = Machine::new("together");
+    assert!(machine.join_concurrently(&[7; 16]).iter().all(Result::is_ok));
+    for _ in 0..10 {
+        assert!(machine.join_concurrently(&[1, 2]).iter().any(Result::is_err));
+    }
+}
+
+#[test]
+fn only_a_common_key_makes_nodes_share_a_store() {
+    let machine = Machine::new("keys");
+    let _entered = machine.runtime.enter();
+    let (first, second) = (machine.join(&[1, 2], 1).unwrap(), machine.join(&[3], 2).unwrap());
+    assert!(machine.join(&[], 3).is_ok());
+    assert!(machine.join(&[4, 2], 3).is_err());
+    first.add_keys(&keys(&[4])).unwrap();
+    assert!(machine.join(&[4], 3).is_err());
+    assert!(second.add_keys(&keys(&[1])).is_err());
+    assert!(second.check().is_err());
+    drop(first);
+    assert_eq!(second.check(), Ok(()));
+}
+
+#[test]
+fn a_node_that_is_suspended_while_it_joins_is_no_obstacle() {
+    let machine = Machine::new("suspended");
+    let _entered = machine.runtime.enter();
+    let _slot = NamedSocket::listen(&Names::new(&machine.settings, 1).slot(SLOTS.start)).unwrap();
+    assert!(machine.join(&[], 1).is_ok());
+}
