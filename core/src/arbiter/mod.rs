@@ -50,6 +50,8 @@
 //! ```
 
 mod conformance;
+#[allow(dead_code)]
+pub(crate) mod import;
 mod in_process;
 #[allow(dead_code)]
 pub(crate) mod neighbours;

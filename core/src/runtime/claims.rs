@@ -14,6 +14,7 @@
 use std::fmt::Write as _;
 use std::fs::OpenOptions;
 use std::io::{self, Write as _};
+use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -66,19 +67,23 @@ struct Line {
 /// # Errors
 /// `invalid_config` if the file cannot be read or is of a later version. The node would replace it.
 pub(super) fn load(dir: &StateDir) -> Result<WithRegisters<StoredClaims>> {
-    let path = dir.path().join(NAME);
+    read(&dir.path().join(NAME), dir.cluster())
+}
+
+/// Like [`load`], for the file at this path.
+pub(crate) fn read(path: &Path, cluster: &str) -> Result<WithRegisters<StoredClaims>> {
     let refused = |why: &dyn std::fmt::Display| {
         let text = format!("{}: {why}; delete the file to forget its claims", path.display());
         Error::invalid(text)
     };
     let new = (StoredClaims { memory: Memory::New, rows: Vec::new() }, Vec::new());
-    let bytes = match std::fs::read(&path) {
+    let bytes = match std::fs::read(path) {
         Ok(bytes) => bytes,
         Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(new),
         Err(error) => return Err(refused(&error)),
     };
     let (text, now_millis) = (String::from_utf8_lossy(&bytes), wall_millis());
-    match parse(&text, dir.cluster(), now_millis) {
+    match parse(&text, cluster, now_millis) {
         Ok(stored) => {
             if stored.memory == Memory::Lost {
                 logged!(Error, "{}: the file is damaged, and may lack claims", path.display());

@@ -239,6 +239,14 @@ fn parse<T>(
     entries.ok_or(DAMAGED)
 }
 
+/// Returns the last term that a leader of one machine has stored up to 0.6.0. As in that version, a file that is
+/// damaged or belongs to another cluster has none.
+pub(crate) fn read_machine_term(path: &Path, cluster: &str) -> io::Result<Option<u64>> {
+    let text = String::from_utf8_lossy(&std::fs::read(path)?).into_owned();
+    let terms = parse(&text, "seafoam machine term 1", cluster, |line| line.parse().ok());
+    Ok(terms.into_iter().flatten().max())
+}
+
 fn checksum(body: &str) -> u64 {
     let mut hasher = SipHasher24::new();
     hasher.write(body.as_bytes());

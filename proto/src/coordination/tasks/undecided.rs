@@ -44,6 +44,22 @@ impl Undecided {
             let (start, end) = self.gaps.remove(index);
             self.gaps.extend([(start, time), (time, end)]);
         }
+        self.close_excess_gaps();
+    }
+
+    /// Marks the times as decided that `other` has decided.
+    pub(crate) fn intersect(&mut self, other: &Self) {
+        let open = |side: &Self| [&side.gaps[..], &[(side.latest, u64::MAX)]].concat();
+        let (own, others) = (open(self), open(other));
+        let common = own.iter().flat_map(|(start, end)| {
+            others.iter().map(move |other| (other.0.max(*start), other.1.min(*end)))
+        });
+        self.gaps = common.filter(|(start, end)| start < end && *end < u64::MAX).collect();
+        self.latest = self.latest.max(other.latest);
+        self.close_excess_gaps();
+    }
+
+    fn close_excess_gaps(&mut self) {
         self.gaps.retain(|(start, end)| end - start > 1);
         while self.gaps.len() > GAPS || gaps_bytes(&self.gaps) > GAPS_BYTES {
             let Some(index) = self.least_useful() else { break };
