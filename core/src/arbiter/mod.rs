@@ -50,7 +50,9 @@
 //! ```
 
 mod conformance;
+pub(crate) mod import;
 mod in_process;
+pub(crate) mod neighbours;
 pub(crate) mod open;
 #[cfg(feature = "postgres")]
 pub(crate) mod postgres;
