@@ -3,6 +3,7 @@
 use std::net::SocketAddr;
 
 use crate::api::node::NodeStatus;
+use crate::context::Context;
 use crate::coordination::Coordination;
 use crate::membership::Membership;
 use crate::membership::layers::{
@@ -12,7 +13,6 @@ use crate::membership::members::{MemberId, SELF};
 use crate::membership::probe::ProbeKind;
 use crate::messaging::Messaging;
 use crate::messaging::unicast::{DirectHeader, Reaction};
-use crate::secure::KeyList;
 use crate::time::Time;
 use crate::wire::{Message, PacketWriter, Record};
 

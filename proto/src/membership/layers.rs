@@ -10,7 +10,6 @@ use super::Membership;
 use super::members::{Member, MemberId};
 use crate::api::node::NodeStatus;
 use crate::context::Context;
-use crate::secure::KeyList;
 use crate::time::Time;
 use crate::wire::{Evidence, Message, PacketWriter, Record, RecordIter, Status};
 

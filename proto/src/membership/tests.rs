@@ -9,7 +9,7 @@ use super::members::MemberId;
 use crate::api::node::NodeStatus;
 use crate::context::{Context, LocalNode};
 use crate::output::{Notice, StreamFailure, TcpProbeResult, Transmit};
-use crate::secure::{KeyList, Seeded};
+use crate::secure::Seeded;
 use crate::time::Time;
 use crate::timers::Timer;
 use crate::wire::{PacketWriter, Record, Status};

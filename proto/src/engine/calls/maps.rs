@@ -5,8 +5,8 @@ use crate::api::map::{MapEntry, MapInfo, MapOptions};
 use crate::engine::Engine;
 use crate::ids::GroupId;
 use crate::maps::{
-    GROUP, LeaveStage, ListedCopies, MapCall, MapId, MapPage, MapReply, Maps, check_decider,
-    check_options, has_left,
+    GROUP, LeaveStage, ListedCopies, MapCall, MapId, MapPage, MapReply, Maps, check_options,
+    has_left,
 };
 use crate::time::Time;
 
