@@ -50,6 +50,7 @@
 //! ```
 
 mod conformance;
+pub(crate) mod directory;
 pub(crate) mod import;
 mod in_process;
 pub(crate) mod neighbours;
