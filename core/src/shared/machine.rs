@@ -19,8 +19,6 @@ pub(crate) struct MachineSockets {
     pub(crate) is_container_reported: AtomicBool,
     /// Notified when the plan of the engine has changed.
     pub(crate) wake: Notify,
-    /// Notified when the marks of `runtime/keeper_marks.rs` may have to change.
-    pub(crate) keeper_changed: Notify,
     /// The slot outlives the task, because exclusive work may still run.
     pub(crate) slot: Mutex<Option<Slot>>,
     pub(crate) lock: Mutex<Vec<Weak<NamedSocket>>>,

@@ -5,7 +5,7 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
-use seafoam_proto::unstable::{name_wait, take_keeper_change};
+use seafoam_proto::unstable::name_wait;
 use seafoam_proto::{Engine, Error, GroupAction, Notice, Time, WorkNotice};
 
 use super::batching::DIRECT_WRITES;
@@ -89,9 +89,6 @@ impl Shared {
         }
         if engine.take_machine_change() {
             self.machine.wake.notify_one();
-        }
-        if take_keeper_change(engine) {
-            self.machine.keeper_changed.notify_one();
         }
         output.concerns_driver = engine.has_transmits() || self.sleeps_too_long(engine, now);
         if let Some(lighthouses) = output.lighthouses.take() {

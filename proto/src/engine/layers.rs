@@ -103,7 +103,6 @@ impl Layers for UpperLayers<'_> {
         if let Some(machine) = &mut self.coordination.machine {
             machine.set_keys(keys);
         }
-        self.coordination.claims.are_marks_stale = true;
     }
 
     fn write_first(

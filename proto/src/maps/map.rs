@@ -162,6 +162,10 @@ impl OpenMap {
     /// Rejects a call immediately during an outage. Each request of the application would otherwise
     /// occupy a worker for the whole timeout.
     fn check_available(&mut self, io: &MapIo<'_>, timeout: Duration) -> Result<()> {
+        if let Some(error) = self.register.rejection.as_ref().filter(|_| !self.works(io.now)) {
+            self.has_rejected_call = true;
+            return Err(error.clone());
+        }
         if io.now <= self.worked_at + timeout.max(OUTAGE) {
             return Ok(());
         }
@@ -252,7 +256,14 @@ impl OpenMap {
     pub(super) fn on_register_response(&mut self, io: &mut MapIo<'_>, response: Response) {
         self.check_for_pause(io);
         let basis = response.basis;
-        let Some((reading, began)) = self.register.take_reading(io.now, response) else { return };
+        let reading = self.register.take_reading(io.now, response);
+        if let Some(error) = &self.register.rejection {
+            self.session.calls.fail_all(io, error);
+            for ticket in mem::take(&mut self.ready_calls).into_keys() {
+                io.complete_call(ticket, Err(error.clone()));
+            }
+        }
+        let Some((reading, began)) = reading else { return };
         self.has_rejected_call = false;
         self.adopt(io, reading.record.clone());
         let (record, me) = (&self.register.record, io.ctx.short_id());

@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use super::io::{MapIo, RegisterAccess, TICK};
 use super::succession::has_left;
+use crate::api::error::{Error, ErrorCode};
 use crate::context::Context;
 use crate::coordination::map_record::{ListedCopy, MapIntent, MapReading, MapRecord, MapRequest};
 use crate::coordination::tasks::operation::Verdict;
@@ -31,6 +32,8 @@ pub(super) struct MapRegister {
     not_before: Time,
     /// Why the last request has failed or takes long.
     pub(super) trouble: Option<String>,
+    /// The error of the last request, if the voters have no disks and the map has never had a record.
+    pub(super) rejection: Option<Error>,
 }
 
 impl MapRegister {
@@ -128,6 +131,9 @@ impl MapRegister {
     ) -> Option<(MapReading, Time)> {
         let open = self.open.take()?;
         self.trouble = response.result.as_ref().err().map(|error| error.message().to_owned());
+        self.rejection = (response.result.as_ref().err())
+            .filter(|error| error.code() == ErrorCode::NotValid && self.record.serial == 0)
+            .map(|error| Error::not_valid(format!("the map {:?}: {}", self.name, error.message())));
         let Ok(Verdict::Map(reading)) = response.result else {
             self.not_before = now + RETRY;
             // A failed write may still take effect, so its request stays open until a retry settles

@@ -8,7 +8,7 @@
 //! | kind | message | further fields |
 //! | --- | --- | --- |
 //! | 52 | CLAIM_ASK | key, bid, voters, time u64 of the question by the sender's clock, span to remember |
-//! | 53 | CLAIM_VOTE | bid, time u64 of the question, answer u8: 0 granted, 1 held, then the other bid, 2 taken, then the remaining span, 3 table full, 4 still copying, 5 other voters, 6 CLAIM_END received |
+//! | 53 | CLAIM_VOTE | bid, time u64 of the question, answer u8: 0 granted, 1 held, then the other bid, 2 taken, then the remaining span, 3 table full, 4 still copying, or with a further byte 1 without a disk, 5 other voters, 6 CLAIM_END received |
 //! | 54 | CLAIM_END | key, bid whose votes are returned, span for which the name is taken or 0, flags u8: bit 0 the sender has won |
 //! | 55 | CLAIM_OFFER | voters, round u32 |
 //! | 56 | CLAIM_PULL | voters, round u32 of the offer or 0, nonce u64, first row id |
@@ -24,9 +24,9 @@
 //! | request | fields | response |
 //! | --- | --- | --- |
 //! | pull | 0 as u8, voters, round u32, first row id | flags u8 (bit 3 the sender has registers) and next row id as in CLAIM_PAGE, rows |
-//! | push, from a member that leaves | 1 as u8, rows, registers | 1 as u8 if the receiver has stored them and stays, otherwise 0 |
-//! | the registers that the sender keeps | 2 as u8, first key, voters | up to 4096 registers |
-//! | all registers | 3 as u8, first key | the same |
+//! | push, from a member of 0.6.0 that leaves | 1 as u8, rows, registers | 1 as u8 if the receiver keeps them, otherwise 0 |
+//! | all registers, for a copy | 2 as u8, first key, voters | up to 4096 registers |
+//! | all registers, for an operator | 3 as u8, first key | the same |
 //! | look up or release a claim | 4 or 5 as u8, key | the span for which it was taken, or 0 |
 //!
 //! *Registers* are a count u32 and that many keys, each with its [state](super::registers).
@@ -79,7 +79,7 @@ pub struct ClaimRow {
 /// The answer of a keeper.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum ClaimAnswer {
-    /// The caller has the vote, which is on disk if the keeper has one.
+    /// The caller has the vote, which is on disk.
     Granted,
     /// Another caller has the vote.
     Held(Bid),
@@ -89,6 +89,8 @@ pub enum ClaimAnswer {
     Full,
     /// The voter must first copy the claims of other voters.
     Copying,
+    /// The voter has no directory that lasts, and therefore never votes.
+    NoDisk,
     /// The keeper has another list of voters.
     OtherVoters,
     /// Acknowledges an [`End`](ClaimMessage::End).
@@ -173,6 +175,8 @@ const FULL: u8 = 3;
 const COPYING: u8 = 4;
 const OTHER_VOTERS: u8 = 5;
 const ENDED: u8 = 6;
+/// Follows the response "still copying" of a voter without a disk. Version 0.6.0 skips it, and keeps waiting.
+pub(super) const NO_DISK: u8 = 1;
 
 /// Flags that follow the rows of a CLAIM_PAGE. Without the first, 0.6.0 would copy all pages in datagrams.
 pub(crate) const SERVES_STREAMS: u8 = 1;
@@ -341,9 +345,9 @@ impl KeeperPage {
 pub(crate) enum RowsRequest {
     /// Requests the rows from `start` on, as [`ClaimMessage::Pull`] does.
     Pull { voters: u64, round: u32, start: RowId },
-    /// Hands rows over, because the sender leaves.
+    /// Hands rows over, because the sender leaves. Only 0.6.0 sends it.
     Push(Vec<ClaimRow>, Vec<RegisterRow>),
-    /// Requests the registers from `start` on: with `voters` those that the sender keeps, otherwise all.
+    /// Requests the registers from `start` on: for a copy with `voters`, otherwise for an operator.
     Registers { voters: Option<u64>, start: ClaimKey },
     /// Asks for how long a claim is remembered.
     Claim { key: ClaimKey, releases: bool },
@@ -447,6 +451,7 @@ fn put_answer(out: &mut impl Sink, answer: ClaimAnswer) {
         }
         ClaimAnswer::Full => out.put(&[FULL]),
         ClaimAnswer::Copying => out.put(&[COPYING]),
+        ClaimAnswer::NoDisk => out.put(&[COPYING, NO_DISK]),
         ClaimAnswer::OtherVoters => out.put(&[OTHER_VOTERS]),
         ClaimAnswer::Ended => out.put(&[ENDED]),
     }
@@ -458,6 +463,7 @@ fn take_answer(fields: &mut Reader<'_>) -> Result<ClaimAnswer, DecodeError> {
         HELD => ClaimAnswer::Held(take_bid(fields)?),
         TAKEN => ClaimAnswer::Taken(take_millis(fields)?),
         FULL => ClaimAnswer::Full,
+        COPYING if fields.u8() == Ok(NO_DISK) => ClaimAnswer::NoDisk,
         COPYING => ClaimAnswer::Copying,
         OTHER_VOTERS => ClaimAnswer::OtherVoters,
         ENDED => ClaimAnswer::Ended,

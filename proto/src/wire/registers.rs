@@ -15,7 +15,7 @@
 //! | 3 | response to a prepare | state |
 //! | 4 | accepted | |
 //! | 5 | rejected | the promised ballot |
-//! | 6, 7, 8 | the table is full; the keeper is still copying; it has other voters | |
+//! | 6, 7, 8 | the table is full; the keeper is still copying; it has other voters | after 7, a byte 1 if it has no disk |
 //!
 //! Type 7 with round 0 tells the waiter of a lock that its turn has come, and has its number in the place of the time.
 //! Type 5 with round 0 asks the receiver to enter a waiter
@@ -24,6 +24,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use super::claims::NO_DISK;
 use super::fields::{Reader, Sink, millis};
 use super::{ClaimKey, DecodeError};
 use crate::limits;
@@ -114,6 +115,7 @@ pub(crate) enum Vote {
     Rejected(Ballot),
     Full,
     Copying,
+    NoDisk,
     OtherVoters,
 }
 
@@ -181,6 +183,10 @@ impl RegisterMessage {
             Body::Response(Vote::Accepted) => ACCEPTED,
             Body::Response(Vote::Full) => FULL,
             Body::Response(Vote::Copying) => COPYING,
+            Body::Response(Vote::NoDisk) => {
+                out.put(&[NO_DISK]);
+                COPYING
+            }
             Body::Response(Vote::OtherVoters) => OTHER_VOTERS,
         };
         out
@@ -203,6 +209,7 @@ impl RegisterMessage {
             ACCEPTED => Body::Response(Vote::Accepted),
             REJECTED => Body::Response(Vote::Rejected(take_ballot(fields)?)),
             FULL => Body::Response(Vote::Full),
+            COPYING if fields.u8() == Ok(NO_DISK) => Body::Response(Vote::NoDisk),
             COPYING => Body::Response(Vote::Copying),
             OTHER_VOTERS => Body::Response(Vote::OtherVoters),
             unknown => return Err(DecodeError::UnknownKind(unknown)),

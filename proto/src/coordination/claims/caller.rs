@@ -1,6 +1,6 @@
 //! The calls of this node's application: they collect votes, and report the outcome to the keepers.
 //!
-//! 1. The caller asks all keepers. A keeper with a `state_dir` answers when its vote is on disk.
+//! 1. The caller asks all keepers. A keeper answers when its vote is on disk.
 //! 2. With enough votes, the caller has won. It reports that, and the keepers record the name as
 //!    taken. A caller that gets this response from any keeper has lost.
 //! 3. A caller that finds a vote for a caller with a lower random number returns its votes when it
@@ -18,6 +18,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use super::io::{ClaimAttempt, ClaimIo, VOTE_RESEND, VOTE_VALID};
+use super::keepers::lack_of_disks;
 use super::reports::{AttemptEnd, Reports};
 use super::table::ClaimTable;
 use crate::api::error::{Error, Result};
@@ -218,7 +219,7 @@ impl ClaimCalls {
     }
 
     /// Asks the keepers whose votes are missing, or yields to another caller. The call loses if
-    /// this node has recorded the name as taken, and only waits while it is unknown which members
+    /// this node has recorded the name as taken, and only waits while its voter list must not
     /// decide.
     fn advance(
         &mut self,
@@ -377,7 +378,7 @@ impl ClaimCall {
                 continue;
             }
             let Some(member) = io.ctx.members.existing(id) else { continue };
-            // Keepers change with the members, so a long call must forget the earlier ones.
+            // A keeper gets a new short id at each restart, so a long call must forget the earlier ones.
             if self.answers.len() >= ANSWERS && !self.answers.contains_key(&member.short_id) {
                 self.answers.retain(|_, answer| answer.is_some_and(|last| is_recent(last.sent)));
             }
@@ -391,14 +392,10 @@ impl ClaimCall {
             let answer = *self.answers.get(&io.ctx.members.get(id)?.short_id)?;
             answer.filter(|last| io.now.since(last.sent) < VOTE_VALID)
         };
-        let keepers = io.voters.keepers(io.ctx, &self.key);
-        let quorum = io.voters.quorum(keepers.len());
-        // A voter that is missing from the member table still counts, because it may vote.
-        let veto = keepers.len().max(io.voters.names.len()) + 1 - quorum;
         VoteTally {
-            keepers: keepers.into_iter().map(|id| (id, answer(id))).collect(),
-            quorum,
-            veto,
+            keepers: io.voters.members(io.ctx).map(|id| (id, answer(id))).collect(),
+            quorum: io.voters.majority(),
+            veto: io.voters.veto(),
         }
     }
 
@@ -410,6 +407,14 @@ impl ClaimCall {
         let tally = self.tally(io);
         if tally.count(ClaimAnswer::Granted) >= tally.quorum {
             return Some(Ok(true));
+        }
+        if tally.count(ClaimAnswer::NoDisk) >= tally.veto {
+            let names = tally.keepers.iter().filter_map(|(id, timed)| {
+                let member = io.ctx.members.get(*id)?;
+                ((*timed)?.answer == ClaimAnswer::NoDisk).then_some(&*member.identity.name)
+            });
+            let text = format!("{:?} was not claimed: {}", self.name, lack_of_disks(names).message());
+            return Some(Err(Error::not_valid(text)));
         }
         if tally.count(ClaimAnswer::Full) >= tally.veto {
             let text = format!(
@@ -479,12 +484,8 @@ fn describe(io: &ClaimIo<'_>, answer: Option<ClaimAnswer>, is_healthy: bool) -> 
         },
         Some(ClaimAnswer::Taken(_)) => "voted for another call",
         Some(ClaimAnswer::Full) => "has reached its limit of claims",
-        Some(ClaimAnswer::Copying) if io.voters.exist() => {
-            "must first copy the claims of other lighthouses"
-        }
-        Some(ClaimAnswer::Copying) => {
-            "is copying the claims of other members, is leaving, or knows other members"
-        }
+        Some(ClaimAnswer::Copying) => "must first copy the claims of other lighthouses",
+        Some(ClaimAnswer::NoDisk) => "has no state_dir that lasts",
         Some(ClaimAnswer::OtherVoters) => "has another list of lighthouses",
         Some(ClaimAnswer::Ended) | None if is_healthy => {
             "does not answer (its disk fails, or packets are lost)"

@@ -67,9 +67,9 @@ pub(super) struct ClaimIo<'a> {
 }
 
 impl ClaimIo<'_> {
-    /// Returns why this node cannot know which members decide, if there is a reason.
+    /// Returns why this node must not decide with its voter list now, if there is a reason.
     pub(super) fn obstacle(&self) -> Option<&str> {
-        self.voters.obstacle(self.ctx, self.now)
+        self.voters.conflict.as_deref()
     }
 
     /// Makes the keeper continue its copies after [`RESEND`] at the latest.

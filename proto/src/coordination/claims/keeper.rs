@@ -5,22 +5,17 @@ use std::time::Duration;
 use super::caller::running_caller;
 use super::catch_up::CatchUp;
 use super::copying::{CopyEnd, Pulls};
-use super::first_copy::FirstCopy;
-use super::io::{ClaimAttempt, ClaimIo, KeeperMessage};
-use super::keepers::{Voters, best, candidates};
+use super::io::{ClaimAttempt, ClaimIo, KeeperMessage, STREAM_ROWS};
+use super::keepers::Voters;
 use super::kept_rows::KeptRows;
-use super::offers::{Offers, PageRequest, PageSize, read_page, send_page};
+use super::offers::{Offers, PageRequest, datagram_rows, read_page, send_page};
 use super::table::AfterWrite;
 use crate::coordination::register::Ballot;
 use crate::limits;
-use crate::membership::members::{MemberId, SELF};
+use crate::membership::members::MemberId;
 use crate::wire::claims::{KeeperPage, RowsRequest};
 use crate::wire::registers::{Proposal, RegisterRow, Vote};
 use crate::wire::{ClaimAnswer, ClaimKey, ClaimMessage, ClaimRow, RowId};
-
-const MUST_LEAVE: &str = "this node is the only voter of its list and has no state_dir: to add a \
-    voter, stop this node with `leave` while the new voter runs. Otherwise its claims, tasks and \
-    locks can be granted again";
 
 /// A response that waits for the disk.
 pub(super) struct PendingVote {
@@ -35,29 +30,21 @@ pub(super) struct PendingVote {
 pub(super) struct Keeper {
     pub(super) kept: KeptRows,
     pub(super) pending_votes: Vec<PendingVote>,
-    has_warned_of_successors: bool,
     offers: Offers,
     pub(super) pulls: Pulls,
     catch_up: CatchUp,
-    first_copy: FirstCopy,
 }
 
 impl Keeper {
     /// Drops all copies in progress, because they count only for the list under which they began.
-    pub(super) fn change_list(&mut self, version: u32) {
+    pub(super) fn change_list(&mut self) {
         self.offers = Offers::default();
         self.pulls = Pulls::default();
-        // Claims can exist if the list has changed, or if this node has voted before.
-        self.catch_up = CatchUp::new(version > 0 || !self.kept.is_blank());
+        self.catch_up = CatchUp::default();
     }
 
     pub(super) fn tick(&mut self, io: &mut ClaimIo<'_>) {
         self.kept.table.sweep(io.now);
-        let may_warn = !self.has_warned_of_successors && !self.kept.table.is_empty();
-        if may_warn && self.kept.relies_on_successors(io) {
-            self.has_warned_of_successors = true;
-            io.ctx.warn(MUST_LEAVE);
-        }
         self.offers.send_offers(io, &self.kept);
         self.catch_up.advance(io, &mut self.kept, &mut self.pulls);
     }
@@ -66,7 +53,6 @@ impl Keeper {
     pub(super) fn vote(
         &mut self,
         io: &mut ClaimIo<'_>,
-        sender: MemberId,
         voters: u64,
         ClaimAttempt { key, bid }: ClaimAttempt,
         remember: Duration,
@@ -77,7 +63,10 @@ impl Keeper {
         if !io.voters.is_keeper_with(voters) {
             return AfterWrite::immediate(ClaimAnswer::OtherVoters);
         }
-        let is_ready = self.is_ready(io, sender, &key);
+        if !self.kept.table.has_disk() {
+            return AfterWrite::immediate(ClaimAnswer::NoDisk);
+        }
+        let is_ready = self.is_ready(io);
         // A delayed request must not restore a vote that its caller has already returned.
         let id = RowId { key, caller: bid.caller };
         if !is_ready || self.kept.returned.contains(id, bid.attempt) {
@@ -91,7 +80,6 @@ impl Keeper {
     pub(super) fn vote_on_register(
         &mut self,
         io: &mut ClaimIo<'_>,
-        sender: MemberId,
         voters: u64,
         key: ClaimKey,
         ballot: Ballot,
@@ -100,7 +88,10 @@ impl Keeper {
         if !io.voters.is_keeper_with(voters) {
             return AfterWrite::immediate(Vote::OtherVoters);
         }
-        if !self.is_ready(io, sender, &key) {
+        if !self.kept.table.has_disk() {
+            return AfterWrite::immediate(Vote::NoDisk);
+        }
+        if !self.is_ready(io) {
             return AfterWrite::immediate(Vote::Copying);
         }
         if !self.kept.table.registers.admits(key, proposal) {
@@ -116,49 +107,15 @@ impl Keeper {
         })
     }
 
-    /// Returns whether this node may vote now. If it lacks copies for that, it starts them.
-    fn is_ready(&mut self, io: &mut ClaimIo<'_>, sender: MemberId, key: &ClaimKey) -> bool {
-        if !io.voters.exist() {
-            return self.may_vote_as_member(io, sender, key);
-        }
-        // A sole voter without a disk hands its rows to the new voters, and they would lack a later
-        // vote. Other voters hand nothing over, so they keep voting while they leave: members may
-        // still need them to record the end of their work.
-        if self.kept.is_leaving && self.kept.relies_on_successors(io) {
-            return false;
-        }
-        self.catch_up.require(io, &mut self.kept, &mut self.pulls);
-        !self.kept.must_copy(io.voters)
+    /// Returns whether this keeper may vote now. If it lacks copies for that, it starts them.
+    fn is_ready(&mut self, io: &mut ClaimIo<'_>) -> bool {
+        self.catch_up.advance(io, &mut self.kept, &mut self.pulls);
+        self.kept.votes(io.voters)
     }
 
-    /// Returns whether this node can vote on a claim in a cluster without voters.
-    fn may_vote_as_member(
-        &mut self,
-        io: &mut ClaimIo<'_>,
-        sender: MemberId,
-        key: &ClaimKey,
-    ) -> bool {
-        if self.kept.is_leaving {
-            return false; // the members that stay would not get this vote
-        }
-        let candidates = candidates(io.ctx);
-        let me = io.ctx.short_id();
-        if best(key, &candidates).contains(&me) {
-            return self.first_copy.copy_from_members(io, &mut self.pulls);
-        }
-        // The votes of callers and short-lived members only add to those of the keepers. Any other
-        // member is asked because the caller does not know the keepers yet, which would lack its row.
-        sender == SELF || !candidates.contains(&me)
-    }
-
-    /// Returns false if this node is a voter that lacks claims, or has not stored them yet.
+    /// Returns false if this node is a keeper that lacks claims, or has not stored them yet.
     pub(super) fn has_copied(&self, voters: &Voters) -> bool {
-        if self.kept.must_copy(voters) {
-            // A voter starts to copy only at a sign of claims. Until then, it counts as complete.
-            !self.catch_up.is_needed()
-        } else {
-            self.kept.table.is_memory_written()
-        }
+        !self.kept.must_copy(voters) && self.kept.table.is_memory_written()
     }
 
     /// Records the outcome of an attempt, and removes the vote for it.
@@ -224,8 +181,7 @@ impl Keeper {
         round: u32,
     ) {
         let Some(source) = io.ctx.members.short_id_of(sender) else { return };
-        // A node needs no rows if it is not a keeper, or will not stay one.
-        if (io.voters.exist() && !io.voters.includes_self) || self.kept.is_leaving {
+        if !self.kept.is_keeper(io.voters) {
             return;
         }
         self.catch_up.note_voters(source, voters);
@@ -235,17 +191,12 @@ impl Keeper {
         if (round > 0 || is_outdated) && io.now >= self.kept.may_copy_at(io.voters) {
             self.pulls.start_pull(io, source, voters, round, false);
         }
-        // Any later round shows that claims may exist, so a voter also copies from the others.
-        if round > 0 {
-            self.catch_up.require(io, &mut self.kept, &mut self.pulls);
-        }
     }
 
     /// Retries requests, and continues the copies that this node needs before it votes.
     pub(super) fn continue_copies(&mut self, io: &mut ClaimIo<'_>) {
         self.pulls.retry_late(io);
         self.catch_up.advance(io, &mut self.kept, &mut self.pulls);
-        self.first_copy.advance(io, &mut self.pulls);
         if !self.pulls.is_empty() {
             io.schedule_copies();
         }
@@ -276,9 +227,7 @@ impl Keeper {
     fn after_page(&mut self, io: &mut ClaimIo<'_>, end: Option<CopyEnd>) {
         match end {
             Some(CopyEnd::Complete(copy)) => {
-                let source = copy.short_id;
                 self.catch_up.on_copied(io, &mut self.kept, &self.pulls, copy);
-                self.first_copy.on_copied(io, &mut self.pulls, source);
             }
             Some(CopyEnd::Outdated { source }) => self.catch_up.forget(source),
             None => {}
@@ -298,8 +247,8 @@ impl Keeper {
         }
         let Some(member) = io.ctx.members.get(sender) else { return };
         let address = member.address();
-        let size = PageSize::of_datagram(io.ctx);
-        if let Some(page) = self.page(io, member.short_id, round, start, size) {
+        let most_rows = datagram_rows(io.ctx);
+        if let Some(page) = self.page(io, member.short_id, round, start, most_rows) {
             send_page(io.ctx, address, nonce, page);
         }
     }
@@ -310,9 +259,9 @@ impl Keeper {
         receiver: u32,
         round: u32,
         start: RowId,
-        size: PageSize,
+        most_rows: usize,
     ) -> Option<KeeperPage> {
-        let page = read_page(io, &self.kept, receiver, start, size)?;
+        let page = read_page(io, &self.kept, start, most_rows)?;
         self.offers.note_page(receiver, round, &page);
         Some(KeeperPage { founder: self.catch_up.founded_with(receiver), ..page })
     }
@@ -330,16 +279,16 @@ impl Keeper {
             RowsRequest::Pull { voters, round, start }
                 if is_member && voters == io.voters.digest =>
             {
-                Some(self.page(io, from, round, start, PageSize::STREAM)?.encode())
+                Some(self.page(io, from, round, start, STREAM_ROWS)?.encode())
             }
-            RowsRequest::Push(rows, registers) => {
-                Some(vec![self.kept.accept_handover(io, from, &rows, &registers).into()])
+            RowsRequest::Push(rows, registers) if is_member => {
+                Some(vec![self.kept.accept_handover(io, &rows, &registers).into()])
             }
-            // A keeper names its voters, and gets its own registers. An operator's list gets all.
+            // A copy counts only under the same voter list. An operator's request names none.
             RowsRequest::Registers { voters, start }
                 if is_member && voters.is_none_or(|digest| digest == io.voters.digest) =>
             {
-                let page = self.kept.register_page(io, start, voters.map(|_| from));
+                let page = self.kept.register_page(io.now, start);
                 let mut payload = Vec::new();
                 RegisterRow::put_all(&mut payload, &page);
                 Some(payload)
@@ -353,6 +302,7 @@ impl Keeper {
                 Some(millis.to_le_bytes().into())
             }
             RowsRequest::Pull { .. }
+            | RowsRequest::Push(..)
             | RowsRequest::Registers { .. }
             | RowsRequest::Claim { .. } => None,
         }

@@ -4,9 +4,8 @@ use std::collections::VecDeque;
 use std::time::Duration;
 
 use super::io::{ClaimIo, STREAM_ROWS, VOTE_VALID};
-use super::keepers::{Voters, best, candidates};
+use super::keepers::Voters;
 use super::table::{ClaimTable, Memory};
-use crate::context::Context;
 use crate::limits;
 use crate::support::paged::PagedMap;
 use crate::time::Time;
@@ -53,29 +52,27 @@ impl ReturnedVotes {
 pub(super) struct KeptRows {
     pub(super) table: ClaimTable,
     pub(super) returned: ReturnedVotes,
-    /// Whether this node has begun to hand its rows over.
-    pub(super) is_leaving: bool,
 }
 
 impl KeptRows {
-    /// Returns whether this node is a voter that may not vote yet.
+    /// Returns whether this node is a voter with a disk.
+    pub(super) const fn is_keeper(&self, voters: &Voters) -> bool {
+        voters.includes_self && self.table.has_disk()
+    }
+
+    /// Returns whether this node is a keeper that may not vote yet.
     pub(super) fn must_copy(&self, voters: &Voters) -> bool {
-        voters.includes_self && self.table.memory() != Memory::Complete(voters.digest)
+        self.is_keeper(voters) && self.table.memory() != Memory::Complete(voters.digest)
     }
 
-    /// Returns whether this node is a voter that may vote.
+    /// Returns whether this node is a keeper that may vote.
     pub(super) fn votes(&self, voters: &Voters) -> bool {
-        voters.includes_self && !self.must_copy(voters)
-    }
-
-    /// Returns whether this node is a sole voter whose rows outlast it only in the voters of another list.
-    pub(super) fn relies_on_successors(&self, io: &ClaimIo<'_>) -> bool {
-        !self.table.has_disk() && !io.voters.successors(io.ctx).is_empty()
+        self.is_keeper(voters) && !self.must_copy(voters)
     }
 
     /// Returns the earliest time at which this node may request or send pages. See [`QUIET`].
     pub(super) fn may_copy_at(&self, voters: &Voters) -> Time {
-        if voters.exist() && self.is_blank() { voters.started + QUIET } else { Time::ZERO }
+        if self.is_blank() { voters.started + QUIET } else { Time::ZERO }
     }
 
     /// Returns whether this node lacks a complete memory of its votes, under any list.
@@ -107,63 +104,23 @@ impl KeptRows {
     }
 
     /// Stores the rows of a member that leaves. Returns false if this node will not keep them.
+    ///
+    /// Only 0.6.0 hands rows over: a sole voter without a disk, or a member without voters. This is how
+    /// their claims reach the voters that replace them.
     pub(super) fn accept_handover(
         &mut self,
         io: &ClaimIo<'_>,
-        sender: u32,
         rows: &[ClaimRow],
         registers: &[RegisterRow],
     ) -> bool {
-        let sender = io.ctx.members.by_short_id(sender);
-        // With voters, only a sole voter without a disk hands rows over. The receivers are the new
-        // voters of a longer list that includes it.
-        let is_successor = io.voters.includes_self
-            && self.is_blank()
-            && io.voters.members(io.ctx).any(|voter| Some(voter) == sender);
-        !self.is_leaving
-            && (!io.voters.exist() || is_successor)
+        self.is_keeper(io.voters)
             && self.merge_copied(io, rows)
             && self.merge_registers(io.now, registers)
     }
 
-    /// Returns a test for whether a copy for `keeper` includes a key.
-    pub(super) fn copies_to(
-        &self,
-        io: &ClaimIo<'_>,
-        keeper: u32,
-    ) -> impl Fn(&ClaimKey) -> bool + use<> {
-        // A node that leaves cannot know which of the higher ranked members stay.
-        let members = (!io.voters.exist() && !self.is_leaving).then(|| candidates(io.ctx));
-        move |key| members.as_ref().is_none_or(|all| best(key, all).contains(&keeper))
+    /// Returns up to [`STREAM_ROWS`] registers from `start` on.
+    pub(super) fn register_page(&self, now: Time, start: ClaimKey) -> Vec<RegisterRow> {
+        self.table.registers.rows_from(now, start).take(STREAM_ROWS).collect()
     }
 
-    /// Returns up to [`STREAM_ROWS`] registers from `start` on: those that `keeper` stores, or all.
-    pub(super) fn register_page(
-        &self,
-        io: &ClaimIo<'_>,
-        start: ClaimKey,
-        keeper: Option<u32>,
-    ) -> Vec<RegisterRow> {
-        let is_copied = keeper.map(|keeper| self.copies_to(io, keeper));
-        let keeps = |row: &RegisterRow| is_copied.as_ref().is_none_or(|test| test(&row.key));
-        self.table.registers.rows_from(io.now, start).filter(keeps).take(STREAM_ROWS).collect()
-    }
-
-    /// Returns the registers of which this node is a keeper.
-    pub(super) fn kept_registers(
-        &self,
-        ctx: &Context,
-        now: Time,
-        voters: &Voters,
-    ) -> impl Iterator<Item = RegisterRow> {
-        let members = candidates(ctx);
-        let keeps = move |row: &RegisterRow| {
-            if voters.exist() {
-                voters.includes_self
-            } else {
-                best(&row.key, &members).contains(&ctx.short_id())
-            }
-        };
-        self.table.registers.rows_from(now, ClaimKey::default()).filter(keeps)
-    }
 }

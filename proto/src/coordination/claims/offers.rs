@@ -3,21 +3,18 @@
 
 use std::net::SocketAddr;
 
-use super::io::{ClaimIo, STREAM_ROWS};
-use super::keepers::{best, candidates, healthy};
+use super::io::ClaimIo;
+use super::keepers::healthy;
 use super::kept_rows::KeptRows;
 use crate::context::Context;
-use crate::support::paged::PagedSet;
 use crate::support::sorted::SortedMap;
 use crate::wire::claims::{HAS_REGISTERS, KeeperPage, SERVES_STREAMS};
 use crate::wire::{ClaimMessage, ClaimRow, MAX_PIECE_BYTES, Message, RowId};
 
-/// Number of offers to a member that requests nothing. It may be of a version without claims.
+/// Number of offers to a voter that requests nothing. It may have no disk, or another list.
 const OFFERS: u8 = 20;
 /// Upper bound for the size of a datagram with a page, without its rows, in bytes.
 const PAGE_OVERHEAD_BYTES: usize = 64;
-/// Maximum number of rows that are examined for the page in a datagram.
-const ROWS_EXAMINED: usize = 1024;
 
 /// An offer whose receiver has not requested the last page yet.
 struct OpenOffer {
@@ -41,8 +38,8 @@ impl Offers {
     /// Offers the rows to keepers that are new, and retries earlier offers.
     pub(super) fn send_offers(&mut self, io: &mut ClaimIo<'_>, kept: &KeptRows) {
         // With nothing to offer, `known` is cleared, so that all keepers count as new later. A
-        // voter that is not blank offers even an empty table, which makes a restarted voter begin
-        // its copies.
+        // voter that is not blank offers even an empty table, which makes a voter of 0.6.0 without a
+        // disk begin its copies after a restart.
         if kept.table.is_empty() && kept.is_blank() {
             self.known.clear();
             return;
@@ -50,7 +47,7 @@ impl Offers {
         if self.known.is_empty() || self.members_digest != io.ctx.members.digest() {
             self.members_digest = io.ctx.members.digest();
             self.round += 1;
-            for short_id in self.new_keepers(io, kept) {
+            for short_id in self.new_keepers(io) {
                 self.open.insert(short_id, OpenOffer { round: self.round, tries_left: OFFERS });
             }
         }
@@ -64,36 +61,16 @@ impl Offers {
         });
     }
 
-    /// Returns the members that have become keepers of a row since the last call.
-    fn new_keepers(&mut self, io: &ClaimIo<'_>, kept: &KeptRows) -> PagedSet<u32> {
-        let current = if io.voters.exist() {
-            healthy(io.ctx, |member| io.voters.names.contains(&member.identity.name))
-        } else {
-            candidates(io.ctx)
-        };
+    /// Returns the voters that have become healthy since the last call.
+    fn new_keepers(&mut self, io: &ClaimIo<'_>) -> Vec<u32> {
+        let current = healthy(io.ctx, |member| io.voters.names.contains(&member.identity.name));
         let before = std::mem::replace(&mut self.known, current);
-        let current = &self.known;
-        // Each voter keeps every row. Without voters, the ranking of each row determines its
-        // keepers.
-        if io.voters.exist() || *current == before {
-            return current
-                .iter()
-                .filter(|id| before.binary_search(id).is_err())
-                .copied()
-                .collect();
-        }
-        let mut new = PagedSet::new();
-        for key in kept.table.keys(io.now) {
-            let earlier = best(&key, &before);
-            new.extend(best(&key, current).into_iter().filter(|id| !earlier.contains(id)));
-        }
-        new
+        self.known.iter().filter(|id| before.binary_search(id).is_err()).copied().collect()
     }
 
     /// Notes a page that is sent to a member. The last page of a round ends the offer of that round.
     pub(super) fn note_page(&mut self, receiver: u32, round: u32, page: &KeeperPage) {
         if let Some(offer) = self.open.get_mut(&receiver) {
-            // The receiver is copying, so it has a version with claims.
             offer.tries_left = OFFERS;
             if page.next.is_none() && offer.round == round {
                 self.open.remove(&receiver);
@@ -111,49 +88,36 @@ pub(super) struct PageRequest {
     pub(super) start: RowId,
 }
 
-/// Limits of the rows that are read for one page, and of those that it contains.
-#[derive(Clone, Copy)]
-pub(super) struct PageSize {
-    most_examined: usize,
-    most_rows: usize,
+/// Returns the number of rows that fit into a datagram.
+pub(super) fn datagram_rows(ctx: &Context) -> usize {
+    let most = ctx.settings.max_datagram_bytes as usize;
+    let capacity = MAX_PIECE_BYTES.min(most.saturating_sub(PAGE_OVERHEAD_BYTES));
+    capacity.saturating_sub(1) / ClaimRow::BYTES // one byte has the flags
 }
 
-impl PageSize {
-    pub(super) const STREAM: Self = Self { most_examined: STREAM_ROWS, most_rows: STREAM_ROWS };
-
-    pub(super) fn of_datagram(ctx: &Context) -> Self {
-        let most = ctx.settings.max_datagram_bytes as usize;
-        let capacity = MAX_PIECE_BYTES.min(most.saturating_sub(PAGE_OVERHEAD_BYTES));
-        let most_rows = capacity.saturating_sub(1) / ClaimRow::BYTES; // one byte has the flags
-        Self { most_examined: ROWS_EXAMINED, most_rows }
-    }
-}
-
-/// Returns the rows from `start` on that a member keeps, or `None` if this node may not send any yet.
+/// Returns up to `most_rows` rows from `start` on, or `None` if this node may not send any yet.
 pub(super) fn read_page(
     io: &ClaimIo<'_>,
     kept: &KeptRows,
-    receiver: u32,
     start: RowId,
-    size: PageSize,
+    most_rows: usize,
 ) -> Option<KeeperPage> {
     // After a restart with its previous list, this node could give votes that the copy lacks.
     if !io.voters.is_stored || io.now < kept.may_copy_at(io.voters) {
         return None;
     }
-    let keeps = kept.copies_to(io, receiver);
-    let has_registers = kept.table.registers.len() > 0;
-    let mut page = KeeperPage { blank: kept.is_blank(), has_registers, ..KeeperPage::default() };
-    for (examined, row) in kept.table.rows_from(io.now, start).enumerate() {
-        if examined == size.most_examined || page.rows.len() == size.most_rows {
-            page.next = Some(row.id);
-            break;
-        }
-        if keeps(&row.id.key) {
-            page.rows.push(row);
-        }
+    // Another process with this name may still have the voter's disk, so this one is not known to be blank.
+    if io.obstacle().is_some() && !kept.table.has_disk() {
+        return None;
     }
-    Some(page)
+    let mut all = kept.table.rows_from(io.now, start);
+    Some(KeeperPage {
+        rows: all.by_ref().take(most_rows).collect(),
+        next: all.next().map(|row| row.id),
+        blank: kept.is_blank(),
+        founder: false,
+        has_registers: kept.table.registers.len() > 0,
+    })
 }
 
 /// Sends a page in a datagram.
@@ -163,6 +127,6 @@ pub(super) fn send_page(ctx: &mut Context, to: SocketAddr, nonce: u64, page: Kee
     rows.iter().for_each(|row| row.put(&mut piece));
     piece.push(SERVES_STREAMS | if has_registers { HAS_REGISTERS } else { 0 });
     let message = ClaimMessage::Page { nonce, rows: rows.len() as u8, next, blank, founder };
-    // `PageSize::of_datagram` has limited the rows to what fits.
+    // `datagram_rows` has limited the rows to what fits.
     ctx.send_piece(to, &Message::Claim { from: ctx.short_id(), message }, piece);
 }

@@ -8,13 +8,12 @@
 //! - A change takes two, or one after this node's own change: an accept includes the promise of its
 //!   proposer's next ballot. That shortcut ends when a voter restarts, because the voter may have
 //!   lost the promise.
-//! - Without voters, a renewal needs only half of the keepers, so one paused member ends no lease.
 
 use std::collections::VecDeque;
 use std::time::Duration;
 
 use super::io::{ClaimIo, KeeperMessage, RESEND, VOTE_RESEND, VOTE_VALID};
-use super::keepers::{RegisterKeepers, Voters};
+use super::keepers::{Voters, lack_of_disks};
 use super::releases::{Releases, RoundId};
 use crate::api::error::Result;
 use crate::context::Context;
@@ -62,8 +61,6 @@ struct RegisterRound {
     proposal: Proposal,
     /// For accepts: the result if they succeed.
     verdict: Option<Verdict>,
-    /// Whether half of the keepers are enough.
-    is_renewal: bool,
     voters: u64,
     /// The digest of the voters' processes when it began.
     processes: u64,
@@ -86,7 +83,6 @@ struct NewRound {
     proposal: Proposal,
     /// For accepts: the result if they succeed.
     verdict: Option<Verdict>,
-    is_renewal: bool,
 }
 
 /// The requests for one register.
@@ -150,19 +146,19 @@ impl Proposer {
         voters: &Voters,
         key: ClaimKey,
     ) -> String {
-        if let Some(obstacle) = voters.obstacle(ctx, now) {
-            return obstacle.to_owned();
+        if let Some(obstacle) = &voters.conflict {
+            return obstacle.to_string();
         }
         let Some(round) = self.queues.get(&key).and_then(|queue| queue.round.as_ref()) else {
             return "this process was paused, or other calls keep changing the same record"
                 .to_owned();
         };
-        let RegisterKeepers { keepers, quorum } = voters.register_keepers(ctx, &key);
-        let states = keepers.iter().map(|member| {
+        let states = voters.records(ctx).map(|member| {
             let state = match round.vote_of(now, member) {
                 Some(Vote::State(_) | Vote::Accepted | Vote::Rejected(_)) => "responds",
                 Some(Vote::Full) => "has reached its limit of tasks and locks",
-                Some(Vote::Copying) => "is still copying records, or is leaving",
+                Some(Vote::Copying) => "is still copying records",
+                Some(Vote::NoDisk) => "has no state_dir that lasts",
                 Some(Vote::OtherVoters) => "has another voter list",
                 None if member.is_healthy() => "does not respond",
                 None => "is dead or has left",
@@ -170,7 +166,7 @@ impl Proposer {
             format!("{} {state}", member.identity.name)
         });
         let states: Vec<_> = states.chain(voters.describe_absent(ctx)).collect();
-        format!("it needs {quorum} votes: {}", states.join("; "))
+        format!("it needs {} votes: {}", voters.majority(), states.join("; "))
     }
 
     /// Gives the next waiting register its turn if there is capacity. Returns whether there was one.
@@ -225,19 +221,8 @@ impl Proposer {
         let Ok((Some(content), verdict)) = request.operation.apply(io.ctx, found) else {
             return false;
         };
-        // Without voters, a silent keeper must not end the leases of others. Any other proposer needs all
-        // keepers, so it still sees this write.
-        let is_renewal = request.operation.is_renewal() && !io.voters.exist();
-        self.begin_round(
-            io,
-            key,
-            NewRound {
-                ballot,
-                proposal: Proposal::Accept(content),
-                verdict: Some(verdict),
-                is_renewal,
-            },
-        );
+        let proposal = Proposal::Accept(content);
+        self.begin_round(io, key, NewRound { ballot, proposal, verdict: Some(verdict) });
         true
     }
 
@@ -253,14 +238,14 @@ impl Proposer {
         let counter = (self.counter + 1).max(io.ctx.wall_micros(io.now));
         let ballot = Ballot { counter, proposer: io.ctx.short_id() };
         let proposal = Proposal::Prepare { is_forced: queue.is_forced };
-        self.begin_round(io, key, NewRound { ballot, proposal, verdict: None, is_renewal: false });
+        self.begin_round(io, key, NewRound { ballot, proposal, verdict: None });
     }
 
     fn begin_round(
         &mut self,
         io: &mut ClaimIo<'_>,
         key: ClaimKey,
-        NewRound { ballot, proposal, verdict, is_renewal }: NewRound,
+        NewRound { ballot, proposal, verdict }: NewRound,
     ) {
         let number = self.rounds.wrapping_add(1);
         self.releases.watch_release(io, RoundId { key, number }, ballot, &proposal);
@@ -282,7 +267,6 @@ impl Proposer {
             ballot,
             proposal,
             verdict,
-            is_renewal,
             voters: io.voters.digest,
             processes,
             began: io.now,
@@ -294,11 +278,9 @@ impl Proposer {
 
     /// Sends the request of a round to the keepers whose votes are missing or about to expire.
     fn transmit(&mut self, io: &mut ClaimIo<'_>, key: ClaimKey) {
-        // While it is unknown which members decide, nothing is sent, and the timer checks again
-        // soon.
+        // While the voter list must not decide, nothing is sent, and the timer checks again soon.
         let is_blocked = io.obstacle().is_some();
-        let keepers =
-            if is_blocked { Vec::new() } else { io.voters.register_keepers(io.ctx, &key).keepers };
+        let keepers = io.voters.records(io.ctx).filter(|_| !is_blocked);
         let queue = self.queues.get_mut(&key);
         let Some(round) = queue.and_then(|queue| queue.round.as_mut()).invariant("a round is open")
         else {
@@ -311,7 +293,7 @@ impl Proposer {
             }
             Some(_) | None => true,
         };
-        let missing = keepers.into_iter().filter(is_missing);
+        let missing = keepers.filter(is_missing);
         let missing: Vec<_> = missing.map(|keeper| keeper.short_id).collect();
         let RegisterRound { voters, ballot, .. } = *round;
         let body = Body::Request { voters, ballot, proposal: round.proposal.clone() };
@@ -398,19 +380,20 @@ impl Proposer {
     fn count_votes(&mut self, io: &mut ClaimIo<'_>, key: ClaimKey, is_late: bool) -> bool {
         let round = self.queues.get(&key).and_then(|queue| queue.round.as_ref());
         let Some(round) = round.filter(|_| io.obstacle().is_none()) else { return false };
-        let RegisterKeepers { keepers, quorum } = io.voters.register_keepers(io.ctx, &key);
+        let (quorum, veto) = (io.voters.majority(), io.voters.veto());
+        let keepers: Vec<_> = io.voters.records(io.ctx).collect();
         let votes: Vec<&Vote> =
             keepers.iter().filter_map(|keeper| round.vote_of(io.now, keeper)).collect();
         let count =
             |is_wanted: fn(&Vote) -> bool| votes.iter().filter(|vote| is_wanted(vote)).count();
-        // This many keepers leave no quorum. Voters that are missing from the member table count
-        // too.
-        let veto = (keepers.len().max(io.voters.names.len()) + 1).saturating_sub(quorum).max(1);
         let is_late =
             is_late || votes.len() >= keepers.iter().filter(|keeper| keeper.is_healthy()).count();
-        let needed = if round.is_renewal { quorum.div_ceil(2) } else { quorum };
-        if count(|vote| *vote == Vote::Accepted) >= needed {
+        if count(|vote| *vote == Vote::Accepted) >= quorum {
             self.on_accepted(io.ctx, key);
+        } else if count(|vote| *vote == Vote::NoDisk) >= veto {
+            let lacks_disk = |voter: &&&Member| round.vote_of(io.now, voter) == Some(&Vote::NoDisk);
+            let error = lack_of_disks(keepers.iter().filter(lacks_disk).map(|it| &*it.identity.name));
+            self.complete(io.ctx, key, io.now, Err(error));
         } else if count(|vote| *vote == Vote::Full) >= veto {
             let is_task = self.first(key).is_some_and(|request| request.operation.is_for_task());
             if is_task && matches!(round.proposal, Proposal::Prepare { is_forced: false }) {
@@ -471,7 +454,7 @@ impl Proposer {
                 self.begin_round(
                     io,
                     key,
-                    NewRound { ballot, proposal, verdict: Some(verdict), is_renewal: false },
+                    NewRound { ballot, proposal, verdict: Some(verdict) },
                 );
             }
             Ok((content, _)) if is_late => {

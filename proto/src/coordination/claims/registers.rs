@@ -37,10 +37,6 @@ impl RegisterTable {
         self.usage.total()
     }
 
-    pub(super) fn keys(&self) -> impl Iterator<Item = ClaimKey> {
-        self.registers.keys().copied()
-    }
-
     /// Returns a copy of a register, and the revision of its last change.
     pub(super) fn get(&self, key: ClaimKey) -> (Register, u64) {
         self.registers.get(&key).cloned().unwrap_or_else(|| (Register::above(self.floor), 0))

@@ -2,7 +2,6 @@
 //!
 //! A release keeps the register for as long as the hold would have, or a voter that has missed it would bring the
 //! hold back. Once *all* voters have accepted the release, its proposer sends it again with a shorter time.
-//! Without voters, any former keeper may still have the hold.
 //!
 //! A voter that misses the second message stores the released lock until its original expiry.
 
@@ -59,7 +58,6 @@ impl Releases {
         // that is not watched only keeps its register for longer.
         if content.kept > kept + io.ctx.lease()
             && (LockEntry::is_kind_of(&content.value) || is_vacant(&content.value))
-            && io.voters.exist()
             && self.0.len() < limits::REGISTERS
         {
             let release = LockRelease {

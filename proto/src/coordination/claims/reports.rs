@@ -7,7 +7,7 @@
 use std::time::Duration;
 
 use super::io::{ClaimAttempt, ClaimIo, RESEND};
-use super::keepers::{candidates, healthy, highest};
+use super::keepers::healthy;
 use crate::limits;
 use crate::membership::members::Member;
 use crate::support::compact_sort::CompactSort;
@@ -20,8 +20,6 @@ use crate::wire::{Bid, ClaimKey, ClaimMessage, Status};
 const QUICK_TRIES: u8 = 10;
 /// Interval between later tries.
 const SLOW_RESEND: Duration = Duration::from_secs(1);
-/// Without voters: number of members in the ranking of a claim that learn of a failed call.
-const SUCCESSORS: usize = 16;
 
 /// How an attempt has ended. The durations are the time for which the name is taken, or zero.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -150,30 +148,21 @@ impl OutcomeReport {
     /// Returns the members that may have a vote of the attempt: those that were asked, and the present
     /// keepers, which may have restarted or copied it.
     fn unacknowledged<'a>(&self, io: &'a ClaimIo<'_>) -> Vec<&'a Member> {
-        let mut all = io.voters.keepers(io.ctx, &self.key);
+        let mut all: Vec<_> = io.voters.members(io.ctx).collect();
         let asked = self.asked.iter().filter_map(|short_id| io.ctx.members.by_short_id(*short_id));
         all.extend(
             asked.filter(|id| io.ctx.members.get(*id).is_some_and(|keeper| !keeper.has_exited())),
         );
-        // The vote of a failed call would take the name, so it must also be removed where it was
-        // copied.
+        // The vote of a failed call would take the name, so it must also be removed where it may have
+        // been copied: at the voters of a list that is being rolled out.
         if self.outcome == AttemptEnd::Failed {
-            let heirs = self.heirs(io).into_iter();
+            let heirs = healthy(io.ctx, |member| member.is_lighthouse).into_iter();
             all.extend(heirs.filter_map(|short_id| io.ctx.members.by_short_id(short_id)));
         }
         all.compact_sort();
         all.dedup();
         let all = all.into_iter().filter_map(|id| io.ctx.members.get(id));
         all.filter(|member| !self.acknowledged.contains(&member.short_id)).collect()
-    }
-
-    /// Returns the members that can get a vote from its keepers before this node learns of that: the
-    /// voters of a list that is being rolled out, or the successors of keepers that are leaving.
-    fn heirs(&self, io: &ClaimIo<'_>) -> Vec<u32> {
-        if io.voters.exist() {
-            return healthy(io.ctx, |member| member.is_lighthouse);
-        }
-        highest(&self.key, &candidates(io.ctx), SUCCESSORS)
     }
 
     fn is_complete(&self, io: &ClaimIo<'_>) -> bool {
@@ -188,11 +177,9 @@ impl OutcomeReport {
     fn is_essential(&self, io: &ClaimIo<'_>) -> bool {
         match self.outcome {
             AttemptEnd::Won(_) => {
-                let keepers = io.voters.keepers(io.ctx, &self.key);
-                let members = keepers.iter().filter_map(|id| io.ctx.members.get(*id));
-                let recorded =
-                    members.filter(|keeper| self.acknowledged.contains(&keeper.short_id));
-                recorded.count() < io.voters.quorum(keepers.len())
+                let voters = io.voters.records(io.ctx);
+                let recorded = voters.filter(|voter| self.acknowledged.contains(&voter.short_id));
+                recorded.count() < io.voters.majority()
             }
             AttemptEnd::Lost(_) => false,
             AttemptEnd::Failed => !self.is_complete(io),

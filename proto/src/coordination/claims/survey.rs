@@ -67,18 +67,14 @@ impl Surveys {
         inspection: Inspection,
     ) {
         let voters = io.voters;
-        let asked = healthy(io.ctx, |member| {
-            !voters.exist() || voters.names.contains(&member.identity.name)
-        });
+        let asked = healthy(io.ctx, |member| voters.names.contains(&member.identity.name));
         let is_asked =
             |name: &str| asked.iter().any(|member| *io.ctx.members.name_of(*member) == *name);
         let silent = voters.names.iter().filter(|name| !is_asked(name)).map(ToString::to_string);
         let needed = match inspection {
             // A keeper that still has the row would copy it back.
-            Inspection::Claim { releases: true, .. } => asked.len().max(voters.names.len()),
-            Inspection::Claim { .. } | Inspection::List(_) if voters.exist() => voters.majority(),
-            // Each row has three keepers, so two members may be silent.
-            Inspection::Claim { .. } | Inspection::List(_) => asked.len().saturating_sub(2).max(1),
+            Inspection::Claim { releases: true, .. } => voters.names.len(),
+            Inspection::Claim { .. } | Inspection::List(_) => voters.majority(),
         };
         let mut survey = KeeperSurvey {
             inspection,
@@ -176,7 +172,7 @@ impl KeeperSurvey {
     fn finding(self, ctx: &Context, now: Time) -> Result<Finding> {
         if self.responses < self.needed {
             let text = format!(
-                "this needs the responses of {} members; these are unreachable: {}",
+                "this needs the responses of {} voters; these are unreachable: {}",
                 self.needed,
                 self.silent.join(", ")
             );

@@ -25,7 +25,7 @@ const SPARE_LINES: usize = 4096;
 /// What a voter knows of the votes that it has given.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Memory {
-    /// It may have forgotten votes: it has no disk, or its file is damaged.
+    /// It may have forgotten votes: its file is damaged, or it has no disk.
     #[default]
     Lost,
     /// Its disk has no sign that it has ever voted.
@@ -126,15 +126,6 @@ impl ClaimTable {
 
     pub(super) fn is_empty(&self) -> bool {
         self.len() + self.registers.len() == 0
-    }
-
-    /// Returns the keys of all claims and registers.
-    pub(super) fn keys(&self, now: Time) -> Vec<ClaimKey> {
-        let mut keys: Vec<_> =
-            self.rows_from(now, RowId::default()).map(|row| row.id.key).collect();
-        keys.dedup();
-        keys.extend(self.registers.keys());
-        keys
     }
 
     pub(crate) fn restore_registers(&mut self, now: Time, rows: &[RegisterRow]) {

@@ -52,8 +52,6 @@ pub(crate) struct Conflicts {
     conflict: Option<Conflict>,
     /// Set while the list of a voter that is not in this node's list is still unknown.
     unknown_list: Option<Arc<str>>,
-    /// Whether a voter of this node's configured list has a list without this node.
-    pub(crate) is_unlisted_by_voter: bool,
     /// Whether so many voters have another configured list that this node can record nothing.
     pub(crate) is_list_rejected: bool,
 }
@@ -77,7 +75,6 @@ impl Conflicts {
     /// Begins or ends the conflict, according to the lists that healthy members have published.
     pub(super) fn check_lists(&mut self, io: &mut ElectionIo<'_>, peers: &mut Peers) {
         self.unknown_list = find_unknown_list(io.ctx, peers);
-        self.is_unlisted_by_voter = is_unlisted_by_voter(io.ctx, peers);
         self.is_list_rejected = is_list_rejected(io.ctx, peers);
         let was_stopped = self.is_stopped();
         match (find_conflict(io.ctx, peers), &mut self.conflict) {
@@ -100,16 +97,6 @@ impl Conflicts {
         }
         io.effects.stop_changed |= was_stopped != self.is_stopped();
     }
-}
-
-/// Returns whether a voter of this node's list is configured with a list that lacks this node.
-fn is_unlisted_by_voter(ctx: &Context, peers: &Peers) -> bool {
-    let own_name = ctx.name();
-    peers.published(ctx).any(|(member, peer)| {
-        peer.list.version == 0
-            && peers.own.names.contains(&member.identity.name)
-            && !peer.list.names.contains(&own_name)
-    })
 }
 
 /// Returns whether so many voters of this node's configured list have another one that the rest is no

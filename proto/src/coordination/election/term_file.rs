@@ -44,6 +44,9 @@ pub enum StoredTerm {
     NoDisk,
     /// There is no file: this is the first start, or the file was lost.
     Missing,
+    /// There is no file in the directory that the voter uses without a `state_dir`. It votes immediately, as it
+    /// would without a disk, so that a majority suffices for the first leader.
+    Unused,
     /// The file.
     Found(TermFile),
 }

@@ -132,7 +132,7 @@ impl Voter {
         let mut timing = self.timing;
         let highest = match stored {
             StoredTerm::NoDisk => None,
-            StoredTerm::Missing if list_changed => {
+            StoredTerm::Missing | StoredTerm::Unused if list_changed => {
                 self.recovery = Some(TermRecovery::after_change(voters.len(), None));
                 Some(HighestTerm::default())
             }
@@ -140,6 +140,7 @@ impl Voter {
                 self.recovery = Some(TermRecovery::new(voters.len()));
                 Some(HighestTerm::default())
             }
+            StoredTerm::Unused => Some(HighestTerm::default()),
             StoredTerm::Found(file) => {
                 self.started_without_file = None;
                 // A file of the present configuration exists only after the recovery that follows a

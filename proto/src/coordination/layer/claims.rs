@@ -34,7 +34,7 @@ impl Coordination {
         result
     }
 
-    /// Applies a change of the voters or seeds to the claims, and passes the results of registers to their calls.
+    /// Applies a change of the voters to the claims, and passes the results of registers to their calls.
     pub(super) fn advance_claims(&mut self, ctx: &mut Context, now: Time) {
         self.with_claims(ctx, now, |_, _| ());
     }
@@ -42,11 +42,7 @@ impl Coordination {
     /// Passes the version and the state of the voter list to the claims.
     pub(super) fn follow_voters(&mut self, ctx: &mut Context) {
         let is_stored = self.election.as_ref().is_none_or(|election| election.is_list_stored());
-        let is_unlisted = self
-            .election
-            .as_ref()
-            .is_some_and(|election| election.conflicts().is_unlisted_by_voter);
-        self.claims.follow_list(ctx, self.list_version(), is_stored, is_unlisted);
+        self.claims.follow_list(ctx, self.list_version(), is_stored);
     }
 
     fn list_version(&self) -> u32 {
@@ -66,6 +62,7 @@ impl Coordination {
             let text = "this node has left the cluster: start a new one to claim a name";
             return Err(Error::closed_because(text));
         }
+        self.check_decider(&membership.ctx, "a claim")?;
         let Some(arbiter) = &mut self.arbiter else {
             return self.with_claims(&mut membership.ctx, now, |claims, ctx| {
                 claims.call(ctx, now, name, Ticket(ticket), remember, timeout)

@@ -6,7 +6,7 @@ use super::Coordination;
 use crate::api::error::{Error, Result};
 use crate::context::Context;
 use crate::coordination::holds::HoldKey;
-use crate::coordination::tasks::registers::{Inspection, Registers};
+use crate::coordination::tasks::registers::{Inspection, Listed, Registers};
 use crate::coordination::tasks::{Grant, RunId, TaskIo, Tasks};
 use crate::ids::Ticket;
 use crate::membership::Membership;
@@ -15,7 +15,7 @@ use crate::time::Time;
 use crate::{hash, limits};
 
 impl Coordination {
-    /// Calls `Tasks` with the registers of the arbiter, or else with those that the members store.
+    /// Calls `Tasks` with the registers of the arbiter, or else with those that the voters store.
     pub(crate) fn with_tasks<R>(
         &mut self,
         ctx: &mut Context,
@@ -50,13 +50,6 @@ impl Coordination {
         let grant = self.with_tasks(&mut membership.ctx, now, |tasks, io| {
             tasks.start(io, id, host.unwrap_or_default())
         })?;
-        // A retry shows that the keepers remember the occurrence.
-        if self.arbiter.is_none()
-            && grant.attempt == 1
-            && let Some((task, scheduled)) = self.tasks.occurrence(id)
-        {
-            self.claims.warn_of_repetition(&mut membership.ctx, task, scheduled);
-        }
         if self.tasks.is_working(id) {
             self.holds.on_run_started(&mut membership.ctx, now, &HoldKey::Run(id), grant.token);
         }
@@ -95,6 +88,12 @@ impl Coordination {
         ticket: Ticket,
         inspection: Inspection,
     ) -> Result<()> {
+        let what = match inspection {
+            Inspection::List(Listed::Tasks) => "a task",
+            Inspection::List(Listed::Locks) => "a lock",
+            Inspection::Claim { .. } => "a claim",
+        };
+        self.check_decider(ctx, what)?;
         self.with_tasks(ctx, now, |_, io| {
             if io.registers.inspections() >= limits::SURVEYS {
                 let text = format!("{} requests about tasks and claims are open", limits::SURVEYS);

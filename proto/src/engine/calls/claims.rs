@@ -14,7 +14,7 @@ impl Engine {
     ///
     /// # Errors
     /// `invalid_config` for the name or for `remember`; `busy` if too many calls are undecided;
-    /// `closed` if this node has left.
+    /// `not_valid` without a store or voters; `closed` if this node has left.
     pub fn claim(
         &mut self,
         now: Time,
@@ -41,9 +41,8 @@ impl Engine {
         self.coordination.claims.votes()
     }
 
-    /// Takes the claims that the disk holds. Call this once, before any other input, if there is a
-    /// disk. The node then votes only for what [`poll_claim_write`](Self::poll_claim_write) has
-    /// stored.
+    /// Takes the claims that the disk holds. A voter votes on claims and registers only after this call, and
+    /// only for what [`poll_claim_write`](Self::poll_claim_write) has stored. Call it at most once.
     pub fn restore_claims(&mut self, now: Time, stored: &StoredClaims) {
         self.coordination.claims.table_mut().restore(now, stored);
     }

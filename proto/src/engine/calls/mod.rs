@@ -12,7 +12,6 @@ mod encryption;
 pub(crate) mod failures;
 mod groups;
 mod holds;
-pub(crate) mod keeper_marks;
 mod machine;
 mod maps;
 pub(crate) mod members;

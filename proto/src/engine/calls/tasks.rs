@@ -16,7 +16,7 @@ impl Engine {
     /// exists until [`remove_run`](Self::remove_run).
     ///
     /// # Errors
-    /// `invalid_config`; `busy` if too many calls are open; `closed` if this node leaves.
+    /// `not_valid` without a store or voters; `invalid_config`; `busy` if too many calls are open; `closed` if this node leaves.
     pub fn begin_task(
         &mut self,
         now: Time,
@@ -24,11 +24,13 @@ impl Engine {
         scheduled_millis: Option<u64>,
         options: TaskOptions,
     ) -> Result<RunId> {
+        self.coordination.check_decider(&self.membership.ctx, "a task")?;
         self.with_tasks(now, |tasks, io| tasks.begin_task(io, name, scheduled_millis, options))
     }
 
     /// Starts a call for a lock, as [`begin_task`](Self::begin_task) does for a task.
     pub fn begin_lock(&mut self, now: Time, name: &str, options: LockOptions) -> Result<RunId> {
+        self.coordination.check_decider(&self.membership.ctx, "a lock")?;
         self.with_tasks(now, |tasks, io| tasks.begin_lock(io, name, options, None))
     }
 
@@ -42,6 +44,7 @@ impl Engine {
         wait: Option<Duration>,
     ) -> Result<RunId> {
         let wait = wait.unwrap_or(limits::WAIT);
+        self.coordination.check_decider(&self.membership.ctx, "a lock")?;
         self.with_tasks(now, |tasks, io| tasks.begin_lock(io, name, options, Some(wait)))
     }
 
@@ -104,7 +107,7 @@ impl Engine {
     /// Requests the list of tasks. [`poll_finding`](Self::poll_finding) returns it.
     ///
     /// # Errors
-    /// `busy` if too many such requests are open.
+    /// `not_valid` without a store or voters; `busy` if too many such requests are open.
     pub fn list_tasks(&mut self, now: Time, ticket: u64) -> Result<()> {
         self.coordination.inspect(
             &mut self.membership.ctx,
@@ -126,11 +129,13 @@ impl Engine {
 
     /// Takes a lock from its holder. The result is [`Finding::Released`].
     pub fn release_lock(&mut self, now: Time, name: &str, ticket: u64) -> Result<()> {
+        self.coordination.check_decider(&self.membership.ctx, "a lock")?;
         self.with_tasks(now, |tasks, io| tasks.release_lock(io, name, Ticket(ticket)))
     }
 
     /// Removes the record of a task. The result is [`Finding::Removed`], or `busy` while the task runs.
     pub fn remove_task(&mut self, now: Time, name: &str, ticket: u64) -> Result<()> {
+        self.coordination.check_decider(&self.membership.ctx, "a task")?;
         self.with_tasks(now, |tasks, io| tasks.remove_task(io, name, Ticket(ticket)))
     }
 
@@ -159,13 +164,11 @@ impl Engine {
 
     /// Returns the tasks that this node stores, without asking any other. It stores none with an arbiter.
     pub fn kept_tasks(&self, now: Time) -> Vec<TaskRecord> {
-        let ctx = &self.membership.ctx;
-        self.coordination.claims.kept_registers(ctx, now).tasks(ctx)
+        self.coordination.claims.kept_registers(now).tasks(&self.membership.ctx)
     }
 
     /// Returns the held locks that this node stores, as [`kept_tasks`](Self::kept_tasks) does.
     pub fn kept_locks(&self, now: Time) -> Vec<LockRecord> {
-        let ctx = &self.membership.ctx;
-        self.coordination.claims.kept_registers(ctx, now).locks(ctx)
+        self.coordination.claims.kept_registers(now).locks(&self.membership.ctx)
     }
 }

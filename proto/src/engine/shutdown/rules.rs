@@ -26,7 +26,7 @@ pub(in crate::engine) enum Phase {
     Draining,
     /// Maps finish their open calls, and move to other members. That needs the registers that this node stores.
     HandingOverMaps,
-    /// Other members take over the claims and registers, and acknowledge the last broadcasts.
+    /// The voters learn the outcomes of claims, and the members acknowledge the last broadcasts.
     HandingOverClaims,
     /// The timeout is over. The node drops the groups that still wait.
     GivingUp,
