@@ -87,9 +87,6 @@ impl Shared {
         if engine.has_store_request() {
             self.store_requested.notify_one();
         }
-        if engine.take_machine_change() {
-            self.machine.wake.notify_one();
-        }
         output.concerns_driver = engine.has_transmits() || self.sleeps_too_long(engine, now);
         if let Some(lighthouses) = output.lighthouses.take() {
             // Still under the engine's lock, so that an older list cannot replace a newer one.
