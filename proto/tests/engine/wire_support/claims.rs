@@ -77,6 +77,7 @@ fn answer(answer: ClaimAnswer) -> Value {
         ClaimAnswer::Taken(remaining) => json!({ "taken": millis(remaining) }),
         ClaimAnswer::Full => json!("full"),
         ClaimAnswer::Copying => json!("copying"),
+        ClaimAnswer::NoDisk => json!("no_disk"),
         ClaimAnswer::OtherVoters => json!("other_voters"),
         ClaimAnswer::Ended => json!("ended"),
     }
