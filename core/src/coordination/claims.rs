@@ -22,9 +22,8 @@ impl Cluster {
     /// callers for as long as the cluster remembers the claim, by default 35 days. Two calls in one
     /// process count as two callers, so at most one of them wins.
     ///
-    /// The arbiter or a majority of the voters decides which caller wins. In a cluster that has
-    /// neither, the healthy members decide, so each side of a network partition can have its own
-    /// winner.
+    /// A store or a majority of the voters decides which caller wins, and remembers that across
+    /// restarts.
     ///
     /// The name stays claimed if the winner crashes. A call that its caller has stopped waiting for
     /// can still win the name, and in that case no caller gets the result true.
@@ -45,10 +44,10 @@ impl Cluster {
     /// ```
     ///
     /// # Errors
-    /// `timeout`; `invalid_config` for a name or a time that is not accepted; `busy` if too many
-    /// claims are remembered or undecided; `not_valid` if the node runs in a container and needs
-    /// the setting `arbiter` there; `closed`, `forked`. In these cases the call has not won, and
-    /// can be retried.
+    /// `timeout`; `invalid_config` for a name or a time that is not accepted, or if `cluster_name`
+    /// is required; `busy` if too many claims are remembered or undecided; `not_valid` if no store
+    /// or voters can decide and remember; `closed`, `forked`. In these cases the call has not won,
+    /// and can be retried.
     pub fn claim(&self, name: &str) -> Pending<bool> {
         self.claim_with(name, None, None)
     }

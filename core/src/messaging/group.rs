@@ -113,8 +113,10 @@ impl Cluster {
     /// up to 1024 groups.
     ///
     /// # Errors
-    /// `invalid_config` for a name that is not accepted; `conflict` if this node is already in the
-    /// group; `busy` if this node is in too many groups; `closed`, `forked`.
+    /// `invalid_config` for a name that is not accepted, or if `cluster_name` is required;
+    /// `not_valid` if the node runs in a container and needs the setting `arbiter` there; `conflict`
+    /// if this node is already in the group; `busy` if this node is in too many groups; `closed`,
+    /// `forked`.
     pub fn group(&self, name: &str) -> Result<Group> {
         self.group_with(name, GroupOptions::default())
     }

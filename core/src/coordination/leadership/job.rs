@@ -30,10 +30,8 @@ impl Cluster {
 /// A named leadership, as [`Cluster::job`] returns it. Keeps the cluster open.
 ///
 /// The leader of the cluster assigns each job to one of the nodes whose programs wait for it. That
-/// node keeps the job while its permit is renewed, even if the cluster elects another leader. The
+/// node keeps the job while its lease is renewed, even if the cluster elects another leader. The
 /// terms of one job rise from tenure to tenure. They are not comparable with those of other jobs.
-///
-/// With voters, the setting `job_leases` lets a job move sooner after a crash.
 ///
 /// All values with the same name, of one cluster, refer to the same job and share its tenures.
 ///
@@ -125,8 +123,9 @@ impl Job {
     /// the job back.
     ///
     /// # Errors
-    /// `not_valid`, at once, if the cluster can never elect a leader; `busy` if this node waits for
-    /// or holds too many jobs, or if 1024 calls wait for this one; `closed`, `forked`.
+    /// `not_valid`, at once, if the cluster can never elect a leader; `invalid_config` if
+    /// `cluster_name` is required; `busy` if this node waits for or holds too many jobs, or if 1024
+    /// calls wait for this one; `closed`, `forked`.
     pub fn elected(&self, after_term: u64) -> Pending<Lease> {
         self.cluster.shared.elected(&self.key(), after_term)
     }

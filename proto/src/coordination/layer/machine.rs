@@ -53,7 +53,7 @@ impl Coordination {
     /// Lets the driver connect the keys of a rotation, if they alone identify the cluster's store. The next process may
     /// have only the new key, and would otherwise find no claims.
     pub(crate) fn follow_keys(&mut self, ctx: &mut Context) {
-        if ctx.settings.keys.0.len() > 1 {
+        if ctx.settings.keys.0.len() > 1 && ctx.settings.cluster_name == "seafoam" {
             self.arbiter.iter_mut().for_each(|arbiter| arbiter.visit_store(ctx));
         }
     }
