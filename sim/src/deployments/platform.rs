@@ -17,7 +17,6 @@ use super::predecessor::PredecessorCheck;
 use super::scheduling::Schedule;
 use super::seeds::Seeds;
 use crate::maps::MapUsers;
-use crate::matrix::machine::Machine;
 use crate::network::Delay;
 use crate::random::Random;
 use crate::world::World;
@@ -95,7 +94,6 @@ pub(crate) struct Platform {
     pub(super) schedule: Schedule,
     pub(super) messaging: Messaging,
     pub(crate) maps: MapUsers,
-    machine: Machine,
 }
 
 impl Platform {
@@ -128,7 +126,6 @@ impl Platform {
             schedule: Schedule::default(),
             messaging: Messaging::default(),
             maps: MapUsers::default(),
-            machine: Machine::default(),
             drawn,
         }
     }
@@ -346,7 +343,6 @@ impl Platform {
         self.work.exited(node);
         self.schedule.exited(node);
         self.close_map(node);
-        self.machine.kill(node);
         self.world.crash(node);
     }
 
@@ -477,10 +473,6 @@ impl Platform {
             self.on_map_result(node, ticket, result);
         }
         for (node, pod) in &mut self.pods {
-            if self.world.is_one_machine && self.world.runs(*node) && !self.world.is_held_up(*node)
-            {
-                self.machine.run(&mut self.world, *node);
-            }
             if let Some(application) =
                 pod.application.as_mut().filter(|it| it.next(&self.world) <= now)
             {
