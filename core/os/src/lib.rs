@@ -33,7 +33,7 @@ pub mod will;
 
 #[doc(hidden)]
 pub use files::read_into;
-pub use named::{HAS_NAMED_SOCKETS, InheritableSocket, NamedSocket, PeerProcess, TEST_LOCK_DIR};
+pub use named::{NamedSocket, PeerProcess, TEST_LOCK_DIR, user_id};
 pub use system::Descriptor;
 
 // Clocks and threads

@@ -5,10 +5,6 @@ use std::fs::{self, File, Permissions, TryLockError};
 use std::io;
 use std::os::unix::fs::{MetadataExt, OpenOptionsExt, PermissionsExt};
 use std::path::{Path, PathBuf};
-use std::sync::atomic::{AtomicBool, Ordering};
-
-use rustix::io::{FdFlags, fcntl_setfd};
-use socket2::Socket;
 
 use crate::{Inherited, forks, inherited};
 
@@ -23,6 +19,13 @@ pub(super) fn shared_directory() -> PathBuf {
     PathBuf::from("/var/tmp")
 }
 
+/// Returns a text that distinguishes the effective user from all others of this machine.
+#[must_use]
+pub fn user_id() -> String {
+    // SAFETY: the call has no arguments and cannot fail.
+    unsafe { libc::geteuid() }.to_string()
+}
+
 #[derive(Debug)]
 pub(super) struct LockFile {
     // Declared before the file, so that it is dropped first.
@@ -31,7 +34,6 @@ pub(super) struct LockFile {
     path: PathBuf,
     /// The value of [`forks`] in the process that owns the lock.
     home: u32,
-    has_copies: AtomicBool,
 }
 
 impl LockFile {
@@ -48,7 +50,7 @@ impl LockFile {
             if !is_granted(file.try_lock_shared())? {
                 break;
             }
-            // Nobody may read the port of a killed owner once the file is locked again.
+            // Nobody may read the id of a killed owner once the file is locked again.
             file.set_len(0)?;
             // The previous owner may have removed the file since it was opened.
             if is_granted(file.try_lock())? && file.metadata()?.nlink() > 0 {
@@ -58,7 +60,6 @@ impl LockFile {
                     file,
                     path: path.to_owned(),
                     home: forks(),
-                    has_copies: AtomicBool::new(false),
                 });
             }
             file.unlock()?;
@@ -70,29 +71,12 @@ impl LockFile {
     pub(super) const fn file(&self) -> &File {
         &self.file
     }
-
-    /// Fails with `NotFound` if the file was deleted, so that another process can take its name.
-    pub(super) fn check_exists(&self) -> io::Result<()> {
-        if self.file.metadata()?.nlink() > 0 {
-            return Ok(());
-        }
-        let message = format!("{} was deleted: restart this process", self.path.display());
-        Err(io::Error::new(io::ErrorKind::NotFound, message))
-    }
-
-    /// Returns a copy of the file that child processes inherit. They then hold the lock too.
-    pub(super) fn inheritable(&self) -> io::Result<File> {
-        self.has_copies.store(true, Ordering::Relaxed);
-        let copy = self.file.try_clone()?;
-        fcntl_setfd(&copy, FdFlags::empty())?;
-        Ok(copy)
-    }
 }
 
 impl Drop for LockFile {
     fn drop(&mut self) {
-        // Removing the file frees the name, so only the last owner may do that.
-        if self.home == forks() && !*self.has_copies.get_mut() && self.check_exists().is_ok() {
+        // Removing the file frees the name. If it was deleted, the path may be that of the next owner's file.
+        if self.home == forks() && self.file.metadata().is_ok_and(|data| data.nlink() > 0) {
             let _ = fs::remove_file(&self.path); // the next owner reuses a file that stays
         }
     }
@@ -111,13 +95,6 @@ pub(super) fn open_if_locked(path: &Path) -> io::Result<Option<File>> {
     Ok(Some(file))
 }
 
-/// Returns a copy of a socket that programs inherit.
-pub(super) fn inheritable(socket: &Socket) -> io::Result<Socket> {
-    let copy = socket.try_clone()?;
-    copy.set_cloexec(false)?;
-    Ok(copy)
-}
-
 /// Opens the file for writing, or creates it for all users. Fails with `AlreadyExists` if another
 /// process creates it concurrently.
 fn open_or_create(path: &Path) -> io::Result<File> {
@@ -126,7 +103,7 @@ fn open_or_create(path: &Path) -> io::Result<File> {
     let file = match options.open(path) {
         Err(error) if error.kind() == io::ErrorKind::NotFound => {
             let file = options.create_new(true).open(path)?;
-            // Nodes of all users form one cluster, so they share its lock.
+            // Any user must be able to take the name after this process was killed.
             file.set_permissions(Permissions::from_mode(0o666))?;
             file
         }

@@ -1,16 +1,12 @@
-//! A file that one process at a time holds by its share mode. Unlike a lock of `LockFileEx`, that passes to
-//! child processes with the handle, and lets others read the file but not delete it.
+//! A file that one process at a time holds by its share mode. Unlike a lock of `LockFileEx`, that
+//! lets others read the file but not delete it.
 
 use std::fs::File;
 use std::io;
 use std::os::windows::fs::OpenOptionsExt;
-use std::os::windows::io::{AsRawHandle, AsRawSocket};
 use std::path::{Path, PathBuf};
 
-use socket2::Socket;
-use windows_sys::Win32::Foundation::{
-    ERROR_SHARING_VIOLATION, HANDLE, HANDLE_FLAG_INHERIT, SetHandleInformation,
-};
+use windows_sys::Win32::Foundation::ERROR_SHARING_VIOLATION;
 use windows_sys::Win32::Storage::FileSystem::{
     FILE_FLAG_DELETE_ON_CLOSE, FILE_FLAG_OPEN_REPARSE_POINT, FILE_SHARE_DELETE, FILE_SHARE_READ,
     FILE_SHARE_WRITE,
@@ -19,6 +15,12 @@ use windows_sys::Win32::Storage::FileSystem::{
 /// All users can create files here, and read those of others.
 pub(super) fn shared_directory() -> PathBuf {
     std::env::var_os("ProgramData").map_or_else(|| r"C:\ProgramData".into(), PathBuf::from)
+}
+
+/// Returns a text that distinguishes the effective user from all others of this machine.
+#[must_use]
+pub fn user_id() -> String {
+    crate::user_name().unwrap_or_default()
 }
 
 /// The system removes the file with its last handle, also if the process is killed.
@@ -43,17 +45,6 @@ impl LockFile {
     pub(super) const fn file(&self) -> &File {
         &self.0
     }
-
-    /// The share mode prevents the deletion of the file.
-    pub(super) fn check_exists(&self) -> io::Result<()> {
-        Ok(())
-    }
-
-    pub(super) fn inheritable(&self) -> io::Result<File> {
-        let copy = self.0.try_clone()?;
-        allow_inheritance(copy.as_raw_handle())?;
-        Ok(copy)
-    }
 }
 
 /// Opens a file for reading if it has an owner.
@@ -69,21 +60,6 @@ pub(super) fn open_if_locked(path: &Path) -> io::Result<Option<File>> {
     match result {
         Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(None),
         result => result,
-    }
-}
-
-/// Returns a copy of a socket that programs inherit.
-pub(super) fn inheritable(socket: &Socket) -> io::Result<Socket> {
-    let copy = socket.try_clone()?;
-    allow_inheritance(copy.as_raw_socket() as HANDLE)?;
-    Ok(copy)
-}
-
-fn allow_inheritance(handle: HANDLE) -> io::Result<()> {
-    // SAFETY: the call takes no pointer, and both callers own the handle.
-    match unsafe { SetHandleInformation(handle, HANDLE_FLAG_INHERIT, HANDLE_FLAG_INHERIT) } {
-        0 => Err(io::Error::last_os_error()),
-        _ => Ok(()),
     }
 }
 

@@ -87,7 +87,7 @@ struct Names {
 }
 
 impl Neighbours {
-    /// Announces that this node uses the store with this id. Must be called within a runtime.
+    /// Announces that this node uses the store with this id.
     ///
     /// # Errors
     /// A process of the cluster uses another store or runs 0.6.0, or a system call has failed.
@@ -127,8 +127,8 @@ impl Neighbours {
         self.check()
     }
 
-    /// Checks that no process of 0.6.0 can decide beside this node. Call it before each write to the store, within a
-    /// runtime. It normally takes about ten system calls for each key.
+    /// Checks that no process of 0.6.0 can decide beside this node. Call it before each write to the store.
+    /// It normally takes about ten system calls for each key.
     ///
     /// # Errors
     /// Those of [`join`](Self::join). The node must not write until a later check succeeds.
@@ -144,7 +144,7 @@ fn audiences(settings: &Settings, keys: &KeyList) -> Vec<Audience> {
     if !keys.0.is_empty() {
         return keys.0.iter().map(|key| Audience::Key(digest_of(key))).collect();
     }
-    let user = || Audience::User(hash::configuration(seafoam_os::user_name().as_deref()));
+    let user = || Audience::User(hash::configuration([seafoam_os::user_id().as_str()]));
     match (settings.is_given("cluster_name"), settings.cluster_name == DEFAULT_CLUSTER) {
         // Nodes without a given name are members of this cluster too.
         (true, true) => vec![Audience::Key(0), user()],
@@ -190,7 +190,7 @@ impl Scope {
             self.keeper = first_vacant(VISIBLE_SLOTS, |slot| NamedSocket::listen(&keeper(slot)))?;
         }
         if let Some(slot) = first_occupied(slots.clone(), keeper)? {
-            return Err(names.old_process(owner_of(&keeper(slot))));
+            return Err(names.old_process(NamedSocket::owner(&keeper(slot))));
         }
         if self.lock.is_none() {
             let lock = unless_taken(NamedSocket::listen(&names.lock(key)))?;
@@ -262,7 +262,7 @@ impl Names {
             if NamedSocket::is_listening(&self.mark(slot, audience))?
                 && !NamedSocket::is_listening(&self.store(slot))?
             {
-                return Err(self.other_store(owner_of(&self.slot(slot))));
+                return Err(self.other_store(NamedSocket::owner(&self.slot(slot))));
             }
         }
         Ok(())
@@ -274,19 +274,19 @@ impl Names {
             return Ok(());
         }
         match self.old_leader(0) {
-            Some(leader) if !is_other_user(leader) => Err(self.old_process(Some(leader))),
+            Some(leader) if leader.other_user.is_none() => Err(self.old_process(Some(leader))),
             Some(_) | None => Ok(()),
         }
     }
 
     /// Returns the holder of a key's lock, if a leader of 0.6.0 exists.
     fn old_leader(&self, key: u64) -> Option<PeerProcess> {
-        owner_of(&self.prefix).and_then(|_| owner_of(&self.lock(key)))
+        NamedSocket::owner(&self.prefix).and_then(|_| NamedSocket::owner(&self.lock(key)))
     }
 
     fn other_store(&self, process: Option<PeerProcess>) -> io::Error {
-        let cause = match process.filter(|process| is_other_user(*process)) {
-            Some(process) => format!("It runs as user {}", process.user),
+        let cause = match process.and_then(|process| process.other_user) {
+            Some(user) => format!("It runs as user {user}"),
             None => "It has another user, container, store_dir or home directory, or the directory was deleted \
                      since it started"
                 .to_owned(),
@@ -336,17 +336,8 @@ fn unless_taken<T>(result: io::Result<T>) -> io::Result<Option<T>> {
     }
 }
 
-fn owner_of(name: &str) -> Option<PeerProcess> {
-    NamedSocket::connect(name).and_then(|socket| socket.peer()).ok()
-}
-
-/// Returns false if the user is unknown.
-const fn is_other_user(process: PeerProcess) -> bool {
-    !process.is_same_user && process.user != u32::MAX
-}
-
 fn name_of(process: Option<PeerProcess>) -> String {
-    let id = process.map(|process| process.id).filter(|id| *id != 0);
+    let id = process.and_then(|process| process.id);
     id.map_or_else(|| "a process".to_owned(), |id| format!("process {id}"))
 }
 

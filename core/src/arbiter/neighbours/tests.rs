@@ -6,18 +6,15 @@ use crate::Config;
 /// The nodes of one test, whose cluster no other test uses.
 struct Machine {
     settings: Settings,
-    runtime: tokio::runtime::Runtime,
 }
 
 impl Machine {
     fn new(test: &str) -> Self {
         let config = Config::new().cluster_name(format!("{test}-{}", std::process::id()));
-        let runtime = tokio::runtime::Builder::new_current_thread().enable_io().build().unwrap();
-        Self { settings: config.resolve().unwrap(), runtime }
+        Self { settings: config.resolve().unwrap() }
     }
 
     fn join(&self, key_bytes: &[u8], store_id: u64) -> Result<Neighbours, String> {
-        let _entered = self.runtime.enter();
         Neighbours::join(&self.settings, &keys(key_bytes), store_id)
     }
 
@@ -64,7 +61,6 @@ fn nodes_that_start_together_succeed_only_with_the_same_store() {
 #[test]
 fn only_a_common_key_makes_nodes_share_a_store() {
     let machine = Machine::new("keys");
-    let _entered = machine.runtime.enter();
     let (first, second) = (machine.join(&[1, 2], 1).unwrap(), machine.join(&[3], 2).unwrap());
     assert!(machine.join(&[], 3).is_ok());
     assert!(machine.join(&[4, 2], 3).is_err());
@@ -79,7 +75,6 @@ fn only_a_common_key_makes_nodes_share_a_store() {
 #[test]
 fn a_node_that_is_suspended_while_it_joins_is_no_obstacle() {
     let machine = Machine::new("suspended");
-    let _entered = machine.runtime.enter();
     let _slot = NamedSocket::listen(&Names::new(&machine.settings, 1).slot(SLOTS.start)).unwrap();
     assert!(machine.join(&[], 1).is_ok());
 }

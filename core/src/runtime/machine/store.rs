@@ -5,7 +5,6 @@ use std::sync::atomic::Ordering;
 use std::sync::{Arc, OnceLock};
 
 use seafoam_proto::unstable::LEADER_RECORD;
-use tokio::runtime::Handle;
 use tokio::sync::OnceCell;
 
 use crate::Settings;
@@ -22,7 +21,6 @@ pub(super) struct MachineStore(Arc<Access>);
 
 struct Access {
     shared: Arc<Shared>,
-    runtime: Handle,
     /// With the keys that the node had at its start.
     settings: Settings,
     /// Held while one of the next two fields is set. The engine's thread never takes it, because that waits for the disk.
@@ -42,13 +40,11 @@ struct Membership {
 }
 
 impl MachineStore {
-    /// Must be called within the engine's runtime.
     pub(super) fn new(shared: &Arc<Shared>) -> Self {
         let mut settings = shared.settings.read().clone();
         settings.keys = shared.engine.lock().ring().list();
         Self(Arc::new(Access {
             shared: Arc::clone(shared),
-            runtime: Handle::current(),
             settings,
             opening: Mutex::default(),
             directory: OnceLock::new(),
@@ -93,7 +89,6 @@ impl Access {
 
     /// Opens the directory, and checks that the other processes of the cluster use the same one. The caller has `opening`.
     fn open(&self) -> Result<Neighbours, String> {
-        let _runtime = self.runtime.enter();
         let directory = match self.directory.get() {
             Some(directory) => directory.clone(),
             None => Directory::open(&self.settings)?,
@@ -135,7 +130,7 @@ impl Access {
     }
 
     fn follow_keys(&self) -> Result<(), String> {
-        let (_opening, _runtime) = (self.opening.lock(), self.runtime.enter());
+        let _opening = self.opening.lock();
         let keys = self.shared.engine.lock().ring().list();
         self.directory()?.add_keys(&keys)?;
         self.membership.get().map_or(Ok(()), |joined| joined.neighbours.add_keys(&keys))?;
