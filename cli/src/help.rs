@@ -49,6 +49,7 @@ tasks --remove report
 locks
 locks --release migrate
 claims migrate-42
+claims --cluster-name shop migrate-42 --release
 leader --is-me
 resign --to west
 maps --json

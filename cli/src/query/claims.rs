@@ -1,26 +1,21 @@
 //! `seafoam claims`: counts the claims, or looks up or releases one.
 
-use std::time::Duration;
-
 use clap::Args;
-use hyper::Method;
+use seafoam::unstable::RecordRequest;
 use serde::Deserialize;
 
-use crate::client::{Request, Target};
+use super::records::Records;
 use crate::outcome::{Outcome, yes_or_no};
 use crate::show::{print, span};
-
-/// Time for the voters or the arbiter to respond.
-const TIME: Duration = Duration::from_secs(10);
 
 /// Options of `seafoam claims`.
 #[derive(Args, Debug)]
 pub struct Claims {
-    /// The name to look up. Without it, print the number of claims that the node stores
+    /// The name to look up. Without it, print the number of claims that a running node stores, or its estimate for a store
     #[arg(value_name = "NAME")]
     name: Option<String>,
 
-    /// Free the name, so that the next caller wins it. All voters must respond
+    /// Free the name, so that the next caller wins it. With voters, all of them must respond
     #[arg(long, requires = "name")]
     release: bool,
 
@@ -29,7 +24,7 @@ pub struct Claims {
     json: bool,
 
     #[command(flatten)]
-    target: Target,
+    records: Records,
 }
 
 #[derive(Deserialize)]
@@ -45,18 +40,22 @@ struct State {
 
 impl Claims {
     pub async fn run(self) -> Outcome {
-        let client = self.target.client().await?;
         let Some(name) = &self.name else {
-            let Counts { claims, claims_limit } = client.get("/stats").await?;
+            let Counts { claims, claims_limit } = self.records.node().await?.get("/stats").await?;
             return print(&format!("{claims} of {claims_limit}\n")).map(|()| 0);
         };
-        let method = if self.release { Method::DELETE } else { Method::GET };
-        let request = Request::new(method, "/claims").query("name", [name]).takes(TIME);
+        let request = if self.release {
+            RecordRequest::ReleaseClaim(name)
+        } else {
+            RecordRequest::Claim(name)
+        };
         let for_people = |state: &State| match state.remaining_millis {
             Some(_) if self.release => print("released"),
             Some(millis) => print(&format!("claimed for another {}", span(millis))),
             None => print("not claimed"),
         };
-        yes_or_no(client.show(request, self.json, for_people).await?.remaining_millis.is_some())
+        yes_or_no(
+            self.records.show(request, self.json, for_people).await?.remaining_millis.is_some(),
+        )
     }
 }

@@ -1,4 +1,4 @@
-//! Where `seafoam tasks` and `seafoam locks` get their records: from a running node, or from the arbiter.
+//! Where `seafoam tasks`, `locks` and `claims` get their records: from a running node, or from a store.
 
 use std::time::Duration;
 
@@ -8,7 +8,7 @@ use seafoam::unstable::{Readiness, RecordRequest, check_arbiter, convert_store};
 use seafoam::{Config, LogLevel};
 use serde::de::DeserializeOwned;
 
-use crate::client::{Request, Target};
+use crate::client::{Client, Request, Target};
 use crate::member;
 use crate::outcome::{Failure, NO, Outcome, REFUSED, UNREACHABLE};
 use crate::show::{complain, print_json};
@@ -25,7 +25,11 @@ pub struct Records {
     #[arg(long, value_name = "URL", conflicts_with = "admin")]
     arbiter: Option<String>,
 
-    /// The cluster in that store [env: SEAFOAM_CLUSTER_NAME]
+    /// Ask the store of this machine in this directory instead of a node [env: SEAFOAM_STORE_DIR]
+    #[arg(long, value_name = "DIRECTORY", conflicts_with_all = ["admin", "arbiter"])]
+    store_dir: Option<String>,
+
+    /// The cluster in that store. Without an arbiter, ask the store of this machine [env: SEAFOAM_CLUSTER_NAME]
     #[arg(long, value_name = "NAME", conflicts_with = "admin")]
     cluster_name: Option<String>,
 
@@ -34,6 +38,20 @@ pub struct Records {
 }
 
 impl Records {
+    /// Returns the client of a running node, for a request to which no store can respond.
+    pub async fn node(&self) -> Outcome<Client> {
+        if self.names_store() {
+            return Err(Failure::usage(
+                "only a running node can respond to this: name it with --admin",
+            ));
+        }
+        self.target.client().await
+    }
+
+    const fn names_store(&self) -> bool {
+        self.arbiter.is_some() || self.store_dir.is_some() || self.cluster_name.is_some()
+    }
+
     /// Prints the response as it is or with `for_people`, and returns it.
     pub async fn show<T: DeserializeOwned>(
         &self,
@@ -55,16 +73,15 @@ impl Records {
         &self,
         request: RecordRequest<'_>,
     ) -> Outcome<(T, Bytes)> {
-        if self.arbiter.is_some() || self.cluster_name.is_some() {
+        if self.names_store() {
             return self.ask_store(request).await;
         }
         if let Ok(config) = self.store_config()
             && let Ok(settings) = config.resolve()
+            && settings.arbiter.is_some()
+            && self.target.is_absent(Some(&settings.cluster_name)).await
         {
-            let cluster_name = config.is_given("cluster_name").then_some(&*settings.cluster_name);
-            if self.target.is_absent(cluster_name).await {
-                return self.ask_store(request).await;
-            }
+            return self.ask_store(request).await;
         }
         let client = self.target.client().await?;
 
@@ -73,6 +90,8 @@ impl Records {
             RecordRequest::RemoveTask(name) => Request::delete("/tasks").query("name", [name]),
             RecordRequest::Locks => Request::get("/locks"),
             RecordRequest::ReleaseLock(name) => Request::delete("/locks").query("name", [name]),
+            RecordRequest::Claim(name) => Request::get("/claims").query("name", [name]),
+            RecordRequest::ReleaseClaim(name) => Request::delete("/claims").query("name", [name]),
         };
         let json = client.ask(request.takes(RECORD_TIMEOUT)).await?;
         Ok((client.parse(&json)?, json))
@@ -81,19 +100,22 @@ impl Records {
     /// Returns the configuration for direct access to the store: no peers, no lead, and none of the
     /// settings that belong to a configured node.
     fn store_config(&self) -> Outcome<Config> {
-        let mut config = Config::new().peers_enabled(false).leader_eligible(false);
+        let mut config = Config::new().unnamed().leader_eligible(false);
         if !config.is_given("log_level") {
             config = config.log_level(LogLevel::Error);
         }
         for key in ["name", "initial_hosts", "state_dir", "admin_address", "admin_token_file"] {
             config.set(key, "")?;
         }
-        for (key, value) in [("arbiter", &self.arbiter), ("cluster_name", &self.cluster_name)] {
+        let options = [&self.arbiter, &self.store_dir, &self.cluster_name];
+        for (key, value) in ["arbiter", "store_dir", "cluster_name"].into_iter().zip(options) {
             if let Some(value) = value {
                 config.set(key, value)?;
             }
         }
-        Ok(config)
+        let local = config.clone().listen_port(0_u16).multicast_enabled(false);
+        let is_local = local.resolve().is_ok_and(|settings| settings.has_machine_store());
+        Ok(if is_local { local } else { config.peers_enabled(false) })
     }
 
     async fn ask_store<T: DeserializeOwned>(
@@ -101,12 +123,16 @@ impl Records {
         request: RecordRequest<'_>,
     ) -> Outcome<(T, Bytes)> {
         let mut config = self.store_config()?;
-        if matches!(request, RecordRequest::Tasks | RecordRequest::Locks) {
+        let settings = config.resolve()?;
+        let has_arbiter = settings.arbiter.is_some();
+        if has_arbiter && self.store_dir.is_some() {
+            return Err(Failure::usage(
+                "--store-dir and SEAFOAM_ARBITER are both set: use one of them",
+            ));
+        }
+        if has_arbiter && matches!(request, RecordRequest::Tasks | RecordRequest::Locks) {
             // A list fails at the first timeout, which follows from the lease, and a database may have to wake.
             config = config.leader_lease_millis(DIRECT_TIMEOUT.as_millis() as u32);
-        }
-        if !config.is_given("arbiter") {
-            return Err(Failure::usage("--cluster-name needs --arbiter or SEAFOAM_ARBITER"));
         }
         let settings = config.resolve()?;
         let asking = async {
@@ -134,7 +160,7 @@ impl Records {
         let silent = |_| {
             Failure::new(
                 UNREACHABLE,
-                format!("the arbiter has not responded within {DIRECT_TIMEOUT:?}"),
+                format!("the store has not responded within {DIRECT_TIMEOUT:?}"),
             )
         };
         let json = tokio::time::timeout(DIRECT_TIMEOUT, asking).await.map_err(silent)??;

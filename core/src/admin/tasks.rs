@@ -15,7 +15,7 @@ use crate::{LockRecord, Pending, Result, TaskRecord};
 /// Maximum time for which a scrape of the metrics waits for the arbiter.
 const SCRAPE_TIME: Duration = Duration::from_secs(3);
 
-/// An operator's request about tasks or locks.
+/// An operator's request about tasks, locks or claims.
 #[derive(Clone, Copy, Debug)]
 pub enum RecordRequest<'a> {
     /// `GET /tasks`
@@ -26,6 +26,10 @@ pub enum RecordRequest<'a> {
     Locks,
     /// `DELETE /locks`
     ReleaseLock(&'a str),
+    /// `GET /claims`
+    Claim(&'a str),
+    /// `DELETE /claims`
+    ReleaseClaim(&'a str),
 }
 
 impl RecordRequest<'_> {
@@ -49,6 +53,13 @@ impl RecordRequest<'_> {
                     engine.release_lock(now, name, ticket)
                 });
                 object!({"lock": released.await?}).to_json()
+            }
+            Self::Claim(name) | Self::ReleaseClaim(name) => {
+                let remaining = shared.call(Call::Lookup, |engine, now, ticket| {
+                    engine.inspect_claim(now, name, matches!(self, Self::ReleaseClaim(_)), ticket)
+                });
+                let millis = remaining.await?.map(|time| time.as_millis() as u64);
+                object!({"is_claimed": millis.is_some(), "remaining_millis": millis}).to_json()
             }
         })
     }
