@@ -60,7 +60,8 @@ That guarantee does not hold while the whole machine is paused, for example for 
 command gets a fencing token as SEAFOAM_TERM, which is higher than that of every earlier leader. \
 Send it with each write, and let the store reject a token that is lower than one it has seen.
 
-Without --job, all commands and applications compete for the one lead of the cluster. Each member \
+Without --job, all commands and applications compete for the one lead of the cluster. --job needs \
+--cluster-name, unless the cluster has voters or a key. Each member \
 on a host needs its own name and port, including the command if it is a member itself.
 
 SIGTERM, SIGINT, SIGHUP, SIGQUIT, SIGUSR1 and SIGUSR2 are passed on, and the lease is renewed \
@@ -101,7 +102,7 @@ pub const TASKS: &str = "SUCCEEDED and MISSED show scheduled times, and STARTED 
 
 /// Shown below the help of `voters`.
 pub const VOTERS: &str = "\
-Any member accepts a change and forwards it to the leader. All voters need a state_dir, and a new \
+Any member accepts a change and forwards it to the leader. All voters need a directory that lasts (state_dir), and a new \
 one must already run, with the current list. Nobody leads for one lease after each addition or \
 removal. The command retries while an earlier change is incomplete, and reports progress on \
 standard error. A removed voter can be stopped when the command has succeeded.

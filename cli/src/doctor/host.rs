@@ -10,7 +10,10 @@ use super::subject::Subject;
 /// Returns the settings that all nodes must agree on.
 pub fn settings(subject: &Subject) -> [Finding; 3] {
     let name = subject.get("cluster_name");
-    let text = format!("the cluster is {name:?}; all nodes need the same cluster_name");
+    let text = format!(
+        "the cluster is {name:?}; all nodes need the same cluster_name. Without voters or a key, it must be \
+         set for groups, maps, jobs, tasks, locks and claims"
+    );
     [keys(subject), multicast(subject), Finding::note("cluster_name", text)]
 }
 
@@ -26,7 +29,8 @@ pub fn addresses(subject: &Subject, members: &[SocketAddr], is_running: bool) ->
             && members.iter().all(|member| member.ip().is_loopback());
         let cure = "set listen_ip to 0.0.0.0, unless all members run on this machine";
         return if is_intended {
-            Finding::note(check, text)
+            let store = "Without voters or an arbiter, all nodes need the same user and store_dir";
+            Finding::note(check, format!("{text}. {store}"))
         } else {
             Finding::problem(check, text, cure)
         };

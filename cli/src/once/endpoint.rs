@@ -2,15 +2,16 @@
 
 use std::collections::BTreeMap;
 use std::net::IpAddr;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::time::Duration;
 
 use seafoam::api::lighthouses::LighthouseEntry;
+use seafoam::unstable::once_dir;
 use seafoam::{Config, Settings};
 use serde::Deserialize;
 
 use super::Claim;
-use crate::client::{Client, DEFAULT, Endpoints, Request, Target, encoded};
+use crate::client::{Client, DEFAULT, Endpoints, Request, Target};
 use crate::outcome::{Failure, NO, Outcome, UNREACHABLE};
 
 /// The longest timeout that the endpoint accepts.
@@ -71,7 +72,7 @@ pub async fn across_hosts(
         let ip = node.get("listen_ip").and_then(|ip| ip.parse::<IpAddr>().ok());
         Ok::<_, Failure>(ip.is_some_and(|ip| !ip.is_loopback()).then_some(client))
     };
-    let mark = folder_of(&settings.cluster_name).map(|folder| folder.join(MARKER_FILE));
+    let mark = once_dir(&settings.cluster_name).map(|folder| folder.join(MARKER_FILE));
     let has_token = token_file.is_some() || settings.admin_token_file.is_some();
     match (found.await, mark) {
         (Ok(Some(client)), mark) => {
@@ -123,16 +124,4 @@ pub async fn claim(client: &Client, claim: &Claim<'_>) -> Outcome<bool> {
             answer => return answer.map(|answer| answer.claimed),
         }
     }
-}
-
-/// Returns the directory in which this user remembers the claims of a cluster, or `None` without a home.
-pub fn folder_of(cluster_name: &str) -> Option<PathBuf> {
-    let variable =
-        |name| std::env::var_os(name).map(PathBuf::from).filter(|path| path.is_absolute());
-    let state = match cfg!(windows) {
-        true => variable("LOCALAPPDATA"),
-        false => variable("XDG_STATE_HOME")
-            .or_else(|| Some(std::env::home_dir()?.join(".local").join("state"))),
-    };
-    Some(state?.join("seafoam").join(format!("once-{}", encoded(cluster_name))))
 }

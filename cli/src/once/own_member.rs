@@ -1,19 +1,19 @@
 //! Claims a name through a member that runs in this process.
 //!
-//! Another process of this host can have the configured port or `state_dir`: a second job that cron
-//! has started at the same time, or a service. Then this one joins as a *guest*, with any port and
-//! no disk, and tries the configured member again from time to time.
+//! Only a voter needs its configured port and `state_dir`. Another process of this host can have them: a second job that
+//! cron has started at the same time, or a service. Then this one joins as a *guest*, with any port and no disk, and
+//! tries the configured member again from time to time.
 
 use std::collections::BTreeSet;
-use std::path::Path;
-use std::sync::Arc;
+use std::fs::{File, TryLockError};
 use std::time::Duration;
 
 use seafoam::api::error::Cause;
+use seafoam::unstable::{import_state_dir, once_dir};
 use seafoam::{Cluster, Config, Error, ErrorCode, LogLevel, Node, Runner, Settings};
 use tokio::time::{Instant, sleep};
 
-use super::{Claim, endpoint};
+use super::Claim;
 use crate::client::encoded;
 use crate::member::{self, with_any_port};
 use crate::outcome::{Failure, NO, Outcome};
@@ -26,9 +26,7 @@ const WAITING: &str = "waiting";
 /// The member has a run of a task, and needs the voters to renew its lease and to record its end.
 const RUNNING: &str = "running";
 const DECIDED: &str = "decided";
-/// File of `state_dir` with the addresses that a member contacts at its start.
-const PEERS_FILE: &str = "peers";
-/// Interval at which the members or the lock of `state_dir` are checked.
+/// Interval at which the members or a lock are checked.
 const POLL_INTERVAL: Duration = Duration::from_millis(25);
 /// Time after which a guest tries the configured member again.
 const GUEST_TIME: Duration = Duration::from_secs(4);
@@ -39,6 +37,8 @@ pub struct OwnMember {
     cluster: Cluster,
     /// The runs of a task, once this member has got one.
     pub runner: Option<Runner>,
+    /// See [`exclude_old_command`].
+    old_lock: Option<File>,
 }
 
 /// Claims a name. The member stays in `member`, even if the call is cancelled.
@@ -47,56 +47,101 @@ pub async fn claim(
     claim: &Claim<'_>,
     member: &mut Option<OwnMember>,
 ) -> Outcome<bool> {
-    let has_default_directory = config.resolve()?.state_dir.is_none();
-    let is_private = is_private(&config)?;
-    let (mut config, settings) = prepare(config, claim)?;
-    let has_voters = has_voters(&settings);
-    // Without voters, only members that stay can remember a claim for other hosts.
-    let is_local = settings.listen_ip.is_loopback() && settings.initial_hosts.is_empty();
+    let settings = config.resolve()?;
+    if settings.has_machine_store() {
+        return claim_on_machine(config, &settings, claim, member).await;
+    }
+    if !has_voters(&settings) {
+        return claim_as_guest(config, claim, member).await;
+    }
+    let config = with_earlier_state(short_lived(config, &settings)?, &settings)?;
     loop {
-        let own = if is_private {
-            isolated(config.clone(), has_default_directory)?
-        } else {
-            config.clone()
-        };
-        let error = match Cluster::start(own).await {
+        match Cluster::start(config.clone()).await {
             Ok(cluster) => {
-                let own = member.insert(OwnMember { cluster, runner: None });
-                return own.claim(claim, claim.time_left(), !has_voters && !is_local).await;
+                return member.insert(OwnMember::new(cluster)).claim(claim, claim.time_left()).await;
             }
             Err(error) if !is_in_use(&error) => return Err(error.into()),
             Err(error) if claim.time_left().is_zero() => {
                 return Err(Failure::new(NO, error.message()));
             }
-            Err(error) => error,
-        };
-        if !has_voters && error.code() == ErrorCode::AddressInUse {
-            // Only a voter needs its configured address.
-            config = with_any_port(COMMAND, config, &settings)?;
-        } else if !has_voters && has_default_directory {
-            sleep(POLL_INTERVAL).await; // another call has the directory until its claim is decided
-        } else {
-            let guest = with_any_port(COMMAND, config.clone(), &settings)?.state_dir("");
-            let guest =
-                member.insert(OwnMember { cluster: member::start(guest).await?, runner: None });
-            match guest.claim(claim, claim.time_left().min(GUEST_TIME), !has_voters).await {
-                Err(failure) if failure.exit == NO && !claim.time_left().is_zero() => {}
-                outcome => return outcome,
-            }
-            // The other process may have exited, and a voter can be needed for a majority.
-            guest.stop().await;
-            *member = None;
+            Err(_) => {}
         }
+        let guest = with_any_port(COMMAND, config.clone(), &settings)?.state_dir("");
+        let guest = member.insert(OwnMember::new(member::start(guest).await?));
+        match guest.claim(claim, claim.time_left().min(GUEST_TIME)).await {
+            Err(failure) if failure.exit == NO && !claim.time_left().is_zero() => {}
+            outcome => return outcome,
+        }
+        // The other process may have exited, and a voter can be needed for a majority.
+        guest.stop().await;
+        *member = None;
     }
 }
 
-/// Returns whether the configuration alone determines where claims are stored. With the default
-/// `cluster_name`, a node that is down could have used another part of the same arbiter.
+/// Claims a name in the store of this machine.
+async fn claim_on_machine(
+    mut config: Config,
+    settings: &Settings,
+    claim: &Claim<'_>,
+    member: &mut Option<OwnMember>,
+) -> Outcome<bool> {
+    if settings.check_identity("a claim").is_err() {
+        // The nodes that it would find belong to applications that have nothing to do with this command.
+        config = config.multicast_enabled(false);
+        // Calls with one `state_dir` share their claims, even across users, and those with another one do not.
+        if let (Some(dir), None) = (&settings.state_dir, &settings.store_dir) {
+            config.set("store_dir", dir)?;
+        }
+    }
+    let old_lock = exclude_old_command(settings, claim).await?;
+    // The member does without `state_dir`, because another node may have it.
+    if settings.state_dir.is_some() {
+        let store_dir = import_state_dir(config.resolve()?).await?;
+        config.set("store_dir", &store_dir.to_string_lossy())?;
+    }
+    let own = member.insert(OwnMember { old_lock, ..start_guest(config).await? });
+    own.claim(claim, claim.time_left()).await
+}
+
+/// Waits until no `seafoam once` of 0.6.0 decides claims or runs this task. Returns a lock that keeps the next one from
+/// starting. That version holds the lock of its own directory meanwhile, and has no other sign of life.
+async fn exclude_old_command(settings: &Settings, claim: &Claim<'_>) -> Outcome<Option<File>> {
+    let own =
+        claim.task.map_or_else(|| "local".to_owned(), |_| format!("task-{}", encoded(claim.name)));
+    let Some(path) = once_dir(&settings.cluster_name).map(|dir| dir.join(own).join("lock")) else {
+        return Ok(None);
+    };
+    let Ok(lock) = File::open(&path) else { return Ok(None) }; // that version has never run here
+    while matches!(lock.try_lock_shared(), Err(TryLockError::WouldBlock)) {
+        if claim.time_left().is_zero() {
+            let text = format!(
+                "a `seafoam once` of 0.6.0 holds {}: stop the processes of 0.6.0 first",
+                path.display()
+            );
+            return Err(Failure::new(NO, text));
+        }
+        sleep(POLL_INTERVAL).await;
+    }
+    Ok(Some(lock))
+}
+
+/// Selects the directory in which this command has stored its votes up to 0.6.0, if it exists and none is configured.
+fn with_earlier_state(mut config: Config, settings: &Settings) -> Outcome<Config> {
+    let node = match &settings.name {
+        Some(name) => format!("node-{}", encoded(name)),
+        None => format!("port-{}", settings.listen_port),
+    };
+    let dir = once_dir(&settings.cluster_name).map(|dir| dir.join(node));
+    if let Some(dir) = dir.filter(|dir| settings.state_dir.is_none() && dir.exists()) {
+        config.set("state_dir", &dir.to_string_lossy())?;
+    }
+    Ok(config)
+}
+
+/// Returns whether the configuration alone determines where claims are stored. On one machine, a node that is down
+/// could have had another user, and so another store.
 pub fn names_decider(config: &Config) -> bool {
-    config.resolve().is_ok_and(|settings| match settings.arbiter {
-        Some(_) => config.is_given("cluster_name"),
-        None => has_voters(&settings),
-    })
+    config.resolve().is_ok_and(|settings| settings.arbiter.is_some() || has_voters(&settings))
 }
 
 /// Claims a name at the arbiter or the voters, through a member that has no disk and does not vote.
@@ -105,33 +150,14 @@ pub async fn claim_as_guest(
     claim: &Claim<'_>,
     member: &mut Option<OwnMember>,
 ) -> Outcome<bool> {
+    member.insert(start_guest(config).await?).claim(claim, claim.time_left()).await
+}
+
+async fn start_guest(config: Config) -> Outcome<OwnMember> {
     let settings = config.resolve()?;
     let config = with_any_port(COMMAND, short_lived(config, &settings)?, &settings)?;
     let config = config.initial_hosts(settings.initial_hosts).state_dir("");
-    let own = member.insert(OwnMember { cluster: member::start(config).await?, runner: None });
-    own.claim(claim, claim.time_left(), false).await
-}
-
-/// Returns whether nothing in the configuration asks to meet other members.
-fn is_private(config: &Config) -> Outcome<bool> {
-    const KEYS: [&str; 4] = ["keys", "keys_file", "multicast_address", "multicast_port"];
-    let settings = config.resolve()?;
-    let wants_multicast = config.is_given("multicast_enabled") && settings.multicast_enabled;
-    Ok(!endpoint::is_configured(config, &settings)
-        && !wants_multicast
-        && !KEYS.iter().any(|key| config.is_given(key)))
-}
-
-/// Returns the configuration of a member that meets nobody, so that its directory alone decides.
-fn isolated(mut config: Config, has_default_directory: bool) -> Outcome<Config> {
-    if let Some(folder) = config.resolve()?.state_dir.filter(|_| has_default_directory) {
-        // It lists members that earlier calls have met by multicast, and usually does not exist.
-        let _ = std::fs::remove_file(Path::new(&folder).join(PEERS_FILE));
-    }
-    if !config.is_given("heartbeat_millis") {
-        config = config.heartbeat_millis(10_u32); // a claim first looks for members for two intervals
-    }
-    Ok(config.multicast_enabled(false))
+    Ok(OwnMember::new(member::start(config).await?))
 }
 
 fn has_voters(settings: &Settings) -> bool {
@@ -140,32 +166,6 @@ fn has_voters(settings: &Settings) -> bool {
 
 fn is_in_use(error: &Error) -> bool {
     error.code() == ErrorCode::AddressInUse || error.is_caused_by(Cause::StateDirInUse)
-}
-
-/// Adapts the configuration to a member that lives for one claim.
-fn prepare(mut config: Config, claim: &Claim<'_>) -> Outcome<(Config, Settings)> {
-    let settings = config.resolve()?;
-    if settings.state_dir.is_none() {
-        let node = match (has_voters(&settings), &settings.name) {
-            (true, Some(name)) => format!("node-{}", encoded(name)),
-            (true, None) => format!("port-{}", settings.listen_port),
-            // The member of a task has its directory for as long as the command runs.
-            (false, _) if claim.task.is_some() => format!("task-{}", encoded(claim.name)),
-            (false, _) => "local".to_owned(),
-        };
-        let folder = endpoint::folder_of(&settings.cluster_name).map(|folder| folder.join(node));
-        let missing =
-            || Failure::usage("this user has no home in which to remember claims: set --state-dir");
-        config.set(
-            "state_dir",
-            folder.as_deref().and_then(|path| path.to_str()).ok_or_else(missing)?,
-        )?;
-    }
-    if !has_voters(&settings) && settings.listen_ip.is_loopback() && !config.is_given("listen_port")
-    {
-        config = config.listen_port(0_u16); // leaves the default port to programs that stay
-    }
-    Ok((short_lived(config, &settings)?, settings))
 }
 
 /// Returns the configuration of a member that neither leads nor has an endpoint.
@@ -177,7 +177,7 @@ fn short_lived(mut config: Config, settings: &Settings) -> Outcome<Config> {
     let tags = settings.get("tags")?;
     let tags = [&*tags, &format!("{TAG}={WAITING}")].join(",");
     config.set("tags", tags.trim_start_matches(','))?;
-    Ok(config.leader_eligible(false).admin_address("").admin_token_file(""))
+    Ok(config.unnamed().leader_eligible(false).admin_address("").admin_token_file(""))
 }
 
 fn has_state(node: &Node, state: &str) -> bool {
@@ -191,29 +191,16 @@ fn set_state(cluster: &Cluster, state: &str) {
 }
 
 impl OwnMember {
-    /// Claims a name. With `needs_service`, first waits for a member that is not such a command.
-    async fn claim(
-        &mut self,
-        claim: &Claim<'_>,
-        time: Duration,
-        needs_service: bool,
-    ) -> Outcome<bool> {
-        let deadline = Instant::now() + time;
-        let is_service = |node: &Arc<Node>| !node.tags.contains_key(TAG);
-        while needs_service && !self.cluster.healthy_nodes()?.iter().any(is_service) {
-            if Instant::now() >= deadline {
-                let text = "found no member that stays and could remember the claim: start `seafoam \
-                            agent` on the hosts, or list the hosts in lighthouses";
-                return Err(Failure::new(NO, text));
-            }
-            sleep(POLL_INTERVAL).await;
-        }
-        let left = deadline.saturating_duration_since(Instant::now());
+    const fn new(cluster: Cluster) -> Self {
+        Self { cluster, runner: None, old_lock: None }
+    }
+
+    async fn claim(&mut self, claim: &Claim<'_>, time: Duration) -> Outcome<bool> {
         let has_won = if let Some(task) = claim.task {
             self.runner = task.seek(&self.cluster, claim.name).await?;
             self.runner.is_some()
         } else {
-            self.cluster.claim_with(claim.name, claim.remember, Some(left)).await?
+            self.cluster.claim_with(claim.name, claim.remember, Some(time)).await?
         };
         if self.runner.is_some() {
             set_state(&self.cluster, RUNNING);
@@ -271,8 +258,9 @@ impl OwnMember {
         }
     }
 
-    pub async fn stop(&self) {
+    pub async fn stop(&mut self) {
         member::stop(&self.cluster).await;
+        self.old_lock = None;
     }
 }
 

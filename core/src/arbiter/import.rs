@@ -11,11 +11,12 @@ use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 use seafoam_proto::hash;
 use seafoam_proto::unstable::{Merged, RecordImport};
 
+use super::directory::Directory;
 use super::{Record, RecordWrite, Store};
-use crate::Settings;
-use crate::runtime::{read_claims, read_machine_term};
+use crate::runtime::{read_claims, read_keys, read_machine_term};
 use crate::system::executor::waiting_for_disk;
 use crate::system::wall_millis;
+use crate::{Error, Settings};
 
 const CLAIMS_FILE: &str = "claims";
 const TERM_FILE: &str = "machine-term";
@@ -66,17 +67,25 @@ pub(crate) async fn import(store: &dyn Store, settings: &Settings) -> Result<(),
     Ok(())
 }
 
+/// Imports the files of `state_dir` for a node that will do without that directory. Returns the `store_dir` with which
+/// that node finds the same store.
+///
+/// # Errors
+/// `not_valid` if the store cannot be used, or the import has failed.
+pub async fn import_state_dir(mut settings: Settings) -> crate::Result<PathBuf> {
+    if let Some(path) = &settings.keys_file {
+        settings.keys = read_keys(path)?;
+    }
+    let directory = Directory::open(&settings).map_err(Error::not_valid)?;
+    import(&directory, &settings).await.map_err(Error::not_valid)?;
+    Ok(directory.path().parent().unwrap_or(directory.path()).to_owned())
+}
+
 /// Returns the directory that `seafoam once` has for a cluster in the user's directory, or `None` without a home.
 #[must_use]
 pub fn once_dir(cluster_name: &str) -> Option<PathBuf> {
-    let variable =
-        |name| std::env::var_os(name).map(PathBuf::from).filter(|path| path.is_absolute());
-    let state = match cfg!(windows) {
-        true => variable("LOCALAPPDATA"),
-        false => variable("XDG_STATE_HOME")
-            .or_else(|| Some(std::env::home_dir()?.join(".local").join("state"))),
-    };
-    Some(state?.join("seafoam").join(format!("once-{}", utf8_percent_encode(cluster_name, PLAIN))))
+    let name = format!("once-{}", utf8_percent_encode(cluster_name, PLAIN));
+    Some(seafoam_os::disk::state_homes().next()?.join("seafoam").join(name))
 }
 
 fn own_files(settings: &Settings) -> impl Iterator<Item = PathBuf> {
