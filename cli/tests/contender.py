@@ -11,7 +11,7 @@ With `task`, it runs one occurrence of a task that never ends, with a retry.
 --resign ends each tenure after a moment. --fork starts a child that does nothing and outlives the
 program. With --close, SIGTERM closes the node, but the program goes on with its keys for a moment.
 --child starts a child that goes on as the leader for a second after the program was killed.
---job=NAME leads that job instead of the cluster, and --user=ID runs the node as another user.
+--job=NAME leads that job instead of the cluster.
 --members=COUNT writes the subject `ready` when the cluster has that many members.
 """
 
@@ -147,10 +147,7 @@ async def everything(cluster: seafoam.Cluster, book: int, options: tuple[str, ..
 async def main(path: str, kind: str, *options: str) -> None:
     """Start the node, and lead or work."""
     book = os.open(path, os.O_WRONLY | os.O_APPEND | os.O_CREAT, 0o600)
-    cluster = seafoam.Cluster()  # imports modules that another user may not be allowed to read
-    if user := value_of("--user", options):
-        os.setuid(int(user))
-    async with cluster:
+    async with seafoam.Cluster() as cluster:
         if members := value_of("--members", options):
             await cluster.ready(min_members=int(members))
             note(book, "ready", lambda: 1)

@@ -155,6 +155,7 @@ def machine(directory: Path, **variables: str) -> Iterator[Machine]:
         own = {
             "SEAFOAM_CLUSTER_NAME": name,
             "SEAFOAM_LISTEN_PORT": "0",
+            "SEAFOAM_STORE_DIR": str(directory / "store"),
             "SEAFOAM_INITIAL_HOSTS": seed.local_node().address,
         }
         with _running(Machine(directory, {**own, **variables})) as made:
@@ -183,6 +184,7 @@ def voters(directory: Path, **variables: str) -> Iterator[tuple[Machine, Callabl
         "SEAFOAM_LIGHTHOUSES": ",".join(f"{it}=127.0.0.1:{port}" for it, port in ports.items()),
         "SEAFOAM_LISTEN_PORT": "0",
         "SEAFOAM_LAST_WILL": "false",
+        "XDG_STATE_HOME": str(directory),
     }
     with _running(Machine(directory, {**own, **variables})) as made:
 

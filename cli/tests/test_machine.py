@@ -4,20 +4,14 @@
 
 from __future__ import annotations
 
-import contextlib
 import itertools
 import os
-import re
 import signal
-import socket
-import tempfile
 import time
 import uuid
-from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
-import seafoam
 from machine import machine
 from program import run
 
@@ -28,18 +22,8 @@ ENDLESS_LEASE = {"SEAFOAM_LEADER_LEASE_MILLIS": "600000"}
 SHORT_LEASE = {"SEAFOAM_LEADER_LEASE_MILLIS": "500"}
 
 
-@pytest.fixture(params=["sockets", "files"])
-def lock(request: pytest.FixtureRequest) -> Iterator[dict[str, str]]:
-    """Select the lock of Linux, or that of the other systems."""
-    with tempfile.TemporaryDirectory() as directory:
-        Path(directory).chmod(0o1777)
-        yield {"SEAFOAM_TEST_LOCK_DIR": directory} if request.param == "files" else {}
-
-
-def test_contenders_that_resign_fork_and_are_killed_lead_one_at_a_time(
-    tmp_path: Path, lock: dict[str, str]
-) -> None:
-    with machine(tmp_path, **ENDLESS_LEASE, **lock) as made:
+def test_contenders_that_resign_fork_and_are_killed_lead_one_at_a_time(tmp_path: Path) -> None:
+    with machine(tmp_path, **ENDLESS_LEASE) as made:
         for _ in range(3):
             made.program("lead", "--resign")
         forking = [made.program("lead", "--fork") for _ in range(3)]
@@ -63,25 +47,21 @@ def test_the_check_finds_the_two_leaders_of_two_clusters(tmp_path: Path) -> None
         until("two leaders", made.overlaps)
 
 
-def test_a_paused_leader_keeps_the_lock_and_the_others_log_that(
-    tmp_path: Path, lock: dict[str, str]
-) -> None:
-    with machine(tmp_path, **SHORT_LEASE, **lock) as made:
+def test_a_paused_leader_is_replaced(tmp_path: Path) -> None:
+    with machine(tmp_path, **SHORT_LEASE) as made:
         paused = made.program("lead")
-        first = made.latest()
+        made.latest()
         os.kill(paused, signal.SIGSTOP)
-        made.program("lead")
-        made.await_log(f"process {paused} holds the lock")
-        assert {span.process for span in made.spans()["lead"]} == {paused}
+        successor = made.program("lead")
+        until("the successor leads", lambda: made.latest().process == successor)
         os.kill(paused, signal.SIGCONT)
-        made.latest(after=first)
+        made.kill(successor)
+        until("the first process leads again", lambda: made.latest().process == paused)
         assert made.overlaps() == []
 
 
-def test_keys_move_at_once_from_a_killed_worker_but_not_from_a_closed_node(
-    tmp_path: Path, lock: dict[str, str]
-) -> None:
-    with machine(tmp_path, **ENDLESS_LEASE, **lock) as made:
+def test_keys_move_at_once_from_a_killed_worker_but_not_from_a_closed_node(tmp_path: Path) -> None:
+    with machine(tmp_path, **ENDLESS_LEASE) as made:
         # These names divide the keys so that each worker has some.
         leader = made.program("work", SEAFOAM_NAME="a")
         made.workers(1)
@@ -97,11 +77,9 @@ def test_keys_move_at_once_from_a_killed_worker_but_not_from_a_closed_node(
         assert made.overlaps() == []
 
 
-def test_the_command_of_a_killed_member_ends_before_the_next_one_starts(
-    tmp_path: Path, lock: dict[str, str]
-) -> None:
+def test_the_command_of_a_killed_member_ends_before_the_next_one_starts(tmp_path: Path) -> None:
     for job in ([], ["--job=mailer"]):
-        with machine(tmp_path, **lock) as made:
+        with machine(tmp_path) as made:
             # The command outlives the member by more than a successor waits before it starts a job.
             member = made.command(*job, "--grace=0.8", first="trap '' TERM")
             first = made.latest()
@@ -112,10 +90,8 @@ def test_the_command_of_a_killed_member_ends_before_the_next_one_starts(
 
 
 @pytest.mark.slow
-def test_a_paused_leader_stops_neither_the_jobs_nor_the_keys_of_others(
-    tmp_path: Path, lock: dict[str, str]
-) -> None:
-    with machine(tmp_path, **lock) as made:
+def test_a_paused_leader_stops_neither_the_jobs_nor_the_keys_of_others(tmp_path: Path) -> None:
+    with machine(tmp_path) as made:
         paused = made.program("lead", "--job=reports")
         first = made.latest("reports")
         for arguments in (["lead", "--job=reports"], ["lead", "--job=mailer"], ["work"]):
@@ -139,10 +115,10 @@ def test_a_paused_leader_stops_neither_the_jobs_nor_the_keys_of_others(
     "setting", [{"SEAFOAM_LAST_WILL_AWAITS_CHILDREN": "true"}, {"SEAFOAM_LAST_WILL": "false"}]
 )
 def test_a_successor_waits_for_children_if_a_setting_says_so(
-    tmp_path: Path, lock: dict[str, str], job: str, setting: dict[str, str]
+    tmp_path: Path, job: str, setting: dict[str, str]
 ) -> None:
     options = [] if job == "lead" else [f"--job={job}"]
-    with machine(tmp_path, SEAFOAM_LEADER_LEASE_MILLIS="1500", **setting, **lock) as made:
+    with machine(tmp_path, SEAFOAM_LEADER_LEASE_MILLIS="1500", **setting) as made:
         parent = made.program("lead", "--child", *options)
         first = made.latest(job)
         made.program("lead", *options)
@@ -152,70 +128,6 @@ def test_a_successor_waits_for_children_if_a_setting_says_so(
         assert made.overlaps() == []
 
 
-@pytest.mark.skipif(os.geteuid() != 0, reason="only root can run processes as another user")
-def test_members_with_one_key_share_jobs_across_users(tmp_path: Path, lock: dict[str, str]) -> None:
-    with machine(tmp_path, SEAFOAM_KEYS=seafoam.generate_key(), **ENDLESS_LEASE, **lock) as made:
-        root = made.program("lead", "--job=mailer")
-        first = made.latest("mailer")
-        made.program("lead", "--job=mailer", "--user=65534")
-        made.program("lead", "--job=reports", "--user=65533")
-        made.latest("reports")
-        made.kill(root)
-        made.latest("mailer", after=first)
-        assert made.overlaps() == []
-
-
-def lock_of(process: int) -> str:
-    """Return the name of the lock that a process holds."""
-    own = {path.resolve().name for path in Path(f"/proc/{process}/fd").iterdir()}
-    named = re.findall(r"(\d+) @(seafoam/\w+)$", Path("/proc/net/unix").read_text(), re.MULTILINE)
-    return str(next(name for inode, name in named if f"socket:[{inode}]" in own))
-
-
-def test_a_node_waits_and_logs_while_all_slots_are_taken(tmp_path: Path) -> None:
-    with machine(tmp_path) as made, contextlib.ExitStack() as slots:
-        holder = made.program("lead")
-        first, lock = made.latest(), lock_of(holder)
-        made.kill(holder)
-        for number in range(256):
-            slots.enter_context(socket.socket(socket.AF_UNIX)).bind(f"\0{lock}/{number}")
-        made.command()
-        made.await_log("256 other nodes use it")
-        assert made.latest().number == first.number
-        slots.close()
-        made.latest(after=first)
-
-
 def test_lead_needs_no_configuration_on_loopback() -> None:
     cluster = f"--cluster-name=machine-{uuid.uuid4()}"
     assert run("lead", cluster, "--", "sh", "-c", "exit 7")[0] == 7
-
-
-def test_lock_files_are_removed_at_exit_and_never_followed_as_links(tmp_path: Path) -> None:
-    victim = tmp_path / "victim"
-    victim.write_text("unchanged")
-    with machine(tmp_path, SEAFOAM_TEST_LOCK_DIR=str(tmp_path)) as made:
-        holder = made.program("work", "--close")
-        made.workers(1)
-        (lock,) = tmp_path.glob(f"seafoam_{'?' * 16}_key-{'?' * 16}.lock")
-        made.terminate(holder)
-        assert not lock.exists()
-        lock.hardlink_to(victim)
-        made.program("lead")
-        made.await_log(f"{lock}: it is a link")
-        assert not made.spans()["lead"]
-        lock.unlink()
-        made.latest()
-        assert victim.read_text() == "unchanged"
-
-
-def test_a_leader_whose_lock_files_are_deleted_stops_and_says_why(tmp_path: Path) -> None:
-    with machine(tmp_path, SEAFOAM_TEST_LOCK_DIR=str(tmp_path)) as made:
-        made.program("lead")
-        first = made.latest()
-        for path in tmp_path.glob("seafoam_*.lock"):
-            path.unlink()
-        made.await_log("was deleted: restart this process")
-        successor = made.program("lead")
-        assert made.latest(after=first).process == successor
-        assert made.overlaps() == []

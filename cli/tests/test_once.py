@@ -5,6 +5,7 @@
 from __future__ import annotations
 
 import contextlib
+import os
 import shutil
 import signal
 import time
@@ -15,7 +16,7 @@ import pytest
 from nights import NAMES, Hosts, ends, no_agent
 from program import environment, run, running, without_arbiter
 
-from harness import until
+from harness import free_port, until
 
 
 @pytest.fixture
@@ -25,9 +26,8 @@ def hosts(tmp_path: Path) -> Iterator[Hosts]:
 
 
 def home(folder: Path) -> dict[str, str]:
-    """Return the environment of a machine without other members, on which none is searched long."""
-    own = {"SEAFOAM_CLUSTER_NAME": "once", "SEAFOAM_HEARTBEAT_MILLIS": "10"}
-    return environment(XDG_STATE_HOME=str(folder), **own)
+    """Return the environment of a user, with a cluster that no other test has."""
+    return environment(XDG_STATE_HOME=str(folder), SEAFOAM_CLUSTER_NAME=f"once-{os.getpid()}")
 
 
 def test_late_hosts_learn_that_two_jobs_have_run(hosts: Hosts) -> None:
@@ -157,11 +157,51 @@ def test_a_running_node_decides_if_it_is_named(tmp_path: Path) -> None:
     assert run(*once, env=env)[:2] == (125, "")
 
 
-def test_hosts_without_voters_do_not_decide_alone(tmp_path: Path) -> None:
-    (tmp_path / "seeds").touch()
-    options = (no_agent(tmp_path), f"--initial-hosts=file:{tmp_path / 'seeds'}", "--timeout=0.1")
+def test_hosts_without_voters_or_an_arbiter_do_not_decide(tmp_path: Path) -> None:
+    options = (no_agent(tmp_path), *BEYOND_LOOPBACK)
     code, out, errors = run("once", "job", *options, "--", "echo", "ran", env=home(tmp_path))
-    assert (code, out, "found no member that stays" in errors) == (124, "", True), errors
+    assert (code, out, "SEAFOAM_ARBITER" in errors) == (124, "", True), errors
+
+
+def test_concurrent_calls_run_the_command_once_for_each_directory(tmp_path: Path) -> None:
+    script = f"echo $XDG_STATE_HOME >> {tmp_path / 'runs'}"
+    homes = [str(tmp_path / user) for user in ("one", "other")]
+    for kind in (["job"], ["--task", "report", f"--at={int(time.time())}"]):
+        words = ("once", *kind, no_agent(tmp_path), "--", "sh", "-c", script)
+        with contextlib.ExitStack() as stack:
+            environments = [environment(XDG_STATE_HOME=it) for it in homes * 6]
+            calls = [running(*words, log=tmp_path / "log", env=env) for env in environments]
+            calls = [stack.enter_context(call) for call in calls]
+            assert [call.wait(60) for call in calls] == [0] * 12, (tmp_path / "log").read_text()
+    assert sorted((tmp_path / "runs").read_text().split()) == sorted(homes * 2)
+
+
+def test_without_a_directory_that_lasts_the_option_is_named(tmp_path: Path) -> None:
+    (tmp_path / "file").touch()
+    env = environment(XDG_STATE_HOME=str(tmp_path / "file"), TMPDIR=str(tmp_path))
+    once, command = ("once", "job", no_agent(tmp_path)), ("--", "echo", "ran")
+    code, out, errors = run(*once, *command, env=env)
+    assert (code, out, "--store-dir" in errors) == (124, "", True), errors
+    for option in ("store-dir", "state-dir"):
+        words = (*once, f"--{option}={tmp_path / option}", *command)
+        assert [run(*words, env=env)[:2] for _ in range(2)] == [RAN, SKIPPED]
+
+
+def test_a_call_works_beside_the_node_whose_configuration_it_has(tmp_path: Path) -> None:
+    env = home(tmp_path) | {"SEAFOAM_STATE_DIR": str(tmp_path / "state")}
+    env["SEAFOAM_LISTEN_PORT"] = str(free_port())
+    log, once = tmp_path / "log", ("once", "job", no_agent(tmp_path), "--", "echo", "ran")
+    with running("lead", "--admin-address=", "--", "sleep", "600", log=log, env=env):
+        until("the node leads", lambda: "starts sleep" in log.read_text())
+        assert run(*once, env=env)[:2] == RAN
+    assert run(*once, env=env)[:2] == SKIPPED
+
+
+def test_a_voter_keeps_the_directory_of_earlier_releases(hosts: Hosts) -> None:
+    earlier = hosts.folder / "a" / "seafoam" / "once-seafoam" / "node-a"
+    earlier.mkdir(parents=True)
+    assert ends([hosts.start(host, "first") for host in NAMES]) == [(0, "")] * 3
+    assert (earlier / "claims").exists()
 
 
 @pytest.mark.parametrize("words", [("",), ("job", "--remember=0.5"), ("job", "--remember=1y")])

@@ -21,13 +21,14 @@ from seafoam import LockLost, blocking
 from harness import free_port, until
 
 
-@pytest.fixture(params=["voter", "arbiter"])
+@pytest.fixture(params=["voter", "arbiter", "machine"])
 def agent(request: pytest.FixtureRequest, tmp_path: Path) -> Iterator[dict[str, str]]:
     """Run an agent, and return the environment of commands in its cluster."""
     port = free_port()
     decider = {
         "voter": {"SEAFOAM_LIGHTHOUSES": f"agent=127.0.0.1:{port}"},
         "arbiter": {"SEAFOAM_ARBITER": "in-process"},
+        "machine": {},
     }[request.param]
     env = environment(
         XDG_STATE_HOME=str(tmp_path),
@@ -56,7 +57,7 @@ def test_a_claim_is_looked_up_and_released(agent: dict[str, str]) -> None:
     assert run("tasks", "--json", env=agent)[:2] == (1, "[]\n")
 
 
-@pytest.mark.parametrize("agent", ["voter"], indirect=True)
+@pytest.mark.parametrize("agent", ["voter", "machine"], indirect=True)
 def test_a_failed_command_is_retried_and_its_runs_are_shown(agent: dict[str, str]) -> None:
     at = f"--at={int(time.time())}"
     second_succeeds = ("--", "sh", "-c", "echo $SEAFOAM_ATTEMPT; test $SEAFOAM_ATTEMPT = 2")
@@ -113,7 +114,7 @@ def test_a_lock_is_listed_and_taken_from_its_holder(arbiter: str) -> None:
         assert run("locks", "--json", env=env)[:2] == (0, "[]\n")
 
 
-@pytest.mark.parametrize("agent", ["voter"], indirect=True)
+@pytest.mark.parametrize("agent", ["voter", "machine"], indirect=True)
 @pytest.mark.parametrize("blow", [signal.SIGKILL, signal.SIGSTOP])
 def test_the_retry_starts_after_the_lost_command_and_its_child_have_ended(
     agent: dict[str, str], tmp_path: Path, blow: signal.Signals
@@ -147,3 +148,17 @@ def test_one_machine_remembers_a_task_in_its_directory(tmp_path: Path) -> None:
     ran, skipped = (0, "ran\n", ""), (0, "", "")
     assert [once(at) for at in (now, now, now - 1, now - 600)] == [ran, skipped, ran, skipped]
     assert run("once", "job", "--retries=1", "--", "true", env=env)[0] == 2
+
+
+def test_the_store_of_the_machine_is_read_without_a_node(tmp_path: Path) -> None:
+    store = f"--store-dir={tmp_path}"
+    claim = ("once", "job", store, no_agent(tmp_path), "--", "echo", "ran")
+    assert run(*claim)[1] == "ran\n"
+    assert run("once", "--task", "report", store, no_agent(tmp_path), "--", "true")[0] == 0
+    assert [task["name"] for task in json.loads(run("tasks", store, "--json")[1])] == ["report"]
+    assert run("locks", store, "--json")[:2] == (0, "[]\n")
+    assert run("claims", "job", store)[1].startswith("claimed for another 3")
+    assert run("claims", "job", store, f"--cluster-name={free_port()}")[:2] == (1, "not claimed\n")
+    assert run("claims", store)[0] == 2
+    assert run("claims", "job", store, "--release")[:2] == (0, "released\n")
+    assert run(*claim)[1] == "ran\n"

@@ -6,6 +6,7 @@ import contextlib
 import queue
 import subprocess
 import sys
+import tempfile
 import time
 from collections.abc import Callable, Collection, Iterable, Sequence
 from contextlib import ExitStack
@@ -94,6 +95,8 @@ class Fleet:
         self._program = program
         self._lines: queue.Queue[Line] = queue.Queue()
         self._ends = ExitStack()
+        # It has the store of the machine, and the state of voters without a `state_dir`.
+        self._state_home = self._ends.enter_context(tempfile.TemporaryDirectory())
         self._settings = {
             "cluster_name": f"compat-{uuid4()}",
             # The upgrade from 0.6.0 is promised only with this setting. Today's build ignores it.
@@ -171,7 +174,8 @@ class Fleet:
         """
         own = {**self._settings, "name": name, **settings}
         configured = {f"SEAFOAM_{key.upper()}": value for key, value in own.items() if value}
-        env = {**clean_environment(), **configured, **self.variables, **variables}
+        home = {"XDG_STATE_HOME": self._state_home}
+        env = {**clean_environment(), **home, **configured, **self.variables, **variables}
         process = Process([str(word) for word in command], env=env)
 
         def report(line: str) -> None:
@@ -267,6 +271,12 @@ class Member:
         """Give a command, and return its result. Fails if the command does."""
         answer = self._ask(command, argument)
         assert answer.kind == "done", answer
+        return " ".join(answer.words[1:])
+
+    def fails(self, command: str, argument: str = "") -> str:
+        """Give a command that must fail, and return its error."""
+        answer = self._ask(command, argument)
+        assert answer.kind == "failed", answer
         return " ".join(answer.words[1:])
 
     def until(self, command: str, argument: str, wanted: str) -> None:

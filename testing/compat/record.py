@@ -67,6 +67,11 @@ def voter(sample: Path) -> None:
     work(sample, state_dir=str(sample), **VOTER)
 
 
+def machine(sample: Path) -> None:
+    """Write the `state_dir` of a node without voters."""
+    work(sample, state_dir=str(sample))
+
+
 def once(sample: Path) -> None:
     """Write the directory of `seafoam once` without a configuration."""
     facts = {"scheduled": int(time.time())}
@@ -83,6 +88,7 @@ WRITERS = {
     "postgres-map.sql": postgres_map,
     "kubernetes.leases": kubernetes,
     "voter": voter,
+    "machine": machine,
     "once": once,
 }
 

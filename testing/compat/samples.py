@@ -75,7 +75,7 @@ def restored(sample: Path, clock: Clock) -> Iterator[dict[str, str]]:
                 yield {**SHOP, "arbiter": url}
         else:
             copy = shutil.copytree(sample, running.directory / "state")
-            yield {**SHOP, **VOTER, "state_dir": str(copy)}
+            yield {**SHOP, **(VOTER if sample.name == "voter" else {}), "state_dir": str(copy)}
 
 
 @contextmanager

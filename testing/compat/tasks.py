@@ -84,4 +84,7 @@ COMMANDS: dict[str, Callable[..., object]] = {
 print("started", seafoam.__file__, flush=True)
 for line in sys.stdin:
     command, *arguments = shlex.split(line)
-    print("done", command, COMMANDS[command](*arguments), flush=True)
+    try:
+        print("done", command, COMMANDS[command](*arguments), flush=True)
+    except seafoam.SeafoamError as error:
+        print("failed", command, error.code, error, flush=True)

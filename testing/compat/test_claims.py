@@ -1,31 +1,22 @@
-"""Claims in clusters with members of the last release and of the current version."""
+"""Claims in clusters with voters of the last release and of the current version."""
 
 from __future__ import annotations
 
-import shlex
 from collections.abc import Iterator
 from itertools import pairwise
 from pathlib import Path
 
 import pytest
 
-from members import Fleet, Member, complaints, run_alone
-from releases import CURRENT_COMMAND, LAST
+from members import Fleet, Member, complaints
 
 COUNT = 100
-MODES = {
-    "voters": ("abc", True),
-    "voters without disks": ("abc", False),
-    "no voters": ("", True),
-    "no voters and no disks": ("", False),
-}
 
 
 @pytest.fixture
 def fleet(request: pytest.FixtureRequest, program: Path, tmp_path: Path) -> Iterator[Fleet]:
-    voters, has_disks = MODES[request.param]
-    settings = {} if has_disks else {"state_dir": ""}
-    with Fleet(program, tmp_path, lighthouses=voters, **settings) as made:
+    settings = {"state_dir": ""} if getattr(request, "param", "") == "without disks" else {}
+    with Fleet(program, tmp_path, lighthouses="abc", **settings) as made:
         made.seed_with("abcde")
         yield made
 
@@ -40,7 +31,6 @@ def all_are_lost(member: Member, prefix: str) -> None:
     assert member.ask("claim", f"{prefix} {COUNT}") == "0" * COUNT, (member.name, prefix)
 
 
-@pytest.mark.parametrize("fleet", ["voters", "no voters"], indirect=True)
 @pytest.mark.parametrize("majority", ["released", "current"])
 def test_each_name_has_one_winner(
     fleet: Fleet, released: Path, current: Path, majority: str
@@ -61,7 +51,7 @@ def test_each_name_has_one_winner(
     assert fleet.unreadable() == {}
 
 
-@pytest.mark.parametrize("fleet", MODES, indirect=True)
+@pytest.mark.parametrize("fleet", ["with disks", "without disks"], indirect=True)
 def test_claims_survive_an_upgrade_and_a_rollback(
     fleet: Fleet, released: Path, current: Path
 ) -> None:
@@ -84,7 +74,6 @@ def test_claims_survive_an_upgrade_and_a_rollback(
         all_are_lost(fleet.members["abcde"[step % 5]], f"step{step}-")
 
 
-@pytest.mark.parametrize("fleet", ["voters"], indirect=True)
 def test_both_versions_read_the_claims_file_of_the_other(
     fleet: Fleet, released: Path, current: Path
 ) -> None:
@@ -107,23 +96,3 @@ def test_both_versions_read_the_claims_file_of_the_other(
         fleet.members[name].kill()
         (fleet.folder / name / "claims").unlink()
     all_are_won(restart(released), "turn0-")
-
-
-@pytest.mark.parametrize("options", ["", "--cluster-name shop"], ids=["default", "named"])
-@pytest.mark.usefixtures("released")
-def test_both_versions_of_once_share_their_directory(tmp_path: Path, options: str) -> None:
-    programs = {"old": LAST.command(), "new": CURRENT_COMMAND}
-
-    def once(version: str, name: str) -> str:
-        return (
-            f"{shlex.quote(str(programs[version]))} once {name} {options} -- echo {name} {version}"
-        )
-
-    lines = [once(version, "upgrade") for version in ("old", "new", "old")]
-    lines += [once(version, "rollback") for version in ("new", "old", "new")]
-    for number in range(5):
-        lines += [f"{once(version, f'race{number}')} & {version}=$!" for version in programs]
-        lines += ["wait $old", "wait $new"]
-    runs = run_alone(lines, {"XDG_STATE_HOME": str(tmp_path)})
-    assert runs[:2] == ["upgrade old", "rollback new"]
-    assert [run.split()[0] for run in runs[2:]] == [f"race{number}" for number in range(5)]

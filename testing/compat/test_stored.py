@@ -39,11 +39,11 @@ def each_sample(*patterns: str) -> pytest.MarkDecorator:
         assert samples, pattern
         # The samples of voters name fixed addresses, so these cannot be opened side by side.
         marks = [pytest.mark.xdist_group(pattern)] if pattern in ("state", "voter") else []
-        cases += [pytest.param(it, id=f"{it.parent.name}/{it.name}", marks=marks) for it in samples]
+        cases += [pytest.param(it, id=str(it.relative_to(STORED)), marks=marks) for it in samples]
     return pytest.mark.parametrize("sample", cases)
 
 
-each_store = each_sample("*.sql", "*.leases", "voter")
+each_store = each_sample("*.sql", "*.leases", "voter", "machine")
 
 
 @pytest.fixture(scope="module")
@@ -79,7 +79,7 @@ def test_claims_tasks_and_locks_are_kept(sample: Path, clock_at: ClockAt) -> Non
         assert node.ask("task", f"report {scheduled + DAY}") == "1"
 
 
-@each_sample("postgres-map.sql", "kubernetes.leases", "voter")
+@each_sample("postgres-map.sql", "kubernetes.leases", "voter", "machine")
 def test_control_everything_has_expired_by_a_later_clock(sample: Path, clock_at: ClockAt) -> None:
     with opened(sample, clock_at(facts(sample)["scheduled"] + 400 * DAY)) as node:
         assert node.ask("claim", "'stored 0'") == "True"
@@ -147,6 +147,22 @@ def test_voters_keep_their_list_terms_and_claims(
         assert [line for line in complaints(fleet.history) if str(tmp_path) in line] == []
 
 
+@each_sample("state/a/claims")
+def test_one_machine_imports_the_claims_file_of_each_release(
+    sample: Path, clock_at: ClockAt, tmp_path: Path
+) -> None:
+    """Nodes with and without voters have written the same format."""
+    shutil.copy(sample, tmp_path)
+    lines = sample.read_text().splitlines()[3:]
+    expires = min(int(words[3]) for words in map(str.split, lines) if words[3] != "0") // 1000
+    for seconds, is_free in ((expires - HOUR, "False"), (expires + HOUR, "True")):
+        with Fleet(Path(), Path(), cluster_name="seafoam", state_dir=str(tmp_path)) as fleet:
+            fleet.variables = clock_at(seconds).variables()
+            node = fleet.start_python("a", "tasks.py", CURRENT_PACKAGES, keys=SHOP["keys"])
+            assert {node.ask("claim", f"'stored {number}'") for number in range(20)} == {is_free}
+    assert (tmp_path / "claims").read_bytes() == sample.read_bytes()
+
+
 @each_sample("once")
 def test_once_remembers_its_runs(sample: Path, clock_at: ClockAt, tmp_path: Path) -> None:
     shutil.copytree(sample, tmp_path, dirs_exist_ok=True)
@@ -159,5 +175,8 @@ def test_once_remembers_its_runs(sample: Path, clock_at: ClockAt, tmp_path: Path
     }
     command = shlex.quote(str(CURRENT_COMMAND))
     lines = [f"{command} once {words} -- echo {name}" for name, words in runs.items()]
+    # The file stays, and must not undo the release.
+    lines += [f"{command} claims --cluster-name seafoam backup --release"]
+    lines += [f"touch {tmp_path}/seafoam/*/local/claims", f"{command} once backup -- echo again"]
     variables = {"XDG_STATE_HOME": str(tmp_path), **clock_at(scheduled + 120).variables()}
-    assert run_alone(lines, variables) == ["new-claim", "new-task"]
+    assert run_alone(lines, variables) == ["new-claim", "new-task", "released", "again"]
