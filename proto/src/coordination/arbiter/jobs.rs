@@ -14,17 +14,6 @@ use crate::time::Time;
 /// Upper bound for the error of a recent estimate of the store's clock.
 const CLOCK_ERROR: Duration = Duration::from_secs(2);
 
-/// The origin of the token of a tenure that begins now.
-#[derive(Clone, Copy, Default)]
-pub(crate) enum TokenSource {
-    /// No tenure can begin.
-    #[default]
-    None,
-    /// The permit, if the leader of this term has given it.
-    Permit(u64),
-    Lock(JobTerms),
-}
-
 /// What the jobs of this node need from the record.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Default)]
 pub(crate) enum Interest {
@@ -43,8 +32,9 @@ pub(crate) enum Interest {
 pub(crate) struct JobView {
     pub(crate) policy: StorePolicy,
     pub(crate) clearance: Clearance,
-    pub(crate) tokens: TokenSource,
-    /// When the request was sent that has shown `tokens`.
+    /// The terms in the record. No tenure begins without them, because they have the offset of its token.
+    pub(crate) terms: Option<JobTerms>,
+    /// When the request was sent that has shown `terms`.
     pub(crate) as_of: Time,
     pub(crate) interest: Interest,
     /// Whether any request of this node to the store fails.
@@ -52,15 +42,11 @@ pub(crate) struct JobView {
 }
 
 impl JobView {
-    /// Records the source of tokens that a request has shown. `record` is `None` unless it is
+    /// Records the terms that a request has shown. `record` is `None` unless it is
     /// reliable and of this node's cluster.
     pub(super) fn show(&mut self, sent: Time, record: Option<&LeaderRecord>) {
         self.as_of = sent;
-        self.tokens = match record {
-            Some(LeaderRecord { jobs: Some(terms), .. }) => TokenSource::Lock(*terms),
-            Some(record) if record.entry.leads => TokenSource::Permit(record.entry.term),
-            Some(_) | None => TokenSource::None,
-        };
+        self.terms = record.and_then(|record| record.jobs);
     }
 
     /// Returns whether this node asks the holder of `record`, which it cannot reach, to let locks decide jobs. A holder
@@ -77,10 +63,10 @@ impl JobView {
 
     /// Returns when a node that does not hold the record reads it for its jobs.
     pub(super) fn next_read(&self, lease: Duration) -> Time {
-        match (self.interest, self.tokens) {
+        match (self.interest, self.terms) {
             (Interest::None, _) => Time::NEVER,
             _ if self.is_outdated() => self.as_of,
-            (_, TokenSource::Lock(terms)) => self.as_of + lease.min(terms.notice) / 5,
+            (_, Some(terms)) => self.as_of + lease.min(terms.notice) / 5,
             (Interest::Waiting, _) => self.as_of + lease,
             (Interest::Locking | Interest::Starting(_), _) => self.as_of + lease / 5,
         }

@@ -12,7 +12,7 @@ use crate::limits;
 use crate::membership::members::{Member, MemberId, SELF};
 use crate::support::compact_sort::CompactSort;
 use crate::time::Time;
-use crate::wire::{Candidacy, NO_DATACENTER, Status};
+use crate::wire::{NO_DATACENTER, Status};
 
 /// Maximum random delay before a campaign. Candidates that campaign at the same moment reject each
 /// other.
@@ -20,14 +20,30 @@ const JITTER_MICROS: u64 = 50_000;
 /// Number of candidates that a voter informs when a leader gives up its lease.
 const INFORMED_CANDIDATES: usize = 3;
 
+/// How the settings rank a member for the lead and for jobs; the lowest value comes first.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) struct Preference {
+    priority: Reverse<u8>,
+    /// The position of its datacenter in `prefer_datacenters`.
+    position: usize,
+}
+
+/// Returns the rank of a member by its `leader_priority`, and by `prefer_datacenters` of this node.
+pub(crate) fn preference(ctx: &Context, member: &Member) -> Preference {
+    let preferred = &ctx.settings.prefer_datacenters;
+    let position = preferred.iter().position(|number| *number == member.datacenter);
+    Preference {
+        priority: Reverse(member.candidacy.priority),
+        position: position.unwrap_or(preferred.len()),
+    }
+}
+
 /// Sort key of a candidate; the lowest one campaigns first. The fields are compared in this order.
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct CandidateKey {
     /// Whether its application waits for leadership.
     seeks: Reverse<bool>,
-    priority: Reverse<u8>,
-    /// The position of its datacenter in `prefer_datacenters`.
-    position: usize,
+    preference: Preference,
     /// Its score of rendezvous hashing, which gives different clusters different leaders.
     score: Reverse<u64>,
     name: Arc<str>,
@@ -35,17 +51,11 @@ pub(crate) struct CandidateKey {
 
 /// Returns the key by which a member is ordered among the candidates.
 pub(crate) fn candidate_key(ctx: &Context, member: &Member) -> CandidateKey {
-    let preferred = &ctx.settings.prefer_datacenters;
-    let position = preferred.iter().position(|number| *number == member.datacenter);
-    let score = hash::score(ctx.settings.cluster_name.as_bytes(), &member.identity.name);
     let name = Arc::clone(&member.identity.name);
-    let Candidacy { priority, seeks, .. } = member.candidacy;
-    let position = position.unwrap_or(preferred.len());
     CandidateKey {
-        seeks: Reverse(seeks),
-        priority: Reverse(priority),
-        position,
-        score: Reverse(score),
+        seeks: Reverse(member.candidacy.seeks),
+        preference: preference(ctx, member),
+        score: Reverse(hash::score(ctx.settings.cluster_name.as_bytes(), &name)),
         name,
     }
 }

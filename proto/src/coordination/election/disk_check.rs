@@ -7,7 +7,7 @@ use crate::time::Time;
 
 const INTERVAL: Duration = Duration::from_secs(60);
 
-/// A check writes exactly what the disk holds, so it changes nothing that a restart reads.
+/// A check writes the term that the disk holds, so it cannot change the outcome of an election.
 #[derive(Clone, Copy, Default)]
 pub(super) enum DiskCheck {
     /// The voter has no file of its present list.
@@ -21,6 +21,16 @@ impl DiskCheck {
     /// Returns the next check of a file that the disk holds.
     pub(super) fn after(now: Time, file: TermFile) -> Self {
         Self::Scheduled(file, now + INTERVAL)
+    }
+
+    /// Makes the check due, and lets it write this silence, if the file has this configuration and a longer one.
+    pub(super) fn shorten_silence(&mut self, now: Time, configuration: u64, silence: Duration) {
+        if let Self::Scheduled(file, _) = *self
+            && file.configuration == configuration
+            && file.silence > silence
+        {
+            *self = Self::Scheduled(TermFile { silence, ..file }, now);
+        }
     }
 
     /// Returns the file to write if the check is due.

@@ -82,9 +82,9 @@ impl IgnoredMessages {
                 own.electors.join(", ")
             ),
             None => format!(
-                "{name} takes part in an election with another configuration (lighthouses, leader_scope, \
-                 job_leases or leader_lease_millis): the two nodes ignore each other's votes; give all \
-                 nodes the same"
+                "{name} takes part in an election with another configuration (lighthouses, leader_scope \
+                 or leader_lease_millis), or runs version 0.6.0 without job_leases: the two nodes \
+                 ignore each other's votes; give all nodes the same settings and version"
             ),
         };
         io.ctx.log(if is_safe_change { LogLevel::Info } else { LogLevel::Warn }, text);

@@ -40,9 +40,6 @@ impl Participant {
             if io.voters.is_previous(configuration) {
                 return;
             }
-            if let (Some(voter), ElectionMessage::Prepare(_)) = (&mut self.voter, message) {
-                voter.on_foreign_candidate(io.voters, io.now);
-            }
             self.ignored.on_other_configuration(io, &mut self.peers, sender, configuration);
         } else {
             self.detect_voter_pause(io);

@@ -57,7 +57,7 @@ use peers::Peers;
 use voter::Voter;
 use voter_list::VoterList;
 
-pub(crate) use candidates::candidate_key;
+pub(crate) use candidates::{candidate_key, preference};
 pub(crate) use io::{Elected, ElectionConditions, ElectionEffects, ElectionIo};
 
 pub use list_file::{AcceptedList, ListFile};
@@ -83,14 +83,6 @@ impl Election {
         let voters = VoterList::configured(settings)?;
         let node = Participant::new(now, settings, &voters, &me.name);
         Some(Self { candidates: Candidates::new(voters.scope), voters, node })
-    }
-
-    /// Applies the setting `job_leases`. Call this once, before any other input. The setting is part of the
-    /// configuration, so no voter accepts a leader with another value.
-    pub(crate) fn use_job_leases(&mut self, ctx: &Context) {
-        self.voters.has_job_leases = true;
-        self.voters.update_configuration(ctx);
-        self.node.peers = Peers::new(&ctx.settings, &self.voters);
     }
 
     /// Takes what the disk holds of a changed list. Call this once, before

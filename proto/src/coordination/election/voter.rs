@@ -12,6 +12,8 @@
 //!   silent for that lease from its start, and makes new leaders wait for the permits. Members send it the
 //!   last announcement, which states leases above 3 s. If only the digest of a voter or the leader shows
 //!   another lease, it assumes 3 s, or its own lease in whole seconds if that is longer.
+//! - A voter that starts without a file of the present configuration makes new leaders wait for
+//!   [plain permits](crate::coordination::job_leases#leaders-of-060).
 //! - A voter that has lost its file `term` asks the others: see [`recovery`](super::recovery).
 
 use std::time::Duration;
@@ -157,16 +159,20 @@ impl Voter {
                     timing.silence = file.silence;
                     self.longer_silence = file.silence;
                 }
-                // `job_leases` may just have been switched on, or the lease lowered. The permits of the last
-                // leader with the old setting can outlast its lease.
-                let may_be_switched =
-                    voters.has_job_leases && file.configuration != voters.configuration;
-                if may_be_switched || file.silence > self.timing.silence {
-                    self.expect_permits(now + file.silence + hold_of(file.silence));
-                }
                 Some(file.floor)
             }
         };
+        // Unless its file rules that out, this voter may have elected a leader with a longer lease, or one
+        // of 0.6.0 without `job_leases`. The permits of that leader can outlast its lease.
+        let is_unchanged = matches!(stored, StoredTerm::Found(file)
+            if file.configuration == voters.configuration && file.silence <= self.timing.silence);
+        if !is_unchanged {
+            let silence = match stored {
+                StoredTerm::Found(file) => file.silence,
+                StoredTerm::NoDisk | StoredTerm::Missing => timing.silence,
+            };
+            self.expect_permits(now + silence + hold_of(silence));
+        }
         self.has_disk = highest.is_some();
         self.acceptor = Acceptor::new(now, &timing, highest);
     }
@@ -178,14 +184,6 @@ impl Voter {
         // The file has whole milliseconds, and its silence must still be longer after the rounding.
         self.longer_silence =
             self.longer_silence.max(self.timing.silence + Duration::from_millis(2));
-    }
-
-    /// Notes that a node with another configuration may lead, and give jobs without leases. A
-    /// voter without a disk has no other way to learn that the setting has just been switched on.
-    pub(super) fn on_foreign_candidate(&mut self, voters: &VoterList, now: Time) {
-        if voters.has_job_leases {
-            self.expect_permits(now + self.timing.record + hold_of(self.timing.lease));
-        }
     }
 
     /// Notes that a node had a lease of up to this length at the time `seen`. The previous process of this voter
@@ -351,6 +349,10 @@ impl Voter {
 
     /// Writes the stored file again if that is due, and no newer one is being written.
     pub(super) fn check_disk(&mut self, io: &mut ElectionIo<'_>) {
+        if io.now >= self.earlier_permits.longer_permits {
+            // Otherwise the next start would wait for these permits again.
+            self.disk_check.shorten_silence(io.now, io.voters.configuration, self.timing.silence);
+        }
         if self.writing.is_none()
             && let Some(file) = self.disk_check.begin(io.now)
         {

@@ -22,8 +22,6 @@ pub(crate) struct VoterList {
     /// The names of the entries. Messages name a voter by its index.
     pub(super) names: Vec<Arc<str>>,
     pub(super) timing: Timing,
-    /// Whether jobs need a lease from the voters.
-    pub(super) has_job_leases: bool,
     /// Digest of everything that must be equal on all nodes for their votes to count together.
     pub(crate) configuration: u64,
     /// The datacenter that elects a leader, or [`NO_DATACENTER`] if the whole cluster elects one.
@@ -44,14 +42,13 @@ impl VoterList {
         }
         let names = names(&entries);
         let timing = Timing::of(settings.leader_lease());
-        let leases = Leases { millis: settings.leader_lease_millis, for_jobs: false };
+        let leases = Leases::of(settings);
         let configuration = configuration(settings, leases, scope, &names, 0);
         Some(Self {
             version: 0,
             entries,
             names,
             timing,
-            has_job_leases: false,
             configuration,
             scope,
             previous_configuration: 0,
@@ -81,9 +78,8 @@ impl VoterList {
     }
 
     /// Computes the digest again after a change of one of its inputs.
-    pub(super) fn update_configuration(&mut self, ctx: &Context) {
-        let leases =
-            Leases { millis: ctx.settings.leader_lease_millis, for_jobs: self.has_job_leases };
+    fn update_configuration(&mut self, ctx: &Context) {
+        let leases = Leases::of(&ctx.settings);
         self.configuration =
             configuration(&ctx.settings, leases, self.scope, &self.names, self.version);
     }
@@ -111,7 +107,7 @@ impl VoterList {
     }
 
     /// Returns whether a file was written under a list with these names, with this node's lease or the
-    /// file's own, and with either value of `job_leases`.
+    /// file's own, and with or without leases for jobs.
     fn is_of_list(&self, ctx: &Context, file: &TermFile, names: &[Arc<str>]) -> bool {
         // The file does not have its lease, but the silence that follows from it.
         let stored = Timing::lease_millis_of(file.silence);
@@ -239,7 +235,15 @@ fn names(entries: &[LighthouseEntry]) -> Vec<Arc<str>> {
 #[derive(Clone, Copy)]
 struct Leases {
     millis: u32,
+    /// False in the files and messages of earlier versions without the setting `job_leases`. Their leaders
+    /// give plain permits, so they must not share voters with this version.
     for_jobs: bool,
+}
+
+impl Leases {
+    const fn of(settings: &Settings) -> Self {
+        Self { millis: settings.leader_lease_millis, for_jobs: true }
+    }
 }
 
 /// Returns the digest of everything that the rules depend on. Each change of the list at run time
@@ -255,7 +259,7 @@ fn configuration(
     let scope = scope.to_string();
     let change = format!("change {version}"); // no name has a space
     let first = [settings.cluster_name.as_str(), &scope, &lease];
-    // Both suffixes are omitted by default, so that the digest equals that of versions without them.
+    // The digest is stored in the file `term`, and must equal that of 0.6.0, so these texts cannot change.
     let last = (version > 0).then_some(&*change).into_iter();
     let last = last.chain(leases.for_jobs.then_some("job leases"));
     hash::configuration(first.into_iter().chain(voters.iter().map(AsRef::as_ref)).chain(last))

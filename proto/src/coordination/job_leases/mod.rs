@@ -1,10 +1,10 @@
-//! The setting `job_leases`: the holder of a job also needs a short lease from a majority of the voters.
+//! With voters, a job runs under a short lease from a majority of them.
 //!
-//! The leader still chooses the holder. But the voters exclude all others, so the leader need not wait
+//! The leader chooses the holder. But the voters exclude all others, so the leader need not wait
 //! for long permits to expire.
 //!
 //! 1. The leader *nominates* a candidate if the holder has been silent for 0.7 leases. A new leader does
-//!    so after 100 ms.
+//!    so within 100 ms.
 //! 2. The nominee asks all voters. A voter grants the request unless it has a live record of another
 //!    process. Its record lasts as long as that of a leader. It is silent for jobs whenever it is for
 //!    leaders, so it stores nothing on disk.
@@ -13,27 +13,27 @@
 //!    the lease. A last will releases it too.
 //!
 //! Terms rise, because a nomination expires after 0.8 leases, and a voter rejects a new holder whose
-//! version is below one that it has granted within a lease. The holder keeps its job even if another node
-//! was nominated meanwhile, because the leader renews each permit that has a lease.
+//! version is below one that it has granted within a lease. The holder needs only the voters: it keeps its job
+//! without a leader, and if another node is nominated meanwhile.
 //!
 //! A candidate that reaches no majority of the voters reports that to the leader, and is not nominated. If it
 //! had reached them before, it continues to do so for one lease after the outage. That outage may have hit
 //! the holder too, which needs the time to reach the voters again if its work has not stopped.
 //!
-//! # Switching the setting
+//! # Leaders of 0.6.0
 //!
-//! The setting is part of the election's configuration, so a voter never accepts a leader with the other
-//! value. Each permit states whether it needs a lease, and a node that takes no leases gets no job.
+//! Without its setting `job_leases`, a leader of 0.6.0 gives *plain permits*, under which a job runs without
+//! a lease. Such a node has another digest of the election's configuration, so a voter must restart between
+//! a vote for that leader and the grant of a job's lease. Any two majorities have such a voter in common.
 //!
-//! - After it is switched on, permits without a lease can be valid for 7/3 leases after the last leader.
-//!   A voter makes candidates wait for them if its file `term` has another configuration, or if it has
-//!   received a Prepare with one.
-//! - After it is switched off, the usual wait covers all holders, because they have permits too. A
-//!   handover note lists the holders of leased jobs as unknown.
+//! - A worker declines plain permits, and a leader nominates no worker that takes no leases.
+//! - Plain permits can be valid for 10/3 leases after that restart. A voter makes new leaders wait for them
+//!   unless its file `term` has the present configuration. Without a file, it cannot tell an upgrade from a
+//!   first start. A leader with a handover note waits only for what the note lists.
+//! - After a rollback, the voter is silent until its leases for jobs have expired.
 //!
-//! `cargo test -p seafoam-model --test job_leases` explores the rules of voters and holders. The switch is
-//! not modelled. The simulator's scenarios `workers` and `jobs` perform it, and so does
-//! `testing/compat/test_jobs.py` with released processes.
+//! `cargo test -p seafoam-model --test job_leases` explores the rules of voters and holders. The upgrade is
+//! not modelled. `testing/compat/test_jobs.py` performs it with released processes.
 
 pub(crate) mod rules;
 
@@ -58,16 +58,17 @@ const PROBES_PER_LEASE: u32 = 3;
 /// Number of times that a release is sent. Voters do not acknowledge it.
 const RELEASE_TRANSMITS: u8 = 3;
 
-/// What a process tells the leader about its lease for a job.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+/// What a process tells the leader about its lease or lock for a job.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum LeaseStanding {
-    /// It takes no leases.
-    #[default]
+    /// It runs 0.6.0 without `job_leases`. This version must not send that: a leader of 0.6.0 with a store
+    /// would return to plain permits.
     Unleased,
-    /// A majority of the voters does not respond to it, or has only just returned from an outage.
+    /// It cannot use the store, or a majority of the voters does not respond to it or has only just returned
+    /// from an outage.
     Unreachable,
     Ready,
-    /// It holds the lease.
+    /// It holds the lease or the lock.
     Holder,
 }
 

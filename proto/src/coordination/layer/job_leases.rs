@@ -11,34 +11,40 @@ use crate::wire::Message;
 use crate::wire::job_leases::{JOB_LEASE_ROWS, JobLeaseMessage};
 
 impl Coordination {
-    /// Returns what to tell the leader about this node's lease for a group or job.
+    /// Returns what to tell the leader about this node's lease or lock for a group or job.
     pub(super) fn job_standing(&self, ctx: &Context, now: Time, name: &str) -> LeaseStanding {
-        let is_holder = job_of(name).is_some_and(|job| self.work.job_term(now, job).is_some());
         let requests = &self.job_lease_requests;
-        // With an arbiter, the job's lock takes the place of the lease.
-        if let Some(arbiter) = &self.arbiter {
-            if is_holder || arbiter.can_lock(ctx, now) {
-                LeaseStanding::Ready
-            } else {
-                LeaseStanding::Unreachable
-            }
-        } else if !self.work.jobs.takes_leases {
-            LeaseStanding::Unleased
-        } else if self.work.jobs.holds_lease(now, name) {
+        let is_ready = match &self.arbiter {
+            Some(arbiter) => arbiter.can_lock(ctx, now),
+            None => requests.reaches_voters(now) && !requests.follows_outage(now),
+        };
+        if job_of(name).is_some_and(|job| self.work.job_term(now, job).is_some()) {
             LeaseStanding::Holder
-        } else if requests.reaches_voters(now) && (is_holder || !requests.follows_outage(now)) {
+        } else if is_ready {
             LeaseStanding::Ready
         } else {
             LeaseStanding::Unreachable
         }
     }
 
+    /// Returns the cause and the remedy if this node takes no jobs because the leader gives plain permits.
+    pub(crate) fn plain_leader(&self, ctx: &Context) -> Option<String> {
+        let (id, _) = self.work_leader(ctx).filter(|_| self.work.jobs.has_plain_leader())?;
+        let leader = &ctx.members.get(id)?.identity.name;
+        let (setting, fix) = match self.arbiter {
+            Some(_) => ("defaults = \"0.6\"", "upgrade the remaining nodes"),
+            None => ("job_leases", "upgrade the voters"),
+        };
+        Some(format!(
+            "this node takes no jobs, because the leader {leader} runs version 0.6.0 without \
+             {setting}: {fix}, or restart them with that setting"
+        ))
+    }
+
     /// Sends the requests that are due to the arbiter, or to all voters.
     pub(super) fn job_lease_timer(&mut self, membership: &mut Membership, now: Time) {
         self.update_job_locks(&mut membership.ctx, now);
-        let Some(election) = self.election.as_ref().filter(|_| self.work.jobs.takes_leases) else {
-            return;
-        };
+        let Some(election) = self.election.as_ref() else { return };
         let (leases, releases) =
             self.work.jobs.leases(&mut membership.ctx, &mut self.work.outputs, now);
         releases.into_iter().for_each(|row| self.job_lease_requests.release(row));
@@ -83,8 +89,7 @@ impl Coordination {
         configuration: u64,
         piece: &[u8],
     ) {
-        let is_same =
-            self.work.jobs.takes_leases && self.election_configuration() == Some(configuration);
+        let is_same = self.election_configuration() == Some(configuration);
         let Some(sender) = sender.filter(|_| is_same) else {
             membership.ctx.stats.election_ignored += 1;
             return;
@@ -125,7 +130,7 @@ impl Coordination {
             }
             if self.job_lease_requests.follows_outage(now) {
                 // A nomination from the time of the outage would overtake the returning holder.
-                self.work.jobs.decline_nominations(ctx, &mut self.work.outputs, now);
+                self.work.jobs.decline_nominations(ctx, now);
             }
             for row in rows {
                 self.work.jobs.on_grant(ctx, &mut self.work.outputs, now, row, |lessee| {

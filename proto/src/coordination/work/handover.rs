@@ -22,7 +22,7 @@ use crate::time::Time;
 const MAX_BYTES: usize = 900;
 /// Stands for the holders of a group that has too many for a note. No member has this short id, so
 /// the next leader waits until all of their permits have expired.
-pub(super) const UNKNOWN: u32 = 0;
+const UNKNOWN: u32 = 0;
 /// A note states each holder's time as a fraction of the longest one, with this denominator.
 const PARTS: u32 = 255;
 /// Sizes of term and times, of a group without its holders, and of a holder.

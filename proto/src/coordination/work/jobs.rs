@@ -1,14 +1,14 @@
-//! Jobs: named leaders. A job is exclusive work with a single key, under a name that no group can have.
+//! Jobs: named leaders.
 //!
-//! The holder of a job keeps it. A free job goes to the candidate whose host, and then whose
-//! process, holds the fewest jobs; the last holder comes last.
+//! A job runs under its lock in the store, or under its [lease from the voters](crate::coordination::job_leases). The
+//! leader only *nominates* the candidate that requests the lock or the lease. For that purpose, it treats a job as
+//! exclusive work with a single key, under a name that no group can have.
 //!
-//! With an arbiter, the job's lock in the store can decide, and the leader then only nominates the node that requests
-//! it. A candidate to which no leader responds requests the lock by itself.
+//! With a store, a candidate to which no leader responds requests the lock by itself.
 
 use std::sync::Arc;
 
-use super::assignment::{Ask, KeySet, Offer, TOKENS_PER_TERM, token_of};
+use super::assignment::{Ask, KeySet, Offer, token_of};
 use super::departures::EndedWork;
 use super::handover::name_hash;
 use super::job_lock::JobLock;
@@ -17,7 +17,7 @@ use super::permit::PermitRenewal;
 use super::wire::WorkResponse;
 use crate::api::error::{Error, Result};
 use crate::context::Context;
-use crate::coordination::arbiter::jobs::{Interest, JobView, TokenSource};
+use crate::coordination::arbiter::jobs::{Interest, JobView};
 use crate::coordination::job_leases::rules::{Intent, Lessee};
 use crate::coordination::tasks::{RunId, TaskIo, Tasks};
 use crate::coordination::times::working_part_of;
@@ -45,6 +45,7 @@ pub(super) fn is_valid_work_name(name: &str) -> bool {
 pub(super) struct Job {
     /// Its name, with the [`MARK`].
     pub(super) name: Arc<str>,
+    /// It has the job's key while this node is nominated.
     pub(super) permit: PermitRenewal,
     /// The term in which this node holds it, and since when.
     pub(super) tenure: Option<(u64, Time)>,
@@ -54,13 +55,11 @@ pub(super) struct Job {
     lease: Option<Lessee>,
     /// The version of a lease whose release has not been sent yet.
     released: Option<u64>,
-    /// End of the last permit of this tenure that needed no lease.
-    unleased_until: Time,
     lock: JobLock,
-    /// Until when the lock counts without a permit.
+    /// The end of the [`Clearance`](crate::coordination::arbiter::job_rules::Clearance) at the last update.
     cleared_until: Time,
-    /// Whether the last permit counts only with the lock.
-    needs_lock: bool,
+    /// Whether the last response came from a leader of 0.6.0 whose permits count without a lease or lock.
+    has_plain_leader: bool,
     /// When a leader has last responded, or else when the application began to wait.
     answered_at: Time,
 }
@@ -68,38 +67,23 @@ pub(super) struct Job {
 impl Job {
     /// Returns until when the application may work in the present tenure.
     pub(super) fn until(&self) -> Time {
-        let leased = self.lease.as_ref().map_or(Time::ZERO, Lessee::held_until);
-        let permitted = if self.has_key() { self.permit.worker.until() } else { Time::ZERO };
-        // The lock counts together with a permit, or alone while the arbiter's record allows that.
-        let locked = self.lock.until().min(permitted.max(self.cleared_until));
-        // A permit counts together with a lease from the voters, unless the leader required none.
-        let by_permit = permitted.min(leased.max(self.unleased_until));
-        by_permit.max(locked)
+        if let Some(lease) = &self.lease {
+            return lease.held_until();
+        }
+        // A lock does not exclude a worker of 0.6.0 with a plain permit. The store's record or a nomination
+        // must show that no leader gives one.
+        let nominated_until =
+            if self.is_nominated() { self.permit.worker.until() } else { Time::ZERO };
+        self.lock.until().min(self.cleared_until.max(nominated_until))
     }
 
-    /// Returns whether the leader has chosen this node.
-    fn has_key(&self) -> bool {
+    fn is_nominated(&self) -> bool {
         !self.permit.worker.keys().is_empty()
     }
 
-    /// Ends the permit, and the tenure unless the lock suffices.
-    fn end_permit(&mut self, ctx: &mut Context, out: &mut WorkOutputs, now: Time) {
-        let is_locked = now < self.lock.until().min(self.cleared_until);
-        // With an arbiter, a tenure can continue under its lock alone. A candidate there keeps its request
-        // for the lock, which `end_tenure` would withdraw.
-        if !self.permit.has_arbiter || (self.tenure.is_some() && !is_locked) {
-            return self.end_tenure(ctx, out, now);
-        }
-        self.unleased_until = Time::ZERO;
-        let had_key = !self.permit.worker.release(0).removed.is_empty();
-        if had_key {
-            self.permit.hurry(ctx, now);
-        }
-        // The job is reported as stopping, and so kept from other nodes, only while a lost tenure's work may
-        // run.
-        if self.stopping.is_none() {
-            self.permit.worker.stopped_all();
-        }
+    /// Returns whether the application may be working on the job.
+    const fn is_working(&self) -> bool {
+        self.tenure.is_some() || self.stopping.is_some()
     }
 
     /// Reports the term and the end of the tenure, or that there is none.
@@ -108,43 +92,38 @@ impl Job {
         out.report_job(job_of(&self.name).unwrap_or_default().into(), lease);
     }
 
-    /// Ends the tenure or the nomination. The job stays with this node until the holds report that its work has stopped.
-    fn end_tenure(&mut self, ctx: &mut Context, out: &mut WorkOutputs, now: Time) {
-        let had_key = !self.permit.worker.release(0).removed.is_empty();
-        self.unleased_until = Time::ZERO;
-        if let Some((term, _)) = self.tenure.take() {
-            self.stopping = Some(term);
-            // A tenure under the lock alone has no key to give back. Without this report, a leader that returns
-            // to plain permits would not wait for its work.
-            self.permit.worker.stop(KeySet::of_slots(0..1), 0);
-            self.report(out);
-            self.permit.hurry(ctx, now);
-        } else if had_key {
+    /// Gives the nomination back, and the lease unless work is running. A tenure needs no nomination to
+    /// continue.
+    fn end_nomination(&mut self, ctx: &mut Context, now: Time) {
+        if self.is_nominated() {
+            self.permit.worker.release(0);
             self.permit.hurry(ctx, now);
         }
-        // While the work is stopping, the permit and the lease keep other nodes from the job.
-        if self.stopping.is_none() {
-            self.permit.worker.stopped_all();
-            self.release_lease(ctx, now);
-        }
-    }
-
-    /// Lets the leader give the job to another node, because the work has stopped.
-    fn confirm_stop(&mut self, ctx: &mut Context, now: Time) {
-        if self.stopping.take().is_some() {
-            self.permit.worker.stopped_all();
-            self.permit.hurry(ctx, now);
-            self.release_lease(ctx, now);
-        }
-    }
-
-    /// Gives up the lock and the lease from the voters. The timer sends the releases.
-    fn release_lease(&mut self, ctx: &mut Context, now: Time) {
-        if self.lock.release() {
+        self.permit.worker.stopped_all(); // `ask` reports the work that is stopping
+        if !self.is_working()
+            && let Some(lease) = self.lease.take()
+        {
+            self.released = Some(lease.version());
             ctx.timers.arm(now, CoordinationTimer::JobLeases);
         }
-        if let Some(lease) = self.lease.take() {
-            self.released = Some(lease.version());
+    }
+
+    /// Ends the tenure. This node keeps the lease or lock until the holds report that the work has stopped.
+    fn end_tenure(&mut self, ctx: &mut Context, out: &mut WorkOutputs, now: Time) {
+        if let Some((term, _)) = self.tenure.take() {
+            self.stopping = Some(term);
+            self.report(out);
+            self.end_nomination(ctx, now);
+            self.permit.hurry(ctx, now);
+        }
+    }
+
+    /// Lets another node have the job, because no work is running. The timer sends the releases.
+    fn release(&mut self, ctx: &mut Context, now: Time) {
+        self.stopping = None;
+        self.end_nomination(ctx, now);
+        self.permit.hurry(ctx, now);
+        if self.lock.release() {
             ctx.timers.arm(now, CoordinationTimer::JobLeases);
         }
     }
@@ -155,20 +134,20 @@ impl Job {
         Some(JobLeaseRow { job: name_hash(&self.name), version, intent: Intent::Release })
     }
 
-    /// Ends the tenure, the nomination or the permit if it has expired.
+    /// Ends the tenure, or else the nomination, if it has expired.
     fn expire(&mut self, ctx: &mut Context, out: &mut WorkOutputs, now: Time) {
-        let has_expired = match self.tenure {
-            Some(_) => now >= self.until(),
-            None => self.lease.is_some_and(|lease| lease.has_expired(now)),
-        };
-        if has_expired {
-            self.end_tenure(ctx, out, now);
-        } else if now >= self.permit.worker.until() {
-            self.end_permit(ctx, out, now);
+        if self.tenure.is_some() {
+            if now >= self.until() {
+                self.end_tenure(ctx, out, now);
+            }
+        } else if now >= self.permit.worker.until()
+            || self.lease.is_some_and(|lease| lease.has_expired(now))
+        {
+            self.end_nomination(ctx, now);
         }
     }
 
-    /// Ends a tenure whose permit has expired, and returns the request for the leader of `term`.
+    /// Ends what has expired, and returns the request for the leader of `term`.
     pub(super) fn ask(
         &mut self,
         ctx: &mut Context,
@@ -177,11 +156,19 @@ impl Job {
         term: Option<u64>,
     ) -> Option<Ask> {
         self.expire(ctx, out, now);
-        self.permit.ask(ctx, now, term, Offer { weight: 1, ..Offer::default() })
+        // Otherwise that leader would keep choosing this node, which declines each time.
+        let weight = u8::from(!self.has_plain_leader);
+        let mut ask = self.permit.ask(ctx, now, term, Offer { weight, ..Offer::default() })?;
+        // The leader must learn of running work, whether or not it has nominated this node.
+        if self.tenure.is_some() {
+            ask.keys = KeySet::of_slots([0]);
+        } else if self.stopping.is_some() {
+            ask.stopping = KeySet::of_slots([0]);
+        }
+        Some(ask)
     }
 
-    /// Handles a response of the leader. It can begin, extend or end the tenure, or nominate this node for a
-    /// lease or a lock.
+    /// Handles a response of the leader, which can begin, extend or end the nomination.
     pub(super) fn on_answer(
         &mut self,
         ctx: &mut Context,
@@ -194,44 +181,59 @@ impl Job {
         if !self.permit.worker.accepts(now, answer) {
             return;
         }
-        // Whether an earlier response has nominated this node: for a lease under this version, or for the
-        // lock.
-        let is_nominated = self.lease.is_some_and(|lease| lease.version() == answer.version)
-            || (self.needs_lock && self.has_key());
-        self.permit.on_answer(ctx, now, answer, 0);
+        let has_changed = self.permit.on_answer(ctx, now, answer, 0).is_some();
+        let is_plain = !response.needs_lease;
         self.answered_at = now;
-        self.needs_lock = self.permit.has_arbiter && response.needs_lease;
+        if std::mem::replace(&mut self.has_plain_leader, is_plain) != is_plain {
+            self.permit.hurry(ctx, now); // the weight has changed
+        }
         for id in response.exited.iter() {
             ctx.note_exit(*id);
         }
-        // A leader without job leases mistakes this node's nomination for a tenure, and sends a plain
-        // permit. Another node may hold the lease or the lock, so that permit must not count.
-        let is_mistaken = is_nominated && self.tenure.is_none() && !response.needs_lease;
-        if is_mistaken {
-            self.end_tenure(ctx, out, now);
-        } else if !self.has_key() {
-            self.end_permit(ctx, out, now);
-        } else if !response.needs_lease {
-            // The permit counts by itself, so neither a lease nor a lock is needed any more.
-            self.unleased_until = self.permit.worker.until();
-            self.release_lease(ctx, now);
-        } else if self.needs_lock {
-            ctx.timers.arm(now, CoordinationTimer::JobLeases);
-        } else if !is_nominated {
-            // A new nomination. A repeated one keeps its lease and the grants that it has collected.
+        // The leader that gives a plain permit may give the next one to a worker that takes no lease or lock.
+        if is_plain || !self.is_nominated() {
+            self.end_nomination(ctx, now);
+        } else if has_changed && !self.permit.has_arbiter && !self.is_working() {
             let length = working_part_of(ctx.lease());
             self.lease = Some(Lessee::new(answer.version, answer.sent, length));
+        }
+        if has_changed {
             ctx.timers.arm(now, CoordinationTimer::JobLeases);
         }
-        self.begin_or_extend(out, now, before);
+        self.report_new_end(ctx, out, now, before);
     }
 
-    /// Reports the tenure if it begins, or if its end is no longer `before`.
-    fn begin_or_extend(&mut self, out: &mut WorkOutputs, now: Time, before: Time) {
-        // A tenure under a lock begins in `update_lock`.
-        let may_work = now < self.until() && (self.tenure.is_some() || self.lock.held.is_none());
-        if may_work && (self.tenure.is_none() || self.until() != before) {
-            self.tenure.get_or_insert((token_of(self.permit.worker.version()), now));
+    /// Ends or extends the tenure if its end is no longer `before`.
+    fn report_new_end(
+        &mut self,
+        ctx: &mut Context,
+        out: &mut WorkOutputs,
+        now: Time,
+        before: Time,
+    ) {
+        self.expire(ctx, out, now);
+        if self.tenure.is_some() && self.until() != before {
+            self.report(out);
+        }
+    }
+
+    /// Counts a voter's grant, and begins or extends the tenure by the lease.
+    fn on_grant(
+        &mut self,
+        ctx: &mut Context,
+        out: &mut WorkOutputs,
+        now: Time,
+        count: impl FnOnce(&mut Lessee),
+    ) {
+        // A late grant must not continue a tenure that has expired.
+        self.expire(ctx, out, now);
+        let (before, is_working) = (self.until(), self.is_working());
+        let Some(lease) = &mut self.lease else { return };
+        count(lease);
+        if is_working {
+            self.report_new_end(ctx, out, now, before);
+        } else if now < lease.held_until() {
+            self.tenure = Some((token_of(lease.version()), now));
             self.report(out);
         }
     }
@@ -247,24 +249,22 @@ impl Job {
         let now = io.now;
         self.expire(io.ctx, out, now);
         if view.is_failing && self.lock.waited(now) > io.ctx.lease() * 2 {
-            self.end_permit(io.ctx, out, now); // another nominee may be able to write
+            self.end_nomination(io.ctx, now); // another nominee may be able to write
         }
         let before = self.until();
         self.cleared_until = view.clearance.until();
         let is_alone = view.policy.lacks_peers || now >= self.answered_at + io.ctx.lease();
-        let is_cleared = now < self.cleared_until && matches!(view.tokens, TokenSource::Lock(_));
-        let is_working = self.tenure.is_some() || self.stopping.is_some();
-        let is_nominated = self.needs_lock && self.has_key();
-        // Without a nomination, running work keeps its lock, and a candidate that no leader serves requests it.
-        let is_wanted_anyway =
-            if is_working { self.lock.held.is_some() } else { is_alone && is_cleared };
-        let is_wanted = is_nominated || is_wanted_anyway;
+        let is_cleared = now < self.cleared_until && view.terms.is_some();
+        // Running work keeps its lock, and a candidate that no leader serves needs no nomination.
+        let is_wanted = match self.is_working() {
+            true => self.lock.held.is_some(),
+            false => self.is_nominated() || (is_alone && is_cleared),
+        };
         self.lock.update(tasks, io, job_of(&self.name).unwrap_or_default(), is_wanted);
-        if !is_working {
+        if self.is_working() {
+            self.report_new_end(io.ctx, out, now, before);
+        } else {
             self.begin_under_lock(tasks, io, out, view);
-        } else if self.tenure.is_some() {
-            self.expire(io.ctx, out, now);
-            self.begin_or_extend(out, now, before);
         }
         self.lock.interest().max(if is_alone { Interest::Waiting } else { Interest::None })
     }
@@ -278,16 +278,9 @@ impl Job {
         out: &mut WorkOutputs,
         view: &JobView,
     ) {
-        // The last holder may have exchanged the lock for a plain permit. Only a later read rules that out.
+        // A holder of 0.6.0 may have exchanged the lock for a plain permit. Only a later read rules that out.
         let Some(held) = self.lock.held.filter(|held| held.since <= view.as_of) else { return };
-        let token = match view.tokens {
-            TokenSource::Lock(terms) => terms.token(held.token),
-            // The record has no terms for locks, so the permit supplies the token. That of an earlier leader
-            // does not count, because its token is below those of the present one.
-            TokenSource::Permit(term) => Some(token_of(self.permit.worker.version()))
-                .filter(|token| self.has_key() && token / TOKENS_PER_TERM >= term),
-            TokenSource::None => None,
-        };
+        let token = view.terms.and_then(|terms| terms.token(held.token));
         match token.filter(|_| io.now < self.until()) {
             Some(token) => {
                 self.tenure = Some((token, io.now));
@@ -307,8 +300,6 @@ pub(crate) struct Jobs {
     dropped_leases: Vec<JobLeaseRow>,
     /// The calls for the locks of those jobs, until `update_locks` ends them.
     dropped_locks: Vec<RunId>,
-    /// Whether jobs need a lease from the voters.
-    pub(crate) takes_leases: bool,
 }
 
 impl Jobs {
@@ -354,16 +345,13 @@ impl Jobs {
             stopping: None,
             lease: None,
             released: None,
-            unleased_until: Time::ZERO,
             lock: JobLock::default(),
             cleared_until: Time::ZERO,
-            needs_lock: false,
+            has_plain_leader: false,
             answered_at: now,
         };
         self.jobs.insert(id, job);
-        if self.takes_leases || departures.has_arbiter {
-            ctx.timers.arm(now, CoordinationTimer::JobLeases);
-        }
+        ctx.timers.arm(now, CoordinationTimer::JobLeases);
         Ok(())
     }
 
@@ -381,7 +369,7 @@ impl Jobs {
         for id in ids {
             let Some(mut job) = self.jobs.remove(&id) else { continue };
             job.end_tenure(ctx, out, now);
-            job.confirm_stop(ctx, now);
+            job.release(ctx, now);
             self.dropped_leases.extend(job.take_release());
             self.dropped_locks.extend(job.lock.released);
             departures.add(ctx, now, job.name, job.permit, None);
@@ -403,7 +391,7 @@ impl Jobs {
             job.end_tenure(ctx, out, now);
         }
         if job.stopping == Some(term) {
-            job.confirm_stop(ctx, now);
+            job.release(ctx, now);
         }
     }
 
@@ -411,10 +399,9 @@ impl Jobs {
         self.jobs.is_empty()
     }
 
-    /// Returns whether this node works under a lease from the voters. `name` has the [`MARK`].
-    pub(crate) fn holds_lease(&self, now: Time, name: &str) -> bool {
-        let job = self.jobs.values().find(|job| *job.name == *name && job.tenure.is_some());
-        job.and_then(|job| job.lease).is_some_and(|lease| now < lease.held_until())
+    /// Returns whether the leader offers plain permits, which this node declines.
+    pub(crate) fn has_plain_leader(&self) -> bool {
+        self.jobs.values().any(|job| job.has_plain_leader)
     }
 
     /// Returns the request for each lease with the present end of that lease, and the new releases. A lease
@@ -457,15 +444,9 @@ impl Jobs {
     }
 
     /// Gives back the nominations whose tenure has not begun.
-    pub(crate) fn decline_nominations(
-        &mut self,
-        ctx: &mut Context,
-        out: &mut WorkOutputs,
-        now: Time,
-    ) {
-        let is_nominated = |job: &&mut Job| job.lease.is_some() && job.tenure.is_none();
-        for job in self.jobs.values_mut().filter(is_nominated) {
-            job.end_tenure(ctx, out, now);
+    pub(crate) fn decline_nominations(&mut self, ctx: &mut Context, now: Time) {
+        for job in self.jobs.values_mut().filter(|job| job.tenure.is_none()) {
+            job.end_nomination(ctx, now);
         }
     }
 
@@ -483,13 +464,7 @@ impl Jobs {
                 && name_hash(&job.name) == row.job
         };
         if let Some(job) = self.jobs.values_mut().find(is_named) {
-            // A late grant must not continue a tenure that has expired.
-            job.expire(ctx, out, now);
-            let before = job.until();
-            if let Some(lease) = &mut job.lease {
-                count(lease);
-            }
-            job.begin_or_extend(out, now, before);
+            job.on_grant(ctx, out, now, count);
         }
     }
 }

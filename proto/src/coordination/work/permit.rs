@@ -133,8 +133,8 @@ fn warn_of_other_lease(ctx: &mut Context, permit: Duration) {
     let own = ctx.lease();
     if permit != PermitTimes::of(ctx, false).permit {
         ctx.warn(format!(
-            "leader_lease_millis is {} here and {} at the leader: exclusive work and jobs use the \
-             leader's value; give all nodes the same",
+            "leader_lease_millis is {} here and {} at the leader: exclusive keys use the \
+             leader's value, and this node gets no jobs; give all nodes the same",
             own.as_millis(),
             permit.as_millis() / 2
         ));

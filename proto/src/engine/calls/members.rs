@@ -128,9 +128,11 @@ impl Engine {
         self.with_layers(|membership, layers| membership.set_name_doubt(layers, now, reason));
     }
 
-    /// Describes a node before version 0.6.0 that is a member, or has recently tried to become one.
+    /// Describes a node before version 0.6.0 that is a member, or has recently tried to become one, or a
+    /// leader of 0.6.0 from which this node takes no jobs.
     pub fn outdated_node(&self, now: Time) -> Option<Arc<str>> {
-        self.membership.outdated_node(now)
+        let leader = || self.coordination.plain_leader(&self.membership.ctx).map(Arc::from);
+        self.membership.outdated_node(now).or_else(leader)
     }
 
     /// Returns whether the last response from this address came from another process with this name.
