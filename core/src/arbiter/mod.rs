@@ -50,7 +50,10 @@
 //! ```
 
 mod conformance;
+pub(crate) mod directory;
+pub(crate) mod import;
 mod in_process;
+pub(crate) mod neighbours;
 pub(crate) mod open;
 #[cfg(feature = "postgres")]
 pub(crate) mod postgres;
