@@ -5,16 +5,14 @@ Such nodes cannot be told from the others, so the mix must be safe: one holder, 
 
 from __future__ import annotations
 
-import shlex
 import signal
 from collections.abc import Callable
-from itertools import groupby
 from pathlib import Path
 
 import pytest
 
 from members import HOLDS, KEYS, SECONDS, Fleet, Member, tenures, wrong_holders
-from releases import CURRENT_COMMAND, CURRENT_PACKAGES, LAST, Packages
+from releases import CURRENT_PACKAGES, Packages
 from stores import Kubernetes, Postgres
 
 LEASE_SECONDS = 2
@@ -89,7 +87,7 @@ def test_holders_fail_under_leaders_of_either_version(
     request: pytest.FixtureRequest, released_packages: Packages, tmp_path: Path, store: str
 ) -> None:
     if store == "voters":
-        settings = {"lighthouses": "abc"}
+        settings = {"lighthouses": "abc", "job_leases": "true"}
     else:
         settings = {"arbiter": request.getfixturevalue(store).url()}
     with mixed_fleet(tmp_path, **settings) as fleet:
@@ -168,45 +166,3 @@ def test_a_current_node_without_peers_ends_the_plain_permits_for_a_while(
         fleet.members["c"].kill()
         return_to_permits(mix, arbiter, "visitor")
         mix.check()
-
-
-@pytest.mark.parametrize("has_disks", [True, False], ids=["disks", "no disks"])
-@pytest.mark.usefixtures("released")
-def test_a_job_has_one_holder_while_job_leases_are_rolled_out_and_back(
-    program: Path, tmp_path: Path, has_disks: bool
-) -> None:
-    book = tmp_path / "book"
-    book.touch()
-    script = f"while echo $SEAFOAM_TERM >>{shlex.quote(str(book))}; do sleep 0.01; done"
-
-    def terms() -> list[int]:
-        return [int(line) for line in book.read_text().split("\n")[:-1]]
-
-    with Fleet(program, tmp_path, lighthouses="abc", last_will="false") as fleet:
-
-        def start(name: str, is_current: bool) -> Member:
-            command = CURRENT_COMMAND if is_current else LAST.command()
-            settings = {
-                "listen_port": str(fleet.ports[name]),
-                "state_dir": str(tmp_path / name) if has_disks else "",
-                **({"job_leases": "true"} if is_current else {}),
-            }
-            words = [command, "lead", "--job=mailer", "--", "sh", "-c", script]
-            return fleet.spawn(name, words, {}, settings)
-
-        def await_work() -> None:
-            fleet.watch(4)  # a voter is silent for a lease after its start
-            before = len(terms())
-            fleet.wait("the job runs", lambda: len(terms()) > before + 20)
-
-        members = {name: start(name, is_current=False) for name in "abc"}
-        await_work()
-        for is_current in (True, False):
-            for name in "abc":
-                members[name].process.terminate()
-                members[name].process.wait(SECONDS)
-                members[name] = start(name, is_current)
-                await_work()
-    tenures = [term for term, _ in groupby(terms())]
-    assert len(tenures) > 2
-    assert tenures == sorted(set(tenures)), "the lines of two tenures alternate, or a term fell"

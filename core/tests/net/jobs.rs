@@ -95,7 +95,15 @@ fn a_job_moves_to_the_next_node_if_no_program_takes_the_result() {
 }
 
 #[test]
-fn callbacks_report_the_end_of_a_permit_that_is_not_renewed() {
+fn the_first_job_in_a_new_store_waits_for_no_lease() {
+    // Any wait for a part of this lease would exceed `LONG`.
+    let config = config(&cluster_name()).arbiter("in-process").leader_lease_millis(600_000_u32);
+    let node = start(config);
+    assert!(tenure(&node.job("mailer").unwrap()).is_held());
+}
+
+#[test]
+fn callbacks_report_the_end_of_a_lease_that_is_not_renewed() {
     let (lighthouse, worker) = pair_with_lease(LONG_LEASE_MILLIS);
     let job = worker.job("mailer").unwrap();
     let (begins, calls) = channel();

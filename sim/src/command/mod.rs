@@ -39,7 +39,7 @@ Scenarios that look for errors
               or winner, and progress afterwards
   arbiter     the same with an arbiter, and with kills, pauses, and a store that fails or loses writes
   tasks       both with scheduled tasks and wrong clocks: no second run, no overlap, no gap without a record
-  jobs        deployments with job_leases, kills and pauses, in which the setting is also switched off and on
+  jobs        deployments with voters, in which processes are also killed and paused
   messages    deployments whose processes post to a group: each message arrives or is reported as lagged
   maps        deployments and faults with a shared map: no needless failure or reset, and equal copies
   matrix      each kind of hold, under each decider, with each ending: work never overlaps, and resumes

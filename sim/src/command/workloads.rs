@@ -97,7 +97,7 @@ fn deploy(seed: u64, asked: &Asked) -> Report {
     options.logs = asked.verbose && asked.is_single();
     options.has_arbiter = asked.scenario == "arbiter";
     options.has_tasks = asked.scenario == "tasks";
-    options.has_job_leases = asked.scenario == "jobs";
+    options.has_job_faults = asked.scenario == "jobs";
     options.has_messages = asked.scenario == "messages";
     options.has_maps = asked.scenario == "maps";
     let outcome = deployments::run(seed, &options);

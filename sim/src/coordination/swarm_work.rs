@@ -40,8 +40,8 @@ pub struct Outcome {
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 enum Changes {
     None,
-    /// Nodes restart with this lease, and this value of `job_leases`.
-    Lease(Duration, bool),
+    /// Nodes restart with this lease.
+    Lease(Duration),
     Lighthouses,
 }
 
@@ -63,14 +63,10 @@ pub fn run(seed: u64) -> Outcome {
     let lighthouses = random.one_of(&[1, 3, 3, 5]);
     let nodes = lighthouses + random.place(5);
     let [lease, other] = [(); 2].map(|()| Duration::from_millis(500 + random.below(2600)));
-    let [job_leases, later] = [seed % 2 == 1, seed % 4 >= 2];
-    let other = if job_leases != later && seed % 8 >= 4 { lease } else { other };
-    let changes =
-        random.one_of(&[Changes::None, Changes::Lease(other, later), Changes::Lighthouses]);
+    let changes = random.one_of(&[Changes::None, Changes::Lease(other), Changes::Lighthouses]);
     let has_disks = changes != Changes::None || random.chance(300);
     let mut workers = Workers::new(seed, lighthouses, lease);
     workers.world.set_age(Age::draw(seed));
-    workers.set_job_leases(job_leases);
     workers.set_lease(lease);
     if has_disks {
         workers.world.give_disks();
@@ -81,7 +77,7 @@ pub fn run(seed: u64) -> Outcome {
     workers.world.network.loss_permille = loss;
     let drawn = format!(
         "{nodes} nodes, {lighthouses} lighthouses, disks {has_disks}, lease {lease:?}, loss {loss} \
-         permille, job leases {job_leases}, changes {changes:?}"
+         permille, changes {changes:?}"
     );
     let may_relist = changes == Changes::Lighthouses;
     let faults = Faults { longest: lease * 4, drift_ppm: 900, may_relist, relisted: 0 };
@@ -103,10 +99,9 @@ impl Workload for Run {
     }
 
     fn play_round(&mut self, round: usize) {
-        if let Changes::Lease(other, job_leases) = self.changes
+        if let Changes::Lease(other) = self.changes
             && round == ROUNDS / 4
         {
-            self.workers.set_job_leases(job_leases);
             self.workers.set_lease(other);
         }
         self.violations = self.disturb().err().into_iter().collect();
@@ -122,7 +117,7 @@ impl Run {
         let workers = &mut self.workers;
         workers.world.network.heal();
         workers.world.network.loss_permille = 0;
-        if let Changes::Lease(lease, _) = self.changes {
+        if let Changes::Lease(lease) = self.changes {
             for node in 0..workers.programs.len() {
                 workers.restart(node);
                 workers.run(lease)?;

@@ -64,10 +64,7 @@ impl Application {
             // After an error the work gets no worker, which the checker of progress reports.
             group: group.and_then(Result::ok).unwrap_or_default(),
             stop_time,
-            urgent_stop_time: stop_time.min(
-                drawn.lease
-                    / if drawn.mode == Mode::Arbiter || drawn.has_job_leases { 7 } else { 4 },
-            ),
+            urgent_stop_time: stop_time.min(drawn.lease / 7),
             confirms_early: drawn.has(Control::ConfirmsEarly),
             events: VecDeque::new(),
             stopped_at: None,

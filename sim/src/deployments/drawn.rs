@@ -128,7 +128,7 @@ pub(crate) struct Drawn {
     pub(crate) has_long_leases: bool,
     pub(crate) has_messages: bool,
     pub(crate) has_maps: bool,
-    pub(crate) has_job_leases: bool,
+    pub(crate) has_job_faults: bool,
 }
 
 impl Drawn {
@@ -136,14 +136,14 @@ impl Drawn {
         let &Options {
             has_arbiter,
             has_tasks,
-            has_job_leases,
+            has_job_faults,
             has_messages,
             has_maps,
             control,
             ..
         } = options;
         let has_arbiter = has_arbiter || (has_tasks || has_messages) && seed % 4 == 3;
-        let modes = if has_job_leases { 2 } else { 3 };
+        let modes = if has_job_faults { 2 } else { 3 };
         let mode = if has_arbiter { Mode::Arbiter } else { Mode::ALL[(seed % modes) as usize] };
         let mode = if has_maps { Mode::OF_MAPS[seed as usize % Mode::OF_MAPS.len()] } else { mode };
         let has_arbiter = mode == Mode::Arbiter;
@@ -175,7 +175,7 @@ impl Drawn {
             has_long_leases: seed % 5 == 4,
             has_messages,
             has_maps,
-            has_job_leases,
+            has_job_faults,
         };
         if mode == Mode::Machine { drawn.on_one_machine() } else { drawn }
     }

@@ -18,7 +18,6 @@
 //! | `outage` | one or two processes are cut off before a rolling update |
 //! | `bycall`, `byconfiguration` | voters are added, removed, replaced or lost, as the manual describes |
 //! | `mistaken` | the configuration replaces a voter or adds two, which the manual forbids |
-//! | `switchjobleases` | only in the scenario `jobs`: the setting is switched off or on by a rolling update |
 //! | `kills`, `pauses`, `storeoutage`, `lostrecord` | only in the scenarios `arbiter`, `tasks` and `jobs`: processes are killed or paused; the store is down, stalls, or loses the record or its last writes |
 //!
 //! This module is public only for the command and the tests of this crate. Any release can change it.
@@ -68,8 +67,8 @@ pub struct Options {
     /// Whether the replicas run scheduled tasks instead of jobs, with clocks that differ by up to a minute.
     /// Every fourth seed then has an arbiter.
     pub has_tasks: bool,
-    /// Whether all seeds have voters, and the setting `job_leases`, which a deployment can switch.
-    pub has_job_leases: bool,
+    /// Whether all seeds have voters, and deployments that kill or pause the holders of jobs.
+    pub has_job_faults: bool,
     /// Whether the processes post messages instead of working. Every fourth seed then has an arbiter.
     pub has_messages: bool,
     /// Whether the processes call a shared map instead. Of five seeds, two have an arbiter, and one has one machine.

@@ -77,8 +77,6 @@ pub(crate) struct Platform {
     pub(crate) pods: BTreeMap<usize, Pod>,
     /// The voter list in the configuration of new pods.
     pub(crate) list: Vec<String>,
-    /// The value of `job_leases` in that configuration.
-    pub(crate) job_leases: bool,
     /// The last node of each voter, which has its disk.
     volumes: BTreeMap<String, usize>,
     /// Number of names that were given to pods.
@@ -115,7 +113,6 @@ impl Platform {
             dns: Dns::new(drawn.dns_cache),
             pods: BTreeMap::new(),
             list: Vec::new(),
-            job_leases: drawn.has_job_leases,
             volumes: BTreeMap::new(),
             names: 0,
             may_stall: false,
@@ -123,7 +120,7 @@ impl Platform {
             next_tick: Time::ZERO,
             report: Report::default(),
             leaders: Leaders::default(),
-            work: Work::new(drawn.lease, drawn.mode == Mode::Arbiter, drawn.has_job_leases),
+            work: Work::new(drawn.lease, drawn.mode == Mode::Arbiter),
             claims: Claims::default(),
             schedule: Schedule::default(),
             messaging: Messaging::default(),
@@ -258,7 +255,7 @@ impl Platform {
             false if self.world.is_one_machine => {
                 config.listen_ip("127.0.0.1").cluster_name("shop")
             }
-            false => config.lighthouses(entries(&pod.list)).job_leases(self.job_leases),
+            false => config.lighthouses(entries(&pod.list)),
         };
         self.world.configure(config);
         let neighbours: Vec<_> =

@@ -48,8 +48,6 @@ pub enum Kind {
     StoreOutage,
     /// The store loses the record of the leader, or its last writes.
     LostRecord,
-    /// `job_leases` is switched on or off, and all processes restart one at a time.
-    SwitchJobLeases,
     /// With messages: a replica starts, and perhaps leaves again, while another one is cut off.
     DuringCut,
     /// With maps, as all that follow: the primary is killed.
@@ -106,8 +104,8 @@ impl Platform {
         if self.drawn.has_tasks && matches!(self.drawn.mode, Mode::Disks | Mode::Memory) {
             kinds.extend([Kind::Kills, Kind::Pauses]);
         }
-        if self.drawn.has_job_leases {
-            kinds.extend([Kind::Kills, Kind::Pauses, Kind::SwitchJobLeases]);
+        if self.drawn.has_job_faults {
+            kinds.extend([Kind::Kills, Kind::Pauses]);
         }
         if self.drawn.has_messages && self.drawn.mode != Mode::NoVoters {
             kinds.extend([Kind::Kills, Kind::Pauses, Kind::DuringCut, Kind::DuringCut]);
@@ -140,7 +138,6 @@ impl Platform {
             Kind::Pauses => self.repeat(Self::pause),
             Kind::StoreOutage => self.repeat(Self::interrupt_store),
             Kind::LostRecord => self.repeat(Self::lose_record),
-            Kind::SwitchJobLeases => self.switch_job_leases(),
             Kind::DuringCut => self.deploy_during_cut(),
             Kind::KilledPrimary | Kind::SilentPrimary => self.fail_primary(kind),
             Kind::BrokenLinks => self.repeat(Self::interrupt_links),
@@ -218,16 +215,6 @@ impl Platform {
             self.await_ready(&[new]);
             self.terminate(old);
         }
-    }
-
-    fn switch_job_leases(&mut self) {
-        self.job_leases = !self.job_leases;
-        if self.drawn.mode == Mode::Memory && self.list.len() == 1 {
-            return self.restart_all(); // a sole voter without a disk cannot learn of earlier permits
-        }
-        let mut steps = [Self::roll_replicas, Self::roll_voters];
-        self.random.shuffle(&mut steps);
-        steps.iter().for_each(|step| step(self));
     }
 
     fn blue_green(&mut self) {

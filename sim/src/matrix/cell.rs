@@ -182,7 +182,6 @@ impl fmt::Display for Cell {
 pub(super) struct Setup {
     pub(super) cell: Cell,
     pub(super) control: Option<Control>,
-    pub(super) has_job_leases: bool,
     pub(super) has_wills: bool,
     /// Whether a task has its default lease, which is long.
     pub(super) has_long_lease: bool,
@@ -217,7 +216,6 @@ impl Setup {
         Self {
             cell,
             control,
-            has_job_leases: cell.decider == Decider::Voters && random.chance(500),
             has_wills: is_local || cell.ending != Ending::Partition && random.chance(300),
             delay: Duration::from_millis(if is_local { 1 } else { random.between(1, 30) }),
             loss_permille: if is_local || is_slow { 0 } else { random.below(2) * 10 },

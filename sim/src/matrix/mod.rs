@@ -17,7 +17,7 @@
 //! | fault | `crash`, `pause`, `partition`, `outage`, `lostrecord`, `clockstep`. One machine has no partition or outage. |
 //!
 //! Work takes up to 15 s to stop after the other voluntary endings, and almost a fifth of a lease after
-//! a fault or an operator's release. A seed also draws `job_leases`, last wills, `lock` or
+//! a fault or an operator's release. A seed also draws last wills, `lock` or
 //! `try_lock`, delays, and whether the work returns during the fault.
 //!
 //! # Rules

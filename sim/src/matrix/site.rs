@@ -176,10 +176,7 @@ fn config(setup: &Setup) -> Config {
     let config = config.peers_enabled(setup.cell.has_peers);
     match setup.cell.decider {
         Decider::Machine => config.listen_ip("127.0.0.1"),
-        Decider::Voters => {
-            let voters = World::names(VOTERS);
-            config.lighthouses(voters).job_leases(setup.has_job_leases)
-        }
+        Decider::Voters => config.lighthouses(World::names(VOTERS)),
         Decider::Postgres | Decider::Rows => config.arbiter("postgres://database.invalid/shop"),
         Decider::Kubernetes => config.arbiter("kubernetes"),
     }

@@ -4,12 +4,12 @@ use seafoam_sim::deployments::{self, Check, Control, Mode, Options, Summary};
 use seafoam_sim::parallel;
 
 const ARBITER: &[Mode] = &[Mode::Arbiter];
-/// The modes of the seeds that have `job_leases`.
-const JOB_LEASES: &[Mode] = &[Mode::Disks, Mode::Memory];
+/// The modes of the scenario `jobs`.
+const JOB_FAULTS: &[Mode] = &[Mode::Disks, Mode::Memory];
 
 /// For a mode, a checker and a part of a reason, the percentage of the cases that may be excused.
 const CEILINGS: &[(Mode, Check, &str, u64)] = &[
-    // With `job_leases`, a deployment pauses processes for up to three leases, as it does with an arbiter.
+    // In the scenario `jobs`, a deployment pauses processes for up to three leases, as it does with an arbiter.
     (Mode::Disks, Check::OneWorker, "was paused", 2),
     (Mode::Disks, Check::OneWinner, "lost its memory", 3),
     (Mode::Disks, Check::NoGap, "got an error", 12),
@@ -68,7 +68,7 @@ fn run_seeds(seeds: std::ops::Range<u64>, configure: impl Fn(&mut Options)) -> S
 fn assert_safe(seeds: std::ops::Range<u64>, modes: &[Mode]) -> Summary {
     let summary = run_seeds(seeds, |options| {
         options.has_arbiter = modes == ARBITER;
-        options.has_job_leases = modes == JOB_LEASES;
+        options.has_job_faults = modes == JOB_FAULTS;
     });
     for &mode in modes {
         assert_excuses_are_limited(&summary, mode);
@@ -94,15 +94,15 @@ fn a_few_deployments_with_an_arbiter_keep_the_guarantees() {
 }
 
 #[test]
-fn a_few_deployments_with_job_leases_keep_the_guarantees() {
-    assert_safe(0..4, JOB_LEASES);
+fn a_few_deployments_with_voters_and_crashes_keep_the_guarantees() {
+    assert_safe(0..4, JOB_FAULTS);
 }
 
 /// The last claims fall to a paused process (223967), a voter meets the copies of a map just after it has reset the
 /// map (223984), and a sender is killed before a new process has found any member (224099).
 #[test]
 fn the_checkers_accept_what_the_guarantees_allow() {
-    run_seeds(223_967..223_968, |options| options.has_job_leases = true);
+    run_seeds(223_967..223_968, |options| options.has_job_faults = true);
     run_seeds(223_984..223_985, |options| options.has_maps = true);
     run_seeds(224_099..224_100, |options| options.has_messages = true);
 }
@@ -119,7 +119,7 @@ fn only_the_name_of_a_caller_that_exited_unseen_stays_undecided() {
         [(22, "Outage", Mode::Disks), (115, "Outage", Mode::Memory), (5, "Kills", Mode::Memory)];
     for (seed, only, mode) in cases {
         let summary = run_seeds(seed..seed + 1, |options| {
-            (options.has_job_leases, options.only) = (true, only.into());
+            (options.has_job_faults, options.only) = (true, only.into());
         });
         let excuses = summary.count(mode, Check::Progress).excuses;
         assert!(excuses.keys().any(|reason| reason.contains("behind a cut")), "{summary}");
@@ -129,7 +129,7 @@ fn only_the_name_of_a_caller_that_exited_unseen_stays_undecided() {
 #[test]
 #[ignore = "long"]
 fn five_thousand_deployments_keep_the_guarantees() {
-    for modes in [&Mode::ALL, ARBITER, JOB_LEASES] {
+    for modes in [&Mode::ALL, ARBITER, JOB_FAULTS] {
         let summary = assert_safe(0..840, modes);
         assert!(summary.deployments() >= 5000, "{summary}");
     }

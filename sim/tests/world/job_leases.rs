@@ -1,24 +1,27 @@
-//! The setting `job_leases`: a job moves within about one lease, and never has two holders.
+//! Jobs with voters: a job moves within about one lease, and never has two holders.
 
 #![allow(clippy::expect_used)] // in the helpers of tests
 
+use std::ops::Range;
 use std::time::Duration;
 
 use crate::steps::Steps;
 use crate::support::{has_leader, listing, millis, seconds};
-use seafoam_proto::{Config, Notice, limits};
-use seafoam_sim::{Happening, World};
+use seafoam_proto::{Config, limits};
+use seafoam_sim::World;
 
 const NODES: usize = 6;
 const JOB: &str = "mailer";
 const GOAL: Duration = millis(3500);
+/// Time until the first job begins if the voters have no stored term.
+const FIRST_START: Range<Duration> = seconds(10)..millis(10_500);
 
-fn config(job_leases: bool) -> Config {
-    listing(0..3).job_leases(job_leases)
+fn config() -> Config {
+    listing(0..3)
 }
 
-fn start(seed: u64, job_leases: bool, has_disks: bool) -> World {
-    let mut world = World::new(seed, config(job_leases));
+fn start(seed: u64, has_disks: bool) -> World {
+    let mut world = World::new(seed, config());
     if has_disks {
         world.give_disks();
     }
@@ -65,8 +68,8 @@ fn give(world: &mut World, node: usize, job: &str) -> u64 {
 }
 
 /// Returns a cluster with a leader, and a node that neither leads nor votes.
-fn led(seed: u64, job_leases: bool) -> (World, usize) {
-    let mut world = start(seed, job_leases, true);
+fn led(seed: u64) -> (World, usize) {
+    let mut world = start(seed, true);
     world.run(seconds(12) + millis(seed * 137));
     let follower = (3..NODES).find(|node| *node != world.leader()).expect("a follower");
     (world, follower)
@@ -75,7 +78,7 @@ fn led(seed: u64, job_leases: bool) -> (World, usize) {
 #[test]
 fn a_job_moves_within_a_lease_after_a_crash_even_if_its_holder_led() {
     for (seed, leads) in (0..8).flat_map(|seed| [(seed, false), (seed, true)]) {
-        let (mut world, follower) = led(seed, true);
+        let (mut world, follower) = led(seed);
         let node = if leads { world.leader() } else { follower };
         let term = give(&mut world, node, JOB);
         world.run(millis(seed * 130));
@@ -85,14 +88,17 @@ fn a_job_moves_within_a_lease_after_a_crash_even_if_its_holder_led() {
     }
 }
 
+/// Voters without a stored term cannot rule out that they have just served a leader with plain permits.
 #[test]
-fn the_first_job_begins_a_lease_after_the_start() {
+fn the_first_job_begins_a_lease_after_the_start_only_if_the_voters_have_a_stored_term() {
     for has_disks in [false, true] {
-        let mut world = start(1, true, has_disks);
-        for _ in 0..2 {
+        let mut world = start(1, has_disks);
+        for has_term in [false, has_disks, has_disks] {
             (0..NODES).for_each(|node| world.want_job(node, JOB));
             let first = time_to_holder(&mut world, JOB, 0);
-            assert!(first < millis(4500), "disks {has_disks}: {first:?}");
+            let expected = if has_term { seconds(3)..millis(4500) } else { FIRST_START };
+            assert!(expected.contains(&first), "disks {has_disks}, term {has_term}: {first:?}");
+            world.run(seconds(1));
             (0..NODES).for_each(|node| world.crash(node));
             (0..NODES).for_each(|node| world.restart(node, &[0]));
         }
@@ -100,9 +106,35 @@ fn the_first_job_begins_a_lease_after_the_start() {
 }
 
 #[test]
+fn voters_that_restart_during_their_first_wait_begin_it_again() {
+    let mut world = start(1, true);
+    world.run_until(seconds(5), has_leader);
+    (0..NODES).for_each(|node| world.restart(node, &[0]));
+    (0..NODES).for_each(|node| world.want_job(node, JOB));
+    let first = time_to_holder(&mut world, JOB, 0);
+    assert!(FIRST_START.contains(&first), "{first:?}");
+}
+
+#[test]
+fn a_leaving_leader_hands_its_job_over_although_a_voter_without_a_disk_has_just_restarted() {
+    for seed in 0..4 {
+        let mut world = start(seed, false);
+        world.run(seconds(12));
+        let leader = world.leader();
+        let term = give(&mut world, leader, JOB);
+        world.restart((leader + 1) % 3, &[leader]);
+        world.run(seconds(4));
+        world.leave(leader);
+        world.release_job(leader, JOB, term);
+        let moved = time_to_holder(&mut world, JOB, term);
+        assert!(moved < millis(600), "seed {seed}: {moved:?}");
+    }
+}
+
+#[test]
 fn a_candidate_that_starts_before_the_voters_does_not_delay_the_first_job() {
     for seed in 0..8 {
-        let mut world = start(seed, true, false);
+        let (mut world, _) = led(seed);
         (0..NODES).for_each(|node| world.crash(node));
         world.restart(3, &[0]);
         world.want_job(3, JOB);
@@ -115,7 +147,7 @@ fn a_candidate_that_starts_before_the_voters_does_not_delay_the_first_job() {
 
 #[test]
 fn a_process_that_wants_a_free_job_before_it_has_joined_gets_it_within_half_a_second() {
-    let (mut world, follower) = led(1, true);
+    let (mut world, follower) = led(1);
     world.crash(follower);
     world.run(seconds(10));
     world.restart(follower, &[0]);
@@ -126,8 +158,8 @@ fn a_process_that_wants_a_free_job_before_it_has_joined_gets_it_within_half_a_se
 
 #[test]
 fn a_job_continues_within_five_seconds_of_a_restart_of_all_voters() {
-    for (seed, has_disks) in (0..8).flat_map(|seed| [(seed, false), (seed, true)]) {
-        let mut world = start(seed, true, has_disks);
+    for seed in 0..8 {
+        let (mut world, _) = led(seed);
         world.want_job(3, JOB);
         time_to_holder(&mut world, JOB, 0);
         let term = world.start_job(3, JOB);
@@ -137,14 +169,14 @@ fn a_job_continues_within_five_seconds_of_a_restart_of_all_voters() {
         world.want_job(3, JOB);
         (0..3).for_each(|node| world.restart(node, &[0]));
         let again = time_to_holder(&mut world, JOB, term);
-        assert!(again < seconds(5), "seed {seed}, disks {has_disks}: {again:?}");
+        assert!(again < seconds(5), "seed {seed}: {again:?}");
     }
 }
 
 #[test]
 fn other_jobs_continue_when_the_leader_or_a_voter_crashes() {
     for seed in 0..6 {
-        let (mut world, follower) = led(seed, true);
+        let (mut world, follower) = led(seed);
         give(&mut world, follower, JOB);
         let node = if seed % 2 == 0 { world.leader() } else { 2 };
         world.crash(node);
@@ -154,7 +186,7 @@ fn other_jobs_continue_when_the_leader_or_a_voter_crashes() {
 
 #[test]
 fn a_holder_that_cannot_reach_the_leader_for_a_lease_keeps_its_job() {
-    let (mut world, follower) = led(2, true);
+    let (mut world, follower) = led(2);
     give(&mut world, follower, JOB);
     let leader = world.leader();
     world.network.partition(&[follower], &[leader]);
@@ -164,8 +196,20 @@ fn a_holder_that_cannot_reach_the_leader_for_a_lease_keeps_its_job() {
 }
 
 #[test]
+fn a_holder_keeps_its_job_while_no_member_may_lead() {
+    let (mut world, follower) = led(2);
+    give(&mut world, follower, JOB);
+    let settings = config().without_env().leader_eligible(false).resolve().unwrap();
+    for node in 0..NODES {
+        world.command(node, |engine, now| engine.apply_settings(now, &settings));
+    }
+    assert_kept(&mut world, JOB, seconds(20));
+    assert!(!has_leader(&world));
+}
+
+#[test]
 fn a_holder_that_is_cut_off_has_a_fifth_of_a_lease_to_stop() {
-    let (mut world, follower) = led(3, true);
+    let (mut world, follower) = led(3);
     let term = give(&mut world, follower, JOB);
     world.isolate(follower);
     let began = world.now;
@@ -178,7 +222,7 @@ fn a_holder_that_is_cut_off_has_a_fifth_of_a_lease_to_stop() {
 
 #[test]
 fn a_lost_job_waits_for_its_work_to_stop_although_the_leader_changes() {
-    let (mut world, follower) = led(4, true);
+    let (mut world, follower) = led(4);
     let term = give(&mut world, follower, JOB);
     world.isolate(follower);
     world.run(millis(2500));
@@ -195,7 +239,7 @@ fn a_lost_job_waits_for_its_work_to_stop_although_the_leader_changes() {
 #[test]
 fn a_lost_job_waits_for_its_work_to_stop_after_an_outage_of_all_links() {
     for (seed, outage) in (0..).zip([2700, 3300, 3300, 5000, 20_000].map(millis)) {
-        let (mut world, follower) = led(seed, true);
+        let (mut world, follower) = led(seed);
         world.want_job(follower, JOB);
         time_to_holder(&mut world, JOB, 0);
         // A voter would reach the others sooner than any process that is not one.
@@ -217,7 +261,7 @@ fn a_lost_job_waits_for_its_work_to_stop_after_an_outage_of_all_links() {
 
 #[test]
 fn a_holder_that_does_not_return_from_an_outage_is_awaited_for_one_lease() {
-    let (mut world, follower) = led(11, true);
+    let (mut world, follower) = led(11);
     let term = give(&mut world, follower, JOB);
     (0..NODES).for_each(|node| world.isolate(node));
     world.run(seconds(4));
@@ -229,7 +273,7 @@ fn a_holder_that_does_not_return_from_an_outage_is_awaited_for_one_lease() {
 
 #[test]
 fn two_lost_probes_of_the_only_candidate_do_not_delay_a_handover() {
-    let (mut world, follower) = led(12, true);
+    let (mut world, follower) = led(12);
     let leader = world.leader();
     world.want_job(leader, JOB);
     time_to_holder(&mut world, JOB, 0);
@@ -248,7 +292,7 @@ fn two_lost_probes_of_the_only_candidate_do_not_delay_a_handover() {
 #[test]
 fn a_job_moves_immediately_after_a_leave_or_a_last_will() {
     for has_will in [false, true] {
-        let mut world = World::new(5, config(true));
+        let mut world = World::new(5, config());
         world.share_machines(if has_will { NODES } else { 1 });
         world.start_many(NODES);
         world.run(seconds(12));
@@ -267,7 +311,7 @@ fn a_job_moves_immediately_after_a_leave_or_a_last_will() {
 #[test]
 fn a_holder_that_wakes_from_a_pause_does_not_stop_its_successor() {
     for seed in 0..12 {
-        let (mut world, follower) = led(seed, seed % 3 == 0);
+        let (mut world, follower) = led(seed);
         let old = give(&mut world, follower, JOB);
         world.pause(follower, seconds(9));
         world.run(millis(9001));
@@ -280,7 +324,7 @@ fn a_holder_that_wakes_from_a_pause_does_not_stop_its_successor() {
 
 #[test]
 fn a_node_that_reaches_only_the_leader_is_not_nominated() {
-    let (mut world, follower) = led(6, true);
+    let (mut world, follower) = led(6);
     let leader = world.leader();
     let others: Vec<_> = (0..3).filter(|voter| *voter != leader).collect();
     world.network.partition(&[follower], &others);
@@ -292,8 +336,8 @@ fn a_node_that_reaches_only_the_leader_is_not_nominated() {
 }
 
 #[test]
-fn a_process_can_hold_as_many_jobs_as_without_leases() {
-    let (mut world, follower) = led(7, true);
+fn a_process_can_hold_the_maximum_number_of_jobs() {
+    let (mut world, follower) = led(7);
     let jobs: Vec<_> = (0..limits::JOBS).map(|number| format!("job-{number}")).collect();
     jobs.iter().for_each(|job| world.want_job(follower, job));
     world.run(seconds(1));
@@ -302,66 +346,39 @@ fn a_process_can_hold_as_many_jobs_as_without_leases() {
     assert!(jobs.iter().zip(before).all(|(job, it)| holder(&mut world, job) == Some(it)));
 }
 
+/// The lead is no reason to exclude a node from jobs: nodes without peers must not lead, and run jobs.
 #[test]
-fn a_node_without_the_setting_gets_no_job_and_the_leader_names_it() {
-    let (mut world, follower) = led(8, true);
-    world.watch();
-    world.configure(config(false));
-    world.restart(follower, &[0]);
-    world.want_job(follower, JOB);
-    world.run(seconds(10));
-    assert_eq!(holder(&mut world, JOB), None);
-    let warning = format!("{} gets no jobs, because job_leases", World::address(follower));
-    assert!(world.take_happened().iter().any(|it| {
-        matches!(&it.what, Happening::Told(Notice::Log(_, line)) if line.contains(&warning))
-    }));
-}
-
-/// Restarts all nodes but the holder with the other value of the setting, while the holder is cut off.
-/// Returns the time until the job has a successor.
-fn switch_beside_a_holder(from: bool, has_disks: bool, restarts: usize) -> Duration {
-    let mut world = start(9, from, has_disks);
-    world.run(seconds(12));
-    let term = give(&mut world, 5, JOB);
-    world.isolate(5);
-    world.configure(config(!from));
-    let began = world.now;
-    for restart in 0..restarts {
-        if restart > 0 {
-            world.run_until(seconds(5), has_leader);
+fn free_jobs_go_to_the_preferred_nodes_and_are_spread_among_them() {
+    let base = || config().prefer_datacenters(vec![1_u8]).datacenter(2_u8);
+    for preferred in [base().leader_priority(200_u8), base().datacenter(1_u8)] {
+        let mut world = World::new(1, base());
+        world.start_many(NODES - 2);
+        world.configure(preferred.leader_eligible(false));
+        let nodes = [world.start(&[0]), world.start(&[0])];
+        world.run(seconds(12));
+        let jobs = ["a", "b", "c", "d"];
+        let terms = jobs.map(|job| give(&mut world, 3, job));
+        world.crash(3);
+        let mut holders = Vec::new();
+        for (job, term) in jobs.into_iter().zip(terms) {
+            time_to_holder(&mut world, job, term);
+            holders.push(holder(&mut world, job).expect("a holder").0);
         }
-        (0..5).for_each(|node| world.restart(node, &[0]));
-        (0..5).for_each(|node| world.want_job(node, JOB));
-    }
-    time_to_holder(&mut world, JOB, term);
-    world.now.since(began)
-}
-
-#[test]
-fn voters_with_disks_wait_for_the_permits_from_before_the_setting() {
-    for (from, restarts) in [(false, 1), (false, 2), (true, 1)] {
-        let moved = switch_beside_a_holder(from, true, restarts);
-        assert!(moved > seconds(10), "from {from}, {restarts} restarts: {moved:?}");
+        let counts = nodes.map(|node| holders.iter().filter(|holder| **holder == node).count());
+        assert_eq!(counts, [2, 2], "{holders:?}");
     }
 }
 
-/// The manual therefore asks to stop all nodes.
 #[test]
-#[should_panic(expected = "(5, ")]
-fn voters_without_disks_cannot_know_of_a_holder_that_is_cut_off() {
-    switch_beside_a_holder(false, false, 1);
-}
-
-#[test]
-fn a_holder_with_the_setting_keeps_its_job_while_the_voters_get_it() {
-    let (mut world, follower) = led(10, false);
-    world.configure(config(true));
-    (3..NODES).for_each(|node| world.restart(node, &[0]));
+fn a_job_that_the_only_preferred_node_gives_up_moves_to_another() {
+    let mut world = World::new(1, config());
+    world.start_many(NODES - 1);
+    world.configure(config().leader_priority(200_u8));
+    let preferred = world.start(&[0]);
     world.run(seconds(12));
-    give(&mut world, follower, JOB);
-    for voter in 0..3 {
-        world.restart(voter, &[follower]);
-        assert_kept(&mut world, JOB, seconds(5));
-    }
-    assert_kept(&mut world, JOB, seconds(12));
+    let term = give(&mut world, preferred, JOB);
+    world.release_job(preferred, JOB, term);
+    world.want_job(preferred, JOB);
+    time_to_holder(&mut world, JOB, term);
+    assert_ne!(holder(&mut world, JOB).expect("a holder").0, preferred);
 }

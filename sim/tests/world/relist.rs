@@ -52,15 +52,14 @@ fn change(world: &mut World, leader: usize, list: &[usize], what: &str) -> (usiz
 
 #[test]
 fn voters_keep_their_terms_if_the_leases_change_after_the_list() {
-    let settings = [(3000, true), (500, false), (2999, false), (7001, true)];
-    for (lease, job_leases) in settings {
+    for lease in [500, 2999, 7001] {
         let (mut world, leader) = led(1, 4);
         world.relist(leader, &[0, 1, 2, 3]).unwrap();
         world.run(seconds(8));
         let term = last_term(&world);
-        world.configure(listing(0..3).leader_lease_millis(lease).job_leases(job_leases));
+        world.configure(listing(0..3).leader_lease_millis(lease));
         (0..4).for_each(|node| world.restart(node, &[0]));
-        next_leader(&mut world, term, &format!("{lease} ms, {job_leases}"));
+        next_leader(&mut world, term, &format!("{lease} ms"));
         sound(&world, "after the restart");
     }
 }

@@ -14,6 +14,7 @@ use seafoam_proto::wire::{Carrier, Message, Packet};
 use seafoam_proto::{Config, Engine, LocalNode, Time, limits};
 use seafoam_sim::World;
 
+use crate::arbiter;
 use crate::steps::Steps;
 use crate::support::{listing, millis, name_of, seconds, total};
 use crate::task_calls::{Call, leased, postgres, voters};
@@ -119,6 +120,34 @@ fn a_run_or_lock_outlasts_its_process_until_its_lease_has_expired() {
                 assert!(moves_soon_after_a_crash(config.clone(), is_lock, seconds(5)));
             }
         }
+    }
+}
+
+/// The store of a machine reports an exit as a will does, but has no handover note.
+#[test]
+fn without_a_note_the_job_of_an_exited_leader_moves_immediately_and_other_jobs_continue() {
+    for seed in 0..8 {
+        let mut world = arbiter::running_with(seed, 4, arbiter::config().last_will(false));
+        let leader = world.leader();
+        let other = (leader + 1) % 4;
+        for (job, first) in [("own", leader), ("other", other)] {
+            world.want_job(first, job);
+            world.run(seconds(1));
+            (0..4).for_each(|node| world.want_job(node, job));
+        }
+        world.run(seconds(1));
+        let kept = arbiter::term_of_job(&world, other, "other").unwrap();
+        let (instance, short_id) = world.engine(leader).unwrap().process_ids();
+        world.crash(leader);
+        for node in 0..4 {
+            world.command(node, |engine, now| engine.handle_exit(now, instance, short_id));
+        }
+        let moved = world.wait_until(LONG, |world| {
+            (0..4).any(|node| arbiter::term_of_job(world, node, "own").is_some())
+        });
+        assert!(moved < millis(100), "seed {seed}: {moved:?}");
+        world.run(LONG);
+        assert_eq!(arbiter::term_of_job(&world, other, "other"), Some(kept), "seed {seed}");
     }
 }
 

@@ -176,7 +176,6 @@ def measure(table: Table, turns: int) -> None:
         ("", etcd),
         ("", redis),
         (" [job]", _voters(25_010, lead=True, last_will=False, job="j", leader_eligible=False)),
-        (" [job_leases]", _voters(25_060, lead=True, last_will=False, job="j", job_leases=True)),
         (" [last will]", _voters(25_020)),
         (" [one machine]", machine),
     ]

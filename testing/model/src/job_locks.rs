@@ -30,7 +30,9 @@ pub enum BrokenUpgradeRule {
     NoNotice,
     /// Every successor uses the handover note.
     ReadableNote,
-    /// A nominee starts to work when a leader confirms its nomination by a plain permit.
+    /// A leader nominates without a wait for inherited permits, although its record has no terms.
+    EarlyNomination,
+    /// A nominee of 0.6.0 starts to work when a leader confirms its nomination by a plain permit.
     TrustsNomination,
     /// A worker starts without reading the record after it has acquired the lock.
     NoSecondRead,
@@ -63,6 +65,8 @@ struct Candidate {
     rules: Contender<u8>,
     mode: JobMode,
     has_note: bool,
+    /// Whether the write that began its tenure has stated terms.
+    began_with_terms: bool,
     /// When its plain permits have expired.
     plain_until: Time,
     /// Whether its release omits the terms, so that the next tenure can give plain permits.
@@ -97,7 +101,7 @@ pub struct JobLocksState {
     candidates: [Candidate; 2],
     lock: Lock,
     clearance: Clearance,
-    /// End of the permit of a current worker that reaches the leader.
+    /// End of the permit of a nominee that reaches the leader.
     nominated_until: Time,
     /// End of the work under plain permits.
     plain_until: Time,
@@ -114,9 +118,9 @@ pub enum JobLocksStep {
     Release(usize, bool),
     /// It gives the job to a worker by a plain permit.
     Permit(usize),
-    /// It nominates a current worker, which acquires the lock if that is free.
+    /// It nominates a worker, which acquires the lock if that is free.
     Nominate(usize),
-    /// It renews the nominee's permit as a plain one.
+    /// It renews the nominee's permit as a plain one, which only a worker of 0.6.0 accepts.
     Confirm(usize),
     /// The isolated worker acquires the lock.
     Acquire,
@@ -149,6 +153,14 @@ impl JobLocks {
         self.broken == Some(rule)
     }
 
+    /// Returns whether a candidate may nominate a worker. With terms in its record, it waits for no permit.
+    fn may_nominate(&self, state: &JobLocksState, index: usize) -> bool {
+        let has_authority = state.candidates[index].rules.has_authority(&TIMING, state.now);
+        let skips_wait = state.candidates[index].began_with_terms
+            || self.breaks(BrokenUpgradeRule::EarlyNomination);
+        state.may_assign(index) || (has_authority && skips_wait)
+    }
+
     fn isolated_works(&self, state: &JobLocksState) -> bool {
         let Lock::Isolated { has_started } = state.lock else { return false };
         self.breaks(BrokenUpgradeRule::LockAlone)
@@ -176,6 +188,9 @@ impl JobLocks {
         }
         let mut write = node.rules.write(&TIMING, now, now.0 << 16)?;
         let terms = self.complete(node, &mut write);
+        if node.rules.tenure(&TIMING).is_none() {
+            node.began_with_terms = terms.is_some();
+        }
         node.rules.on_written(&TIMING, now, &write, state.writes_left.checked_sub(1)?);
         node.mode.on_written(now);
         let has_note = write.entry.owner.is_none() && node.mode.terms().is_some();
@@ -239,6 +254,7 @@ impl Model for JobLocks {
             rules: Contender::new(id),
             mode: JobMode::default(),
             has_note: false,
+            began_with_terms: false,
             plain_until: Time::ZERO,
             ends_terms: false,
         };
@@ -264,7 +280,7 @@ impl Model for JobLocks {
         for (index, node) in state.candidates.iter().enumerate() {
             steps.push(Write(index, false));
             steps.extend(node.rules.is_holding().then_some(Release(index, false)));
-            steps.extend(state.may_assign(index).then_some(Nominate(index)));
+            steps.extend(self.may_nominate(state, index).then_some(Nominate(index)));
             if !self.gives_permits[index] {
                 continue;
             }
@@ -318,7 +334,9 @@ impl Model for JobLocks {
     fn properties(&self) -> Vec<Property<Self>> {
         vec![
             Property::always("one worker", |model: &Self, state: &JobLocksState| {
-                !model.isolated_works(state) || state.now >= state.plain_until
+                let nominee_works =
+                    state.lock == Lock::Nominee && state.now < state.nominated_until;
+                !(model.isolated_works(state) || nominee_works) || state.now >= state.plain_until
             }),
             Property::sometimes(
                 "a lock follows a permit",

@@ -28,6 +28,7 @@ fn each_broken_rule_gives_a_job_two_workers() {
         BrokenUpgradeRule::EarlyTerms,
         BrokenUpgradeRule::NoNotice,
         BrokenUpgradeRule::ReadableNote,
+        BrokenUpgradeRule::EarlyNomination,
         BrokenUpgradeRule::TrustsNomination,
         BrokenUpgradeRule::NoSecondRead,
     ] {

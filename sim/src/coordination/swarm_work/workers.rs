@@ -93,11 +93,6 @@ impl Workers {
         self.world.configure(config.work_timeout_millis(millis.max(3000) * 7));
     }
 
-    /// Sets `job_leases` for the nodes that start after the next [`set_lease`](Self::set_lease).
-    pub(super) fn set_job_leases(&mut self, job_leases: bool) {
-        self.config = self.config.clone().job_leases(job_leases);
-    }
-
     /// Kills the process of a node, and starts another one. Unread events are lost with the process.
     pub fn restart(&mut self, node: usize) {
         self.world.seen_in_groups.retain(|seen| seen.by != node);

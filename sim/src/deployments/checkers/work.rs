@@ -33,7 +33,6 @@ struct Contact {
 pub(crate) struct Work {
     lease: Duration,
     has_arbiter: bool,
-    has_job_leases: bool,
     units: BTreeMap<String, Unit>,
     contacts: BTreeMap<usize, Contact>,
 }
@@ -41,19 +40,13 @@ pub(crate) struct Work {
 impl Work {
     pub(crate) const PAUSED: &str = "the earlier worker was paused, so only its token protects";
 
-    pub(crate) const fn new(lease: Duration, has_arbiter: bool, has_job_leases: bool) -> Self {
-        Self {
-            lease,
-            has_arbiter,
-            has_job_leases,
-            units: BTreeMap::new(),
-            contacts: BTreeMap::new(),
-        }
+    pub(crate) const fn new(lease: Duration, has_arbiter: bool) -> Self {
+        Self { lease, has_arbiter, units: BTreeMap::new(), contacts: BTreeMap::new() }
     }
 
-    /// Returns the time that the manual gives an application to stop after its permit has expired.
+    /// Returns the time that the manual gives an application to stop after the lease of its job has expired.
     fn grace(&self) -> Duration {
-        self.lease / if self.has_arbiter || self.has_job_leases { 5 } else { 3 }
+        self.lease / 5
     }
 
     pub(crate) fn paused(&mut self, node: usize, until: Time) {
@@ -70,11 +63,7 @@ impl Work {
             host.lease.is_some_and(|(_, until)| host.clock.at(world.now) + spare < until)
         };
         let leader = world.tenures().last().map(|it| it.node).filter(renews);
-        let patience = match (self.has_arbiter, self.has_job_leases) {
-            (true, _) => self.lease / 5,
-            (false, true) => self.lease / 3,
-            (false, false) => self.lease,
-        };
+        let patience = self.lease / if self.has_arbiter { 5 } else { 3 };
         for node in nodes {
             let contact = self.contacts.entry(node).or_default();
             let reaches = |leader| leader == node || world.network.reaches(node, leader);
