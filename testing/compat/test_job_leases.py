@@ -121,13 +121,13 @@ def test_a_job_has_one_holder_in_an_upgrade_and_a_rollback(
         site.check(least_tenures=len(steps) + 1)
 
 
-def test_voters_without_a_state_dir_restart_together(tmp_path: Path) -> None:
+def test_voters_without_a_state_dir_are_upgraded_one_at_a_time(tmp_path: Path) -> None:
     with site_of(tmp_path, "abc", has_disks=False) as site:
-        for version in (Version.PLAIN, Version.CURRENT, Version.PLAIN):
-            for name in "abcd":
-                site.start(name, version)
-            site.await_work()
-        site.check(least_tenures=3)
+        for name in "abcd":
+            site.start(name, Version.PLAIN)
+        site.await_work()
+        site.roll("dabc", Version.CURRENT)
+        site.check(least_tenures=2)
 
 
 def test_a_node_that_gets_no_job_because_of_the_other_version_is_reported(tmp_path: Path) -> None:
@@ -156,6 +156,9 @@ def test_an_upgraded_voter_waits_for_a_holder_that_it_never_meets(
     tmp_path: Path, has_disks: bool
 ) -> None:
     with site_of(tmp_path, "a", has_disks) as site:
+        # An earlier attempt leaves a stored term, which the last release updates only in a `state_dir`.
+        site.start("a", Version.CURRENT)
+        site.await_work()
         site.start("a", Version.PLAIN, has_job=False)
         site.start("d", Version.PLAIN)
         site.await_work()

@@ -8,7 +8,7 @@ use seafoam_proto::unstable::{HoldKey, WorkState};
 use seafoam_proto::{GroupEvent, Time};
 
 use super::checkers::{Report, Work};
-use super::drawn::{Control, Drawn, Mode};
+use super::drawn::{Control, Drawn};
 use crate::world::World;
 
 pub(super) const JOBS: [&str; 2] = ["mailer", "reports"];

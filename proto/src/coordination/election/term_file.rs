@@ -9,6 +9,10 @@ use crate::hash;
 /// The first line: the kind of file and the version of its format.
 const TITLE: &str = "seafoam term 1";
 
+/// A file whose silence exceeds that of the voter's lease makes new leaders wait for earlier permits. The file has
+/// whole milliseconds, so this is the least excess that survives the rounding.
+pub(super) const SILENCE_EXCESS: Duration = Duration::from_millis(2);
+
 pub(super) const DAMAGED: &str = "the file is damaged";
 
 /// Appends the last line of a voter's file, which has the checksum of the others.
@@ -52,6 +56,13 @@ pub enum StoredTerm {
 }
 
 impl TermFile {
+    /// Returns the file as a voter must read it if it may have voted since without writing it, as a voter of
+    /// 0.6.0 without `state_dir` does after a rollback. New leaders then wait for the permits of that time.
+    #[must_use]
+    pub fn possibly_outdated(self) -> Self {
+        Self { silence: self.silence + SILENCE_EXCESS, ..self }
+    }
+
     /// Returns the text of the file.
     #[must_use]
     pub fn render(&self) -> String {

@@ -26,7 +26,7 @@ use super::rules::{
     Accept, AcceptOutcome, Acceptor, Ballot, Flaws, HighestTerm, LAST_COUNTER, Prepare, Timing,
 };
 use super::succession::EarlierPermits;
-use super::term_file::{StoredTerm, TermFile};
+use super::term_file::{SILENCE_EXCESS, StoredTerm, TermFile};
 use super::voter_list::VoterList;
 use crate::context::Context;
 use crate::coordination::job_leases::JobRecords;
@@ -170,7 +170,7 @@ impl Voter {
         if !is_unchanged {
             let silence = match stored {
                 StoredTerm::Found(file) => file.silence,
-                StoredTerm::NoDisk | StoredTerm::Missing => timing.silence,
+                StoredTerm::NoDisk | StoredTerm::Missing | StoredTerm::Unused => timing.silence,
             };
             self.expect_permits(now + silence + hold_of(silence));
         }
@@ -182,9 +182,7 @@ impl Voter {
     /// Until then, the file has a longer silence than `timing`, so that a restart does not end the wait.
     fn expect_permits(&mut self, until: Time) {
         self.earlier_permits.longer_permits = self.earlier_permits.longer_permits.max(until);
-        // The file has whole milliseconds, and its silence must still be longer after the rounding.
-        self.longer_silence =
-            self.longer_silence.max(self.timing.silence + Duration::from_millis(2));
+        self.longer_silence = self.longer_silence.max(self.timing.silence + SILENCE_EXCESS);
     }
 
     /// Notes that a node had a lease of up to this length at the time `seen`. The previous process of this voter
