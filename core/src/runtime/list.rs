@@ -32,13 +32,7 @@ pub(super) fn kept_list(
     dir: Option<&StateDir>,
 ) -> Result<Option<ListFile>> {
     let Some(dir) = dir else { return Ok(None) };
-    let path = dir.path().join(NAME);
-    let text = match dir.read(NAME) {
-        Ok(text) => text,
-        Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(None),
-        Err(error) => return Err(refused(&path, &error)),
-    };
-    let file = ListFile::parse(&text, dir.cluster()).map_err(|why| refused(&path, &why))?;
+    let Some(file) = read(dir)? else { return Ok(None) };
     let configured = settings.lighthouse_entries();
     // A cluster without a list, or with one leader for each datacenter, cannot change it at run
     // time.
@@ -51,12 +45,24 @@ pub(super) fn kept_list(
             Info,
             "{}: the list of lighthouses was changed {} times at run time: {} applies instead of the \
              configured one",
-            path.display(),
+            dir.path().join(NAME).display(),
             file.version,
             file.list
         );
     }
     Ok(Some(file))
+}
+
+/// Reads the file, if it exists. Fails as [`kept_list`] does.
+pub(super) fn read(dir: &StateDir) -> Result<Option<ListFile>> {
+    let path = dir.path().join(NAME);
+    match dir.read(NAME) {
+        Ok(text) => {
+            ListFile::parse(&text, dir.cluster()).map(Some).map_err(|why| refused(&path, &why))
+        }
+        Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(None),
+        Err(error) => Err(refused(&path, &error)),
+    }
 }
 
 /// Checks `is_lighthouse` against the configured list. If the list was changed at run time, the

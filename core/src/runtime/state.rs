@@ -6,9 +6,11 @@ use std::hash::Hasher;
 use std::io::{self, Write};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-use seafoam_os::{Inherited, create_private_folder, inherited, replace_file, sync_folder};
+use seafoam_os::disk::create_file;
+use seafoam_os::{Inherited, inherited, replace_file, sync_folder};
 use siphasher::sip::SipHasher24;
 
 use crate::api::error::{Cause, Error, Result};
@@ -16,6 +18,7 @@ use crate::log::logged;
 use crate::sync::Mutex;
 use crate::system::executor::waiting_for_disk;
 use crate::system::fork::Home;
+use crate::system::user_dir;
 use seafoam_proto::SortedMap;
 
 /// A file of the folder with one entry per line.
@@ -34,6 +37,10 @@ pub(super) type Turn = tokio::sync::OwnedMutexGuard<()>;
 pub(super) struct StateDir {
     path: PathBuf,
     cluster: String,
+    /// Whether this is the directory of a voter without a `state_dir`.
+    pub(super) is_default: bool,
+    /// False while another process has the folder, and until the engine has the files that it has left.
+    is_owned: AtomicBool,
     /// Locked while a file is written. Writes happen in the order of their requests, and not after
     /// the end of the node.
     writes: Arc<tokio::sync::Mutex<()>>,
@@ -61,28 +68,60 @@ impl StateDir {
     /// # Errors
     /// `invalid_config`. The message contains the path and the reason.
     pub(super) fn open(path: &str, cluster: &str) -> Result<Self> {
-        let refused = |what: &str, error: &dyn std::fmt::Display| {
-            let text = format!("state_dir = {path:?}: it {what}: {error}");
-            Error::invalid(text)
+        let dir = Self::open_any(PathBuf::from(path), cluster, false)?;
+        if dir.is_owned() {
+            return Ok(dir);
+        }
+        let text = format!(
+            "state_dir = {path:?}: it is in use: another node keeps its state there; wait until that \
+             node and its work have ended, or use another folder"
+        );
+        Err(Error::invalid(text).with_cause(Cause::StateDirInUse))
+    }
+
+    /// Like [`open`](Self::open), but also succeeds if another process has the lock.
+    pub(super) fn open_default(path: PathBuf, cluster: &str) -> Result<Self> {
+        Self::open_any(path, cluster, true)
+    }
+
+    fn open_any(path: PathBuf, cluster: &str, is_default: bool) -> Result<Self> {
+        let title = if is_default { "the default of state_dir" } else { "state_dir" };
+        let refused = |what: &str, error: &dyn Display| {
+            Error::invalid(format!("{title} = {:?}: it {what}: {error}", path.display()))
         };
-        make_folder(Path::new(path)).map_err(|error| refused("cannot be created", &error))?;
+        user_dir::create(&path).map_err(|error| refused("cannot be created", &error))?;
         let lock = OpenOptions::new()
             .create(true)
             .truncate(false)
             .write(true)
-            .open(Path::new(path).join("lock"))
+            .open(path.join("lock"))
             .map_err(|error| refused("cannot be written to", &error))?;
-        lock.try_lock().map_err(|error| match error {
-            TryLockError::WouldBlock => {
-                refused("is in use", &"another node keeps its state there; wait until that node and its work have ended, or use another folder")
-                    .with_cause(Cause::StateDirInUse)
-            }
-            TryLockError::Error(error) => refused("cannot be locked", &error),
-        })?;
-        let inherited = inherited(&lock);
-        let path = PathBuf::from(path);
-        let (cluster, writes, ahead) = (cluster.to_owned(), Arc::default(), Mutex::default());
-        Ok(Self { path, cluster, writes, ahead, _inherited: inherited, home: Home::here(), lock })
+        let is_locked = try_lock(&lock).map_err(|error| refused("cannot be locked", &error))?;
+        Ok(Self {
+            path,
+            cluster: cluster.to_owned(),
+            is_default,
+            is_owned: is_locked.into(),
+            writes: Arc::default(),
+            ahead: Mutex::default(),
+            _inherited: inherited(&lock),
+            home: Home::here(),
+            lock,
+        })
+    }
+
+    /// Returns false if another process still has the lock.
+    pub(super) fn try_lock(&self) -> io::Result<bool> {
+        try_lock(&self.lock)
+    }
+
+    /// Call this after [`try_lock`](Self::try_lock) has succeeded, and the files were read.
+    pub(super) fn allow_writes(&self) {
+        self.is_owned.store(true, Ordering::Release);
+    }
+
+    pub(super) fn is_owned(&self) -> bool {
+        self.is_owned.load(Ordering::Acquire)
     }
 
     /// Reads files in advance, on a thread that may wait for the disk, so that [`read`](Self::read)
@@ -90,7 +129,7 @@ impl StateDir {
     pub(super) fn read_ahead(&self, names: &[&'static str]) {
         let texts = names.iter().map(|name| (*name, self.read(name)));
         let texts: Vec<_> = texts.collect(); // before the lock below, because `read` takes it too
-        *self.ahead.lock() = texts.into_iter().collect();
+        self.ahead.lock().extend(texts);
     }
 
     /// Returns the text of a file. The first call returns the text that was read in advance, if
@@ -124,7 +163,10 @@ impl StateDir {
         save: impl FnOnce(&Self) -> io::Result<()> + Send + 'static,
     ) -> io::Result<()> {
         waiting_for_disk(move || {
-            let saved = save(&self);
+            let saved = match self.is_owned() {
+                true => save(&self),
+                false => Err(io::Error::other("another process has the folder")),
+            };
             drop(self);
             drop(turn);
             saved
@@ -178,10 +220,12 @@ impl StateDir {
         sync_folder(&self.path) // makes the renaming durable
     }
 
-    /// Replaces a whole file. After a crash, either the old or the new file exists.
+    /// Replaces a whole file. After a crash, either the old or the new file exists. Only this user can
+    /// read the new one, because it can have the names of locks.
     pub(super) fn replace(&self, name: &str, text: &str) -> io::Result<()> {
         let fresh = self.path.join(format!("{name}.new"));
-        let mut file = File::create(&fresh)?;
+        let _ = std::fs::remove_file(&fresh); // a killed process may have left it
+        let mut file = create_file(&fresh)?;
         file.write_all(text.as_bytes())?;
         // Before the rename, or a crash could leave an incomplete file under the final name.
         file.sync_all()?;
@@ -189,20 +233,12 @@ impl StateDir {
     }
 }
 
-/// Creates the folder and its missing parents. Syncs the folder that contains each of them, because
-/// otherwise fsync(2) does not guarantee that a new folder survives a crash.
-fn make_folder(path: &Path) -> io::Result<()> {
-    let missing: Vec<_> = path.ancestors().take_while(|folder| !folder.exists()).collect();
-    create_private_folder(path)?;
-    for parent in missing.into_iter().filter_map(Path::parent) {
-        let parent = if parent.as_os_str().is_empty() { Path::new(".") } else { parent };
-        match sync_folder(parent) {
-            // Opening a folder requires read permission, which may be missing.
-            Err(error) if error.kind() != io::ErrorKind::PermissionDenied => return Err(error),
-            _ => {}
-        }
+fn try_lock(file: &File) -> io::Result<bool> {
+    match file.try_lock() {
+        Ok(()) => Ok(true),
+        Err(TryLockError::WouldBlock) => Ok(false),
+        Err(TryLockError::Error(error)) => Err(error),
     }
-    Ok(())
 }
 
 /// Returns the text of a file: the title, the cluster, the entries, and a last line with the

@@ -22,7 +22,9 @@ impl StateDir {
             Ok(text) => TermFile::parse(&text)
                 .map(StoredTerm::Found)
                 .map_err(|why| format!("{}: {why}", path.display())),
-            Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(StoredTerm::Missing),
+            Err(error) if error.kind() == io::ErrorKind::NotFound => {
+                Ok(if self.is_default { StoredTerm::Unused } else { StoredTerm::Missing })
+            }
             Err(error) => Err(format!("{}: {error}", path.display())),
         }
     }
@@ -41,7 +43,7 @@ pub(super) fn kept_term(
     let lighthouses = settings.lighthouse_entries();
     let listed = lighthouses.iter().any(|entry| entry.name == name);
     // Only a listed voter stores terms.
-    let Some(dir) = dir.filter(|_| listed) else { return Ok(StoredTerm::NoDisk) };
+    let Some(dir) = dir.filter(|dir| listed && dir.is_owned()) else { return Ok(StoredTerm::NoDisk) };
     match dir.load_term() {
         Ok(kept) => Ok(kept),
         Err(why) if lighthouses.len() <= 2 => Err(Error::invalid(format!(

@@ -108,7 +108,7 @@ impl Election {
         self.node.peers.update_own_list(&ctx.settings, &self.voters);
     }
 
-    /// Takes what the disk of this voter holds. Call this once, before any other input.
+    /// Takes what the disk of this voter holds. Call this before it has voted.
     pub(crate) fn restore_terms(&mut self, ctx: &mut Context, now: Time, stored: StoredTerm) {
         if let Some(voter) = &mut self.node.voter {
             voter.restore(ctx, now, &self.voters, stored);

@@ -79,7 +79,7 @@ impl Coordination {
         self.claims.has_copied(self.list_version())
     }
 
-    /// Responds to a request for rows of claims, or takes the rows of a member that leaves.
+    /// Responds to a request for rows of claims, or takes the rows of a member of 0.6.0 that leaves.
     pub(crate) fn serve_claims(
         &mut self,
         membership: &mut Membership,
@@ -125,11 +125,9 @@ impl Coordination {
     }
 
     /// Returns whether this node may delay its exit for the runs and locks of other members.
-    /// It does so only with the defaults under which a shutdown waits until the end of work is
-    /// recorded, and within the same time limit.
+    /// It does so only within the time that a shutdown has for work.
     pub(crate) fn may_stay_for_holders(&self, now: Time) -> bool {
-        self.tasks.awaits_releases()
-            && self.holds.has_shutdown_time(now)
+        self.holds.has_shutdown_time(now)
             && self.claims.can_stay_for_holders()
     }
 

@@ -1,5 +1,6 @@
 //! Claims, and their file.
 
+use std::sync::Arc;
 use std::time::Duration;
 
 use crate::api::error::Result;
@@ -33,6 +34,12 @@ impl Engine {
             .poll_result()
             .or_else(|| self.coordination.arbiter.as_mut()?.claims.poll_result())?;
         Some((ticket.0, result))
+    }
+
+    /// Sets why this voter does not have its disk yet: another process with its name still does. Until `None`, the
+    /// node does not vote, lead or decide claims. Before that, restore the claims and the terms.
+    pub fn set_disk_doubt(&mut self, now: Time, reason: Option<Arc<str>>) {
+        self.with_layers(|membership, layers| membership.set_disk_doubt(layers, now, reason));
     }
 
     /// Returns whether this node is a voter that has copied the claims that it needs to vote.

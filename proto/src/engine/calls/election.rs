@@ -96,7 +96,8 @@ impl Engine {
         }
     }
 
-    /// Takes what the disk of a lighthouse holds. Call this once, before any other input.
+    /// Takes what the disk of a lighthouse holds. Call this before any other input, and again at the end of
+    /// [`set_disk_doubt`](Self::set_disk_doubt).
     pub fn restore_terms(&mut self, now: Time, stored: StoredTerm) {
         if let Some(election) = &mut self.coordination.election {
             election.restore_terms(&mut self.membership.ctx, now, stored);

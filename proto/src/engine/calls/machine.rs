@@ -14,6 +14,11 @@ impl Engine {
         self.coordination.use_machine_store(&mut self.membership.ctx)
     }
 
+    /// Like [`use_machine_store`](Self::use_machine_store), for a simulated node, whose address is not on loopback.
+    pub fn use_simulated_store(&mut self) {
+        self.coordination.use_store(&self.membership.ctx);
+    }
+
     /// Returns whether a store decides: the arbiter, or that of this machine.
     #[must_use]
     pub fn has_store(&self) -> bool {
