@@ -88,6 +88,8 @@ pub(crate) enum Arrival {
         run: u64,
         token: u64,
         response: StoreResponse,
+        /// The instance ids and short ids of the processes whose exits the store of a machine has shown.
+        exits: Vec<(u64, u32)>,
     },
     /// The process learns that its host has a new address.
     Moved {

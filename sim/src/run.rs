@@ -230,8 +230,9 @@ impl World {
                 engine.handle_claims_written(now, host.disk.write_claims(self.now, &write));
             }
             Arrival::ClaimsWritten { .. } => {}
-            Arrival::FromStore { run, token, response } => {
+            Arrival::FromStore { run, token, response, exits } => {
                 if run == runs && host.exchanges.remove(&token) {
+                    exits.iter().for_each(|(instance, id)| engine.handle_exit(now, *instance, *id));
                     engine.handle_store(now, token, response);
                 }
             }

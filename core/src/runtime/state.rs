@@ -127,9 +127,10 @@ impl StateDir {
     /// Reads files in advance, on a thread that may wait for the disk, so that [`read`](Self::read)
     /// does not have to wait.
     pub(super) fn read_ahead(&self, names: &[&'static str]) {
-        let texts = names.iter().map(|name| (*name, self.read(name)));
-        let texts: Vec<_> = texts.collect(); // before the lock below, because `read` takes it too
-        self.ahead.lock().extend(texts);
+        for name in names {
+            let text = self.read(name); // before the lock below, because `read` takes it too
+            self.ahead.lock().insert(name, text);
+        }
     }
 
     /// Returns the text of a file. The first call returns the text that was read in advance, if

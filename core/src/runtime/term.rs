@@ -43,7 +43,9 @@ pub(super) fn kept_term(
     let lighthouses = settings.lighthouse_entries();
     let listed = lighthouses.iter().any(|entry| entry.name == name);
     // Only a listed voter stores terms.
-    let Some(dir) = dir.filter(|dir| listed && dir.is_owned()) else { return Ok(StoredTerm::NoDisk) };
+    let Some(dir) = dir.filter(|dir| listed && dir.is_owned()) else {
+        return Ok(StoredTerm::NoDisk);
+    };
     match dir.load_term() {
         Ok(kept) => Ok(kept),
         Err(why) if lighthouses.len() <= 2 => Err(Error::invalid(format!(

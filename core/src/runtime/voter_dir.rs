@@ -63,12 +63,14 @@ fn directory_name(settings: &Settings, name: &str) -> String {
     let cluster = &settings.cluster_name;
     // Unrelated clusters have the default name, and often the same names for their voters.
     let entry = settings.lighthouse_entries().into_iter().find(|entry| entry.name == name);
-    let address = entry.filter(|_| cluster == "seafoam").map(|entry| entry.host).unwrap_or_default();
+    let address =
+        entry.filter(|_| cluster == "seafoam").map(|entry| entry.host).unwrap_or_default();
     let readable = |text: &str| -> String {
         let plain = |char: char| if char.is_ascii_alphanumeric() { char } else { '-' };
         text.chars().take(40).map(plain).collect::<String>().to_ascii_lowercase()
     };
-    let sum = checksum(format!("{}:{cluster}{}:{name}{address}", cluster.len(), name.len()).as_bytes());
+    let sum =
+        checksum(format!("{}:{cluster}{}:{name}{address}", cluster.len(), name.len()).as_bytes());
     format!("voter-{}-{}-{sum:016x}", readable(cluster), readable(name))
 }
 
@@ -125,7 +127,8 @@ async fn restore(shared: &Shared, dir: &Arc<StateDir>, list: Option<ListFile>) -
         Ok((term::kept_term(&settings, &name, Some(&reading))?, claims::load(&reading)?))
     };
     let failed = |error: io::Error| Error::busy(error.to_string());
-    let (term, (claims, registers)) = waiting_for_disk(|| Ok(read())).await.map_err(failed)??;
+    let (term, (claims, registers)) =
+        waiting_for_disk(move || Ok(read())).await.map_err(failed)??;
     dir.allow_writes();
     shared.feed(|engine, now| {
         engine.restore_registers(now, &registers);

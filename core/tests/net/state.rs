@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use crate::net_support::{
     address, cluster_name, config, crash, free_ports, join, leave, ready, start, temp_dir,
 };
-use seafoam::{Cluster, ErrorCode};
+use seafoam::{Cluster, Config, ErrorCode};
 
 /// A folder for one test, which is removed when the test ends.
 pub struct Folder(pub PathBuf);
@@ -98,4 +98,59 @@ fn a_damaged_file_is_ignored() {
         assert_eq!(node.all_nodes().unwrap().len(), 1);
         crash(node);
     }
+}
+
+/// Returns the configuration of the sole voter "a", which has no `state_dir`, and a second port.
+fn voter_in(folder: &Folder) -> (Config, u16) {
+    let ports = free_ports(2);
+    let voter = config(&cluster_name()).name("a").store_dir(folder.text());
+    let voter = voter.lighthouses(vec![format!("a=127.0.0.1:{}", ports[0])]);
+    (voter.listen_port(ports[0]), ports[1])
+}
+
+#[test]
+fn a_voter_without_a_state_dir_remembers_its_claims_in_private_files() {
+    let folder = Folder::new("default");
+    let (voter, _) = voter_in(&folder);
+    for wins in [true, false] {
+        let node = start(voter.clone());
+        assert_eq!(node.claim("invoices").wait(), Ok(wins));
+        let claims = PathBuf::from(node.get("state_dir").unwrap()).join("claims");
+        assert!(claims.starts_with(&folder.0), "{claims:?}");
+        crash(node);
+        #[cfg(unix)]
+        if wins {
+            use std::os::unix::fs::PermissionsExt;
+            assert_eq!(claims.metadata().unwrap().permissions().mode() & 0o777, 0o600);
+        }
+    }
+}
+
+#[test]
+fn the_successor_of_a_voter_takes_its_directory_over() {
+    let folder = Folder::new("successor");
+    let (voter, other_port) = voter_in(&folder);
+    let old = start(voter.clone());
+    assert_eq!(old.claim("before").wait(), Ok(true));
+    let successor = voter.listen_port(other_port).wait_for_name(true);
+    let new = start(successor.clone());
+    assert_eq!(old.claim("during").wait(), Ok(true));
+    leave(&old);
+    let wins = |node: &Cluster| ["before", "during", "after"].map(|name| node.claim(name).wait());
+    assert_eq!(wins(&new), [Ok(false), Ok(false), Ok(true)]);
+    crash(new);
+    let last = start(successor);
+    assert_eq!(wins(&last), [Ok(false), Ok(false), Ok(false)]);
+    crash(last);
+}
+
+#[test]
+fn a_node_without_voters_leaves_the_file_of_claims_alone() {
+    let (name, folder) = (cluster_name(), Folder::new("unread"));
+    std::fs::create_dir_all(&folder.0).unwrap();
+    std::fs::write(folder.0.join("claims"), "for a later voter").unwrap();
+    let node = start(config(&name).fallback(true).state_dir(folder.text()));
+    assert_eq!(node.claim("invoices").wait().unwrap_err().code(), ErrorCode::NotValid);
+    leave(&node);
+    assert_eq!(std::fs::read_to_string(folder.0.join("claims")).unwrap(), "for a later voter");
 }

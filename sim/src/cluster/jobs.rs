@@ -9,7 +9,7 @@ impl Cluster {
     /// Sets whether `node` is a candidate for a job. A node that stops being one gives the job back.
     ///
     /// # Errors
-    /// `not_valid` without lighthouses, `invalid_config` for a name that is not accepted, `busy`,
+    /// `not_valid` with `fallback`, `invalid_config` for a name that is not accepted, `busy`,
     /// `unknown_node`, `closed`.
     pub fn want_job(&mut self, node: &str, job: &str, wants: bool) -> Result<()> {
         self.command(node, |engine, now| engine.want_job(now, job, wants))

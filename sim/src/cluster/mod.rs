@@ -18,6 +18,7 @@ use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 use std::time::Duration;
 
+use seafoam_proto::election::StoredTerm;
 use seafoam_proto::{Config, Error, ErrorCode, Event, EventKinds, NodeStatus, Result, Settings};
 use seafoam_proto::{LogLevel, Notice, Time};
 
@@ -63,6 +64,9 @@ struct Process {
 /// The time advances only in [`advance`](Self::advance), [`step`](Self::step),
 /// [`run_until`](Self::run_until) and [`settle`](Self::settle). The same options and the same calls
 /// produce the same events at the same times, on every machine.
+///
+/// Without lighthouses, a store decides jobs, tasks, locks and claims, as on one machine. No cut separates a node
+/// from it.
 ///
 /// ```
 /// use std::time::Duration;
@@ -112,6 +116,9 @@ impl Cluster {
         if options.disks {
             world.give_disks();
         }
+        if lighthouses.is_empty() {
+            world.store.create_for_machine();
+        }
         world.keep_ages();
         world.log = Some(VecDeque::new());
         let names = processes.iter().enumerate();
@@ -129,6 +136,9 @@ impl Cluster {
         };
         for number in 0..cluster.first {
             cluster.world.add_host();
+            if !options.disks && options.lighthouses.contains(&options.names[number]) {
+                cluster.world.hosts[number].disk.kept = StoredTerm::Unused;
+            }
             cluster.begin(number);
         }
         cluster.hear();

@@ -95,8 +95,8 @@ impl Options {
         self
     }
 
-    /// Gives every host a disk. A lighthouse stores its term there, as a real one does in its
-    /// `state_dir`.
+    /// Gives every node a `state_dir`. The first election then needs all lighthouses, and any node can become one.
+    /// Otherwise, only the lighthouses store anything, as real ones do in the user's directory.
     #[must_use]
     pub fn disks(mut self) -> Self {
         self.disks = true;

@@ -36,7 +36,7 @@ Scenarios that look for errors
   members     the same for groups whose programs fail, hang, come and go: it harms only themselves
   regions     whole datacenters are cut off, also one way, or lost: one valid side, reports on both, a leader
   deployments updates, scaling and changes of the voters with late DNS: never a second leader, worker
-              or winner, and progress afterwards
+              or winner, and progress afterwards; every third seed runs on one machine
   arbiter     the same with an arbiter, and with kills, pauses, and a store that fails or loses writes
   tasks       both with scheduled tasks and wrong clocks: no second run, no overlap, no gap without a record
   jobs        deployments with job_leases, kills and pauses, in which the setting is also switched off and on

@@ -82,6 +82,12 @@ impl World {
         self.leaders.disk = Disk { kept: StoredTerm::Missing, ..Disk::default() };
     }
 
+    /// Gives every host that is added later an empty directory of its user, as a voter without `state_dir` has. By
+    /// default, a host has nothing that lasts, like a container.
+    pub fn give_user_directories(&mut self) {
+        self.leaders.disk = Disk { kept: StoredTerm::Unused, ..Disk::default() };
+    }
+
     /// Erases a host's disk. Does nothing if the host has none.
     pub fn wipe_disk(&mut self, node: usize) {
         if let Some(host) = self.hosts.get_mut(node)

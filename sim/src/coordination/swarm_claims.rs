@@ -22,7 +22,7 @@ const TIMEOUT: Duration = Duration::from_secs(20);
 const LONG: Duration = Duration::from_secs(86_400);
 /// Time after the faults until every call must be decided.
 const HEALING: Duration = Duration::from_secs(45);
-/// Without voters, the minimum time between two changes of the members.
+/// Time after the faults until the stopped nodes restart.
 const CALM: Duration = Duration::from_secs(8);
 
 /// Who keeps the claims. Each kind gets the faults that its promise covers.
@@ -30,10 +30,10 @@ const CALM: Duration = Duration::from_secs(8);
 pub enum Keepers {
     /// Voters with disks: any crashes, cuts and changes of the list.
     Disks,
-    /// Voters without disks: any cuts, and restarts that leave a majority with its memory.
-    Memory,
-    /// No voters: joins, leaves and crashes, one at a time, and no cuts.
-    Members,
+    /// As `Disks`, but the voters have no `state_dir`, and a minority of them has no disk at all. The list stays.
+    UserDirectories,
+    /// Voters with disks: any cuts, and restarts with an empty disk that leave a majority with its memory.
+    LostDisks,
     /// As `Disks`, but a restart loses rows that were synced. This must lead to second winners.
     LyingDisks,
 }
@@ -71,17 +71,13 @@ struct Run {
     calls: Vec<Call>,
     /// The time until which each name that was won must not be won again.
     taken: BTreeMap<String, Time>,
-    /// Time of the last change of the members.
-    changed: Time,
-    /// Without voters: the restarted node that has not reached a seed yet.
-    joining: Option<usize>,
     violations: Vec<String>,
 }
 
 /// Runs one seed. It determines the kind of keepers.
 #[must_use]
 pub fn run(seed: u64) -> Outcome {
-    let kinds = [Keepers::Disks, Keepers::Memory, Keepers::Disks, Keepers::Members];
+    let kinds = [Keepers::Disks, Keepers::LostDisks, Keepers::Disks, Keepers::UserDirectories];
     run_with(seed, kinds[(seed % 4) as usize])
 }
 
@@ -112,31 +108,32 @@ impl Run {
         let mut random = Random::new(seed);
         let voters = match keepers {
             Keepers::Disks | Keepers::LyingDisks => random.one_of(&[1, 2, 3, 3, 3, 5]),
-            Keepers::Memory => random.one_of(&[3, 5]),
-            Keepers::Members => 0,
+            Keepers::LostDisks | Keepers::UserDirectories => random.one_of(&[3, 5]),
         };
         let nodes = voters.max(3) + 1 + random.place(4);
         let list = World::names(0..voters);
         let config = Config::new().insecure(true).listen_ip("10.0.0.0").lighthouses(list);
         let mut world = World::new(seed, config.leader_lease_millis(1000_u32));
         world.set_age(Age::draw(seed));
-        if matches!(keepers, Keepers::Disks | Keepers::LyingDisks) {
+        if keepers != Keepers::UserDirectories {
             world.give_disks();
-            world.slow_disks(random.span(Duration::from_millis(1), Duration::from_millis(80)));
         }
+        world.slow_disks(random.span(Duration::from_millis(1), Duration::from_millis(80)));
         let slowest = Duration::from_millis(random.one_of(&[1, 10, 120]));
         world.network.delay = Delay::Uniform(slowest / 10, slowest);
-        world.network.loss_permille = random.below(if voters == 0 { 50 } else { 250 });
+        world.network.loss_permille = random.below(250);
         world.network.duplicate_permille = random.below(100);
         world.network.reorder_permille = random.below(100);
         world.network.reorder_by = Duration::from_millis(random.below(1500));
-        world.start_many(nodes);
-        if voters == 0 {
-            world.run(CALM);
+        let mut first = 0;
+        if keepers == Keepers::UserDirectories {
+            first = random.place(voters / 2 + 1);
+            world.start_many(first);
+            world.give_user_directories();
         }
-        let may_relist = keepers != Keepers::Memory;
+        world.start_many(nodes - first);
+        let may_relist = matches!(keepers, Keepers::Disks | Keepers::LyingDisks);
         Self {
-            changed: world.now,
             world,
             random,
             faults: Faults { longest: LONGEST_PAUSE, drift_ppm: 900, may_relist, relisted: 0 },
@@ -145,7 +142,6 @@ impl Run {
             voters,
             calls: Vec::new(),
             taken: BTreeMap::new(),
-            joining: None,
             violations: Vec::new(),
         }
     }
@@ -197,7 +193,6 @@ impl Run {
                 break;
             }
             self.world.step_until(end);
-            self.review_seeds();
         }
         self.world.seen.clear();
     }
@@ -208,65 +203,33 @@ impl Run {
         }
         let seeds: Vec<_> = (0..self.nodes).collect();
         self.world.restart(node, &seeds);
-        if self.keepers == Keepers::Members {
-            // As the runtime does. A node without seeds would soon consider itself the first.
-            let reason = Some("no seed has responded".into());
-            self.world.command(node, |engine, now| engine.set_unreached_seeds(now, reason));
-            self.joining = Some(node);
-        }
     }
 
-    /// Tells the node that is joining when it has reached one of its seeds.
-    fn review_seeds(&mut self) {
-        let Some(node) = self.joining else { return };
-        let Some(engine) = self.world.engine(node) else { return };
-        if (0..self.nodes).any(|seed| engine.knows_at(World::address(seed))) {
-            self.world.command(node, |engine, now| engine.set_unreached_seeds(now, None));
-            self.joining = None;
-        }
-    }
-
-    /// Returns whether the promise covers the end of a node's process at this moment.
-    fn may_end(&self, node: usize) -> bool {
+    /// Returns whether a majority keeps its memory if a node loses its disk at this moment.
+    fn may_lose_disk(&self, node: usize) -> bool {
         let remembers = |voter: &usize| {
             *voter != node && self.world.engine(*voter).is_some_and(|it| it.votes_on_claims())
         };
-        match self.keepers {
-            Keepers::Disks | Keepers::LyingDisks => true,
-            Keepers::Memory => (0..self.voters).filter(remembers).count() > self.voters / 2,
-            Keepers::Members => self.world.stopped().is_empty(),
-        }
+        self.keepers == Keepers::LostDisks
+            && (0..self.voters).filter(remembers).count() > self.voters / 2
     }
 
     fn fault(&mut self) {
         let (node, other) = (self.random.place(self.nodes), self.random.place(self.nodes));
         let stopped = self.world.stopped().first().copied();
-        if self.keepers == Keepers::Members {
-            return self.change_members(node, stopped);
-        }
         match self.random.below(20) {
-            0..=2 if self.may_end(node) => self.restart(node),
-            3 if self.may_end(node) => self.world.crash(node),
+            0 | 1 if self.may_lose_disk(node) => {
+                self.world.wipe_disk(node);
+                self.restart(node);
+            }
+            0..=2 => self.restart(node),
+            3 => self.world.crash(node),
             4 | 5 => stopped.into_iter().for_each(|node| self.restart(node)),
             6 | 7 => self.faults.inject(Fault::Relist, node, &mut self.world, &mut self.random),
             _ => {}
         }
         if self.random.chance(750) {
             self.faults.inject_any(other, &mut self.world, &mut self.random);
-        }
-    }
-
-    fn change_members(&mut self, node: usize, stopped: Option<usize>) {
-        if self.world.now.since(self.changed) < CALM {
-            return;
-        }
-        self.changed = self.world.now;
-        let left = (0..self.nodes).find(|node| self.world.has_left(*node));
-        match (stopped.or(left), self.random.below(3)) {
-            (Some(absent), _) => self.restart(absent),
-            (None, 0) => self.restart(node),
-            (None, 1) => self.world.crash(node),
-            (None, _) => self.world.begin_shutdown(node),
         }
     }
 }

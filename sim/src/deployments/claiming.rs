@@ -46,7 +46,7 @@ impl Caller {
 impl Platform {
     pub(super) fn claim(&mut self, node: usize, name: &str) {
         let Some(pod) = self.pods.get_mut(&node).filter(|_| self.world.runs(node)) else { return };
-        if self.world.is_held_up(node) {
+        if self.world.is_held_up(node) || !self.drawn.mode.keeps_claims() {
             return;
         }
         let is_short = pod.role != Role::Command && self.random.chance(500);

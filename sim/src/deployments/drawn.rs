@@ -11,22 +11,32 @@ use crate::random::Random;
 pub enum Mode {
     /// Voters with a `state_dir`, which moves with the voter's name.
     Disks,
-    /// Voters without a `state_dir`.
+    /// Voters without a directory that lasts. They keep no claims, tasks or maps.
     Memory,
-    /// No voters. The applications only make claims.
+    /// No voters. Only messages use this mode.
     NoVoters,
     /// A store decides, and is the only seed.
     Arbiter,
-    /// All processes are on one machine, and keep the registers themselves. Only maps use this mode.
+    /// All processes are on one machine, whose store decides.
     Machine,
 }
 
 impl Mode {
     /// The modes of consecutive seeds with maps.
     pub const OF_MAPS: [Self; 5] =
-        [Self::Arbiter, Self::Disks, Self::Machine, Self::Arbiter, Self::Memory];
-    /// All modes that span hosts without an arbiter.
-    pub const ALL: [Self; 3] = [Self::Disks, Self::Memory, Self::NoVoters];
+        [Self::Arbiter, Self::Disks, Self::Machine, Self::Arbiter, Self::Disks];
+    /// The modes of consecutive seeds with leaders, work and claims.
+    pub const OF_WORK: [Self; 3] = [Self::Disks, Self::Memory, Self::Machine];
+    /// The modes of consecutive seeds with tasks, apart from every fourth one, which has an arbiter.
+    pub const OF_TASKS: [Self; 3] = [Self::Disks, Self::Disks, Self::Machine];
+    /// The same for messages.
+    pub const OF_MESSAGES: [Self; 3] = [Self::Disks, Self::Memory, Self::NoVoters];
+
+    /// Returns whether calls of `claim` can win.
+    #[must_use]
+    pub const fn keeps_claims(self) -> bool {
+        !matches!(self, Self::Memory | Self::NoVoters)
+    }
 
     /// Returns the name for reports.
     #[must_use]
@@ -144,7 +154,12 @@ impl Drawn {
         } = options;
         let has_arbiter = has_arbiter || (has_tasks || has_messages) && seed % 4 == 3;
         let modes = if has_job_leases { 2 } else { 3 };
-        let mode = if has_arbiter { Mode::Arbiter } else { Mode::ALL[(seed % modes) as usize] };
+        let all = match (has_tasks, has_messages) {
+            (true, _) => Mode::OF_TASKS,
+            (false, true) => Mode::OF_MESSAGES,
+            (false, false) => Mode::OF_WORK,
+        };
+        let mode = if has_arbiter { Mode::Arbiter } else { all[(seed % modes) as usize] };
         let mode = if has_maps { Mode::OF_MAPS[seed as usize % Mode::OF_MAPS.len()] } else { mode };
         let has_arbiter = mode == Mode::Arbiter;
         let has_voters = matches!(mode, Mode::Disks | Mode::Memory);
@@ -177,18 +192,24 @@ impl Drawn {
             has_maps,
             has_job_leases,
         };
-        if mode == Mode::Machine { drawn.on_one_machine() } else { drawn }
+        if mode == Mode::Machine { drawn.on_one_machine(random) } else { drawn }
     }
 
-    const fn on_one_machine(self) -> Self {
+    fn on_one_machine(self, random: &mut Random) -> Self {
         Self {
             service_is_seed: false,
             loss_permille: 0,
             delay: Duration::from_millis(1),
             addresses_refuse: true,
             drift_ppm: 0,
+            // Only Linux has last wills. Elsewhere, the store alone shows an exit.
+            nodes_per_machine: random.one_of(&[0, 1000]),
             ..self
         }
+    }
+
+    pub(crate) const fn has_store(&self) -> bool {
+        matches!(self.mode, Mode::Arbiter | Mode::Machine)
     }
 
     pub(crate) fn has(&self, control: Control) -> bool {

@@ -4,7 +4,7 @@
 //! Each process gets a new address, and finds the others through DNS, which can be late or stale. The
 //! checkers compare what the applications observe with `docs/reference/guarantees.md`.
 //!
-//! The seed modulo 3 selects voters with disks, voters without disks, or no voters. A seed also draws packet loss
+//! The seed modulo 3 selects voters with disks, voters without disks, or one machine. A seed also draws packet loss
 //! of up to 3 %, DNS records that are up to 6 s late or stale and are cached for up to 30 s, work that takes up to
 //! 18 s to stop, and drifting clocks. The engine is the real one, but the scenario models the runtime around it:
 //! seeds, stored peers, and closing after a name conflict.
@@ -19,7 +19,7 @@
 //! | `bycall`, `byconfiguration` | voters are added, removed, replaced or lost, as the manual describes |
 //! | `mistaken` | the configuration replaces a voter or adds two, which the manual forbids |
 //! | `switchjobleases` | only in the scenario `jobs`: the setting is switched off or on by a rolling update |
-//! | `kills`, `pauses`, `storeoutage`, `lostrecord` | only in the scenarios `arbiter`, `tasks` and `jobs`: processes are killed or paused; the store is down, stalls, or loses the record or its last writes |
+//! | `kills`, `pauses`, `storeoutage`, `lostrecord` | only on one machine, and in the scenarios `arbiter`, `tasks` and `jobs`: processes are killed or paused; the store is down, stalls, or loses the record or its last writes |
 //!
 //! This module is public only for the command and the tests of this crate. Any release can change it.
 
@@ -104,7 +104,7 @@ pub struct Outcome {
     pub trace: u64,
 }
 
-/// Runs one seed. Without an arbiter, the seed modulo 3 selects the mode, in the order of [`Mode::ALL`].
+/// Runs one seed. Without an arbiter, the seed modulo 3 selects the mode, as [`Mode`] lists them.
 #[must_use]
 pub fn run(seed: u64, options: &Options) -> Outcome {
     let mut random = Random::new(seed);
@@ -152,7 +152,7 @@ impl Workload for Run<'_> {
         let Some(kind) = self.next else { return };
         self.deployments.push(kind);
         self.platform.deploy(kind);
-        if self.platform.world.seed % 3 == 1 {
+        if self.platform.world.seed % 3 == 1 && self.platform.drawn.mode == Mode::Arbiter {
             self.platform.convert_store();
         }
         self.next = self.platform.draw_deployment(&self.options.only);

@@ -23,8 +23,6 @@ use crate::world::World;
 
 /// DNS name of all long-lived processes. Each voter also has its own name in DNS.
 const SERVICE: &str = "shop";
-/// The tag with which `seafoam once` marks its member.
-const SHORT_LIVED: &str = "seafoam.once";
 const HIDDEN_PREDECESSOR: &str = "the entry of a sole voter did not resolve to its predecessor";
 /// Interval at which the platform and the applications look at their timers.
 pub(crate) const TICK: Duration = Duration::from_millis(100);
@@ -104,7 +102,9 @@ impl Platform {
         world.network.delay = Delay::Uniform(drawn.delay / 10, drawn.delay);
         world.network.loss_permille = drawn.loss_permille;
         world.store.loss_permille = drawn.loss_permille / 3;
-        world.is_one_machine = drawn.mode == Mode::Machine;
+        if drawn.mode == Mode::Machine {
+            world.use_one_machine();
+        }
         world.map_results = drawn.has_maps.then(Vec::new);
         world.share_machines(drawn.nodes_per_machine);
         Self {
@@ -121,7 +121,7 @@ impl Platform {
             next_tick: Time::ZERO,
             report: Report::default(),
             leaders: Leaders::default(),
-            work: Work::new(drawn.lease, drawn.mode == Mode::Arbiter, drawn.has_job_leases),
+            work: Work::new(drawn.lease, drawn.has_store(), drawn.has_job_leases),
             claims: Claims::default(),
             schedule: Schedule::default(),
             messaging: Messaging::default(),
@@ -228,7 +228,7 @@ impl Platform {
         let mut around_zero = |most: u64| self.random.below(2 * most + 1) as i64 - most as i64;
         let (ppm, offset_millis) = (around_zero(self.drawn.drift_ppm), around_zero(20));
         let offset_millis = if self.world.is_one_machine { 0 } else { offset_millis };
-        let has_skew = self.drawn.has_tasks && node % 3 == 2;
+        let has_skew = self.drawn.has_tasks && node % 3 == 2 && !self.world.is_one_machine;
         let offset_millis = if has_skew { around_zero(60_000) } else { offset_millis };
         self.world.set_clock(node, Duration::ZERO, ppm);
         let hours_back = if self.drawn.has(Control::ClocksSetBack) { node as i64 } else { 0 };
@@ -246,9 +246,7 @@ impl Platform {
             .initial_hosts(service.iter().map(|host| format!("{host}:7000")).collect::<Vec<_>>());
         let config = config.leader_lease_millis(self.drawn.lease.as_millis() as u32);
         let config = config.max_datagram_bytes(self.drawn.datagram_bytes);
-        let tags = (pod.role == Role::Command).then(|| (SHORT_LIVED.to_owned(), String::new()));
-        let config =
-            config.tags(BTreeMap::from_iter(tags)).wait_for_name(self.drawn.waits_for_name);
+        let config = config.wait_for_name(self.drawn.waits_for_name);
         let has_arbiter = self.drawn.mode == Mode::Arbiter;
         let config = match has_arbiter {
             true => config.arbiter("custom").leader_eligible(pod.role != Role::Command),
@@ -276,12 +274,11 @@ impl Platform {
             self.messaging.start(&mut self.world, node, pod.role);
         }
         let stop_time = self.random.up_to(self.drawn.stop_time);
-        pod.application = (works && (has_arbiter || !pod.list.is_empty()))
+        pod.application = (works && self.drawn.mode != Mode::NoVoters)
             .then(|| Application::start(&mut self.world, node, &self.drawn, stop_time));
         (pod.started, pod.fails_at) = (self.world.now, Time::NEVER);
         pod.caller = Caller::new(works);
         let text = format!("{} starts as node {node} with the voters {:?}", pod.name, pod.list);
-        self.claims.started(node);
         self.note(text);
         if self.drawn.has_maps {
             self.open_map(node);
@@ -328,7 +325,10 @@ impl Platform {
             self.messaging.note_fault(self.world.now);
         }
         self.messaging.last_departure = Some(self.world.now);
-        self.note_loss_of_memory(node);
+        // A mistaken list can then decide without the old voters.
+        if self.outnumbers_voters && self.pods.get(&node).is_some_and(|it| it.role == Role::Voter) {
+            self.claims.note_loss();
+        }
         if self.is_cut_off_from_voters(node) {
             self.claims.exits_unseen(node);
         }
@@ -353,26 +353,6 @@ impl Platform {
 
     const fn has_voters(&self) -> bool {
         matches!(self.drawn.mode, Mode::Disks | Mode::Memory)
-    }
-
-    /// Informs the checker of claims if a majority of voters without disks is about to be down,
-    /// by their present list or by the next one, or if a mistaken list can decide without the old voters.
-    fn note_loss_of_memory(&mut self, node: usize) {
-        if self.outnumbers_voters && self.pods.get(&node).is_some_and(|it| it.role == Role::Voter) {
-            return self.claims.majority_restarts();
-        }
-        let Some(pod) = self.pods.get(&node).filter(|_| self.drawn.mode == Mode::Memory) else {
-            return;
-        };
-        let runs = |name: &&String| {
-            let mut named = self.pods.iter().filter(|(_, other)| other.name == **name);
-            **name != pod.name && named.any(|(other, _)| self.world.runs(*other))
-        };
-        let down = pod.list.len() - pod.list.iter().filter(runs).count();
-        let becomes_sole_voter = self.list == [pod.name.clone()];
-        if pod.list.contains(&pod.name) && down > pod.list.len() / 2 || becomes_sole_voter {
-            self.claims.majority_restarts();
-        }
     }
 
     pub(crate) fn wait(&mut self, span: Duration) {
@@ -438,7 +418,7 @@ impl Platform {
         if self.maps.has_new_record(&self.world) {
             self.observe_map();
         }
-        let keeps_terms = self.drawn.mode == Mode::Disks
+        let keeps_terms = matches!(self.drawn.mode, Mode::Disks | Mode::Machine)
             || self.drawn.mode == Mode::Arbiter && !self.leaders.has_lost_record;
         let has_skew = self.drawn.has_tasks && !keeps_terms;
         self.leaders.check(&self.world, has_skew, &mut self.report);
@@ -472,7 +452,7 @@ impl Platform {
         {
             self.on_map_result(node, ticket, result);
         }
-        for (node, pod) in &mut self.pods {
+        for pod in self.pods.values_mut() {
             if let Some(application) =
                 pod.application.as_mut().filter(|it| it.next(&self.world) <= now)
             {
@@ -490,11 +470,6 @@ impl Platform {
         self.world.seen.clear();
         self.observe_map();
         self.work.observe(&self.world, self.pods.keys().copied());
-        if self.drawn.mode == Mode::NoVoters {
-            let staying = self.pods.iter().filter(|(_, pod)| pod.terminated.is_none());
-            let members = staying.map(|(node, pod)| (*node, &*pod.name, pod.role != Role::Command));
-            self.claims.observe(&self.world, &members.collect::<Vec<_>>());
-        }
         for node in self.nodes() {
             if self.world.is_held_up(node) {
                 continue;
@@ -541,9 +516,6 @@ impl Platform {
         } else if runs {
             if pod.terminated.is_none() {
                 pod.seeds.follow(&mut self.world, &mut self.dns, node);
-            }
-            if std::mem::take(&mut pod.seeds.is_misled) {
-                self.claims.misled(node);
             }
             pod.application.iter_mut().for_each(|it| it.tick(&self.world));
         }

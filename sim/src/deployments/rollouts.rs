@@ -96,6 +96,8 @@ impl Platform {
         if self.drawn.mode == Mode::Arbiter {
             let of_store = [Kind::StoreOutage, Kind::LostRecord];
             kinds.extend([Kind::Outage, Kind::Kills, Kind::Pauses].into_iter().chain(of_store));
+        } else if self.drawn.mode == Mode::Machine {
+            kinds.extend([Kind::Kills, Kind::Pauses]);
         } else if self.drawn.mode != Mode::NoVoters {
             kinds.extend([Kind::RollingVoters, Kind::Outage]);
             kinds.extend(match self.drawn.changes_by_call {
@@ -103,7 +105,7 @@ impl Platform {
                 false => [Kind::VotersByConfiguration, Kind::MistakenVoters],
             });
         }
-        if self.drawn.has_tasks && matches!(self.drawn.mode, Mode::Disks | Mode::Memory) {
+        if self.drawn.has_tasks && self.drawn.mode == Mode::Disks {
             kinds.extend([Kind::Kills, Kind::Pauses]);
         }
         if self.drawn.has_job_leases {
@@ -243,7 +245,7 @@ impl Platform {
         self.random.shuffle(&mut replicas);
         let wanted = self.random.one_of(&[0, 0, 1, 1, 2, 3, 4, 6, 10]);
         let new = self.create_replicas(usize::saturating_sub(wanted, replicas.len()));
-        // Members that have just joined must not vote as if they knew all names.
+        // Members that have just joined must not win the names again.
         for _ in 0..5 {
             self.wait_up_to(400);
             self.claim_again(4);
@@ -318,9 +320,6 @@ impl Platform {
 
     /// Checks that a new name gets a winner, a node leads, and all work has a worker.
     pub(crate) fn check_progress(&mut self) {
-        if self.drawn.mode == Mode::Machine {
-            return; // the checker of claims does not know the limits of this mode
-        }
         let members = self.long_lived();
         let Some(caller) = self.random.pick(&members).copied() else { return };
         let mut name = String::new();
@@ -352,13 +351,16 @@ impl Platform {
         if let Some(node) = members.iter().find(|node| !self.knows_all(**node, members)) {
             return Some(format!("node {node} does not list all of {members:?} as healthy"));
         }
-        if !self.claims.is_won(name) {
+        if self.drawn.mode.keeps_claims() && !self.claims.is_won(name) {
             return Some(format!("{name:?} has no winner: {}", self.claims.last_error(name)));
         }
-        if self.drawn.mode != Mode::NoVoters && self.leader().is_none() {
+        let has_workers = members.iter().any(|node| self.pods[node].application.is_some());
+        // On one machine, only a node whose application needs a leader is a candidate.
+        let has_candidates =
+            has_workers || !matches!(self.drawn.mode, Mode::NoVoters | Mode::Machine);
+        if has_candidates && self.leader().is_none() {
             return Some("no node leads".to_owned());
         }
-        let has_workers = members.iter().any(|node| self.pods[node].application.is_some());
         let is_idle = |unit: &&&str| !members.iter().any(|node| self.work.is_active(*node, unit));
         let idle = JOBS.iter().chain(&KEYS).find(is_idle).filter(|_| has_workers);
         idle.map(|unit| format!("{unit} has no worker"))

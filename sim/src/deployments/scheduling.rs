@@ -31,30 +31,23 @@ struct Call {
     id: RunId,
     /// The index of the task, and the scheduled time.
     occurrence: (usize, u64),
-    /// The number of restarts of a majority when it began.
-    restarts: u64,
+    /// The value of [`Claims::losses`] when it began.
+    losses: u64,
     /// When its present run ends.
     ends: Option<Time>,
 }
 
 #[derive(Clone, Copy)]
 struct Start {
-    at: Time,
     node: usize,
-    restarts: u64,
+    losses: u64,
     token: u64,
-}
-
-/// The beginning of a call. Only a later loss of memory can remove the record of its miss.
-struct Caller {
-    node: usize,
-    at: Time,
-    restarts: u64,
 }
 
 #[derive(Default)]
 struct Occurrence {
-    callers: Vec<Caller>,
+    /// The value of [`Claims::losses`] at its first call. Only a later loss can remove the record of its miss.
+    losses: Option<u64>,
     starts: Vec<Start>,
     /// When the application reported success.
     done: Option<Time>,
@@ -71,10 +64,9 @@ struct Occurrence {
 impl Occurrence {
     /// Returns why it may have neither a run nor a record.
     fn excuse(&self, claims: &Claims) -> Option<&'static str> {
-        let lost_memory = |caller: &Caller| claims.excuse(caller.at, caller.node, caller.restarts);
         let excuses = [
             self.is_disturbed.then_some(REPORTED),
-            self.callers.iter().find_map(lost_memory),
+            self.losses.and_then(|losses| claims.excuse(losses)),
             (self.is_overtaken && !self.is_missed).then_some(OVERTAKEN),
             self.is_paused.then_some(PAUSED),
         ];
@@ -136,11 +128,7 @@ impl Platform {
             let name = own_name.as_deref().unwrap_or(name);
             let occurrence = (task, scheduled);
             let state = self.schedule.occurrences.entry(occurrence).or_default();
-            state.callers.push(Caller {
-                node,
-                at: self.world.now,
-                restarts: self.claims.restarts(),
-            });
+            state.losses.get_or_insert(self.claims.losses());
             if self.drawn.has(Control::SkippedCalls) {
                 continue;
             }
@@ -152,7 +140,7 @@ impl Platform {
                     node,
                     id,
                     occurrence,
-                    restarts: self.claims.restarts(),
+                    losses: self.claims.losses(),
                     ends: None,
                 }),
                 Some(Err(_)) | None => state.is_disturbed = true,
@@ -195,10 +183,10 @@ impl Platform {
     }
 
     fn judge_start(&mut self, call: &Call, grant: Grant) {
-        let &Call { node, occurrence: (task, scheduled), restarts, .. } = call;
+        let &Call { node, occurrence: (task, scheduled), losses, .. } = call;
         let (now, (name, retries, ..)) = (self.world.now, TASKS[task]);
         let token = if self.drawn.has(Control::ReusedTokens) { 1 } else { grant.token };
-        let start = Start { at: now, node, restarts, token };
+        let start = Start { node, losses, token };
         let title =
             format!("node {node} starts attempt {} of {name} at {scheduled}", grant.attempt);
         self.note(&title);
@@ -208,8 +196,7 @@ impl Platform {
         let last = self.schedule.last.insert(task, start);
         let state = self.schedule.occurrences.entry((task, scheduled)).or_default();
         let broken = |before: Start, what: String| {
-            // When two clusters merge, only one of their records of earlier starts remains.
-            let excuse = self.claims.excuse(before.at, before.node, before.restarts);
+            let excuse = self.claims.excuse(before.losses);
             excuse.map_or_else(|| Verdict::Violated(format!("{title}, {what}")), Verdict::Excused)
         };
         let once = match state.starts.first() {

@@ -27,8 +27,6 @@ pub(super) struct Seeds {
     next_peers: Time,
     /// Whether a seed was a member, or all have shown that this process is the first.
     is_settled: bool,
-    /// Whether it has taken itself for the first because of the address of a process that has exited.
-    pub(super) is_misled: bool,
 }
 
 impl Seeds {
@@ -57,9 +55,6 @@ impl Seeds {
         if !self.is_settled {
             let evidence = self.evidence(world, node);
             self.is_settled = SeedEvidence::is_conclusive(evidence.iter().copied());
-            self.is_misled = self.is_settled
-                && evidence.contains(&SeedEvidence::Refused)
-                && !evidence.contains(&SeedEvidence::Member);
             let reason = (!self.is_settled).then(|| Arc::from("no seed has responded"));
             world.command(node, |engine, now| engine.set_unreached_seeds(now, reason));
         }

@@ -145,7 +145,7 @@ impl Platform {
         self.wait(stall);
         let dropped: Vec<_> = dropped.iter().filter_map(|name| self.voter(name)).collect();
         if kept.is_empty() {
-            self.claims.majority_restarts(); // the only disk with the claims is discarded
+            self.claims.note_loss(); // the only disk with the claims is discarded
         }
         self.stop(&dropped);
     }

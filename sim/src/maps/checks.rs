@@ -8,16 +8,14 @@ use seafoam_proto::{Result, Time};
 
 use super::history::{self, Call};
 use super::{LEASE, MapUsers};
+use crate::deployments::Kind;
 use crate::deployments::checkers::{Check, Verdict};
 use crate::deployments::platform::Platform;
 use crate::deployments::rollouts::PATIENCE;
-use crate::deployments::{Kind, Mode};
 use crate::world::World;
 
 /// Time in which all entries with a `ttl` expire, and all changes reach each copy.
 const CONVERGENCE: Duration = Duration::from_secs(20);
-/// On one machine, a copy needs another listed one as its witness after such a pause.
-const LONG_PAUSE: Duration = Duration::from_secs(8);
 
 #[derive(Default)]
 pub(super) struct Observations {
@@ -26,17 +24,10 @@ pub(super) struct Observations {
     pub(super) listed: Vec<usize>,
     serial: u64,
     listed_at: Time,
-    /// How often most voters had lost their memory by then.
-    restarts: u64,
     /// The copies that a proposal may have removed before any process has learned that.
     outgoing: BTreeSet<usize>,
-    /// The processes that knew another listed copy at the last observation.
-    acquainted: BTreeSet<usize>,
-    /// The side of each generation: the number of splits when it began.
-    sides: BTreeMap<u64, usize>,
-    /// How often the map has started empty beside running copies, because the voters had lost the record and
-    /// knew none of them. Both primaries then serve until they meet, which the guarantee allows.
-    pub(super) splits: usize,
+    /// The generations that were observed.
+    generations: BTreeSet<u64>,
     /// Whether this deployment has stopped all ready processes with a copy.
     was_vacant: bool,
     pub(super) longest_call: Duration,
@@ -90,25 +81,20 @@ impl Platform {
             if self.world.is_held_up(node) || !self.pods.keys().all(is_linked) {
                 user.absence += now.since(self.maps.seen.at);
             }
-            let record = self.world.engine(node).and_then(|engine| engine.listed_copies(user.map));
-            if let Some(record) = record.as_ref().filter(|record| record.generation != 0) {
-                user.generation = record.generation;
-            }
-            records.extend(record);
+            records
+                .extend(self.world.engine(node).and_then(|engine| engine.listed_copies(user.map)));
         }
         records.sort_by_key(|record| record.serial);
         for ListedCopies { serial, generation, addresses, outgoing } in records {
-            let is_reset = generation != 0 && !self.maps.seen.sides.contains_key(&generation);
+            let is_reset = generation != 0 && self.maps.seen.generations.insert(generation);
             if is_reset {
-                self.judge_reset(addresses.first().copied().and_then(World::node_at));
-                self.maps.seen.sides.insert(generation, self.maps.seen.splits);
+                self.judge_reset();
             }
             let seen = &mut self.maps.seen;
             let is_handover = serial == seen.serial && addresses.len() < seen.listed.len();
             if is_reset || is_handover || serial > seen.serial {
                 seen.listed = addresses.into_iter().filter_map(World::node_at).collect();
-                (seen.serial, seen.listed_at, seen.restarts) =
-                    (serial, now, self.claims.restarts());
+                (seen.serial, seen.listed_at) = (serial, now);
                 self.report.note(now, format_args!("the record lists {:?}", seen.listed));
                 seen.outgoing.clear();
             }
@@ -116,48 +102,19 @@ impl Platform {
                 seen.outgoing.extend(outgoing.into_iter().filter_map(World::node_at));
             }
         }
-        self.maps.seen.acquainted =
-            self.pods.keys().copied().filter(|node| self.knows_a_copy(*node)).collect();
         self.maps.seen.at = now;
     }
 
-    fn knows_a_copy(&self, node: usize) -> bool {
-        self.maps.seen.listed.iter().any(|copy| *copy != node && self.knows_all(node, &[*copy]))
-    }
-
-    /// Returns the side of the generation that has just answered a call of this process.
-    pub(super) fn side_of(&mut self, node: usize) -> usize {
-        let user = &self.maps.users[&node];
-        let record = self.world.engine(node).and_then(|engine| engine.listed_copies(user.map));
-        if record.is_some_and(|record| record.generation != user.generation) {
-            self.observe_map();
-        }
-        let seen = &self.maps.seen;
-        seen.sides.get(&self.maps.users[&node].generation).copied().unwrap_or(seen.splits)
-    }
-
-    fn judge_reset(&mut self, primary: Option<usize>) {
+    fn judge_reset(&mut self) {
         let (now, seen) = (self.world.now, &self.maps.seen);
-        let survivors = self.copy_holders().filter(|node| {
+        let survivor = self.copy_holders().find(|node| {
             let user = &self.maps.users[node];
             seen.listed.contains(node)
                 && !seen.outgoing.contains(node)
                 && user.started <= seen.listed_at
                 && user.absence < LEASE / 2
         });
-        let absence = |node: &usize| self.maps.users[node].absence;
-        // The reset was decided between two observations, so a meeting in that time may have come too late.
-        let had_found_copy = |node| seen.acquainted.contains(&node) && self.knows_a_copy(node);
-        let is_first_start = seen.restarts != self.claims.restarts()
-            && primary.is_some_and(|primary| !had_found_copy(primary));
-        let survivor = survivors.min_by_key(absence);
         let verdict = match survivor {
-            Some(_) if is_first_start => {
-                Verdict::Excused("the voters had lost their memory, and had found no copy")
-            }
-            Some(node) if self.drawn.mode == Mode::Machine && absence(&node) >= LONG_PAUSE => {
-                Verdict::Excused("the remaining copy had been paused on one machine")
-            }
             Some(node) => {
                 Verdict::Violated(format!("the map was reset beside the listed node {node}"))
             }
@@ -166,13 +123,8 @@ impl Platform {
             }
             None => Verdict::Held,
         };
-        let may_lack_record = matches!(self.drawn.mode, Mode::Machine | Mode::Memory)
-            || self.report.deployment == Kind::StoreFailover;
-        if is_first_start && survivor.is_some() {
-            self.maps.seen.splits += 1;
-        } else {
-            self.maps.history.push(history::loss(seen.at, now, may_lack_record));
-        }
+        let may_lack_record = self.report.deployment == Kind::StoreFailover;
+        self.maps.history.push(history::loss(seen.at, now, may_lack_record));
         self.note("the map starts empty");
         self.report.judge(now, Check::NoNeedlessReset, verdict);
     }

@@ -81,15 +81,7 @@ impl Call {
     }
 
     /// Returns the line of the history. Without a reply, the outcome is unknown.
-    ///
-    /// Each side of a split has keys of its own, so that it must be linearizable by itself.
-    pub(super) fn line(
-        &self,
-        node: usize,
-        side: usize,
-        now: Time,
-        reply: Option<&MapReply>,
-    ) -> String {
+    pub(super) fn line(&self, node: usize, now: Time, reply: Option<&MapReply>) -> String {
         let (value, version) = match reply {
             Some(MapReply::Entry(Some(entry))) => {
                 (number_in(&entry.value).unwrap_or(-1), entry.version)
@@ -100,7 +92,6 @@ impl Call {
         };
         let Time(end) = if reply.is_some() { now } else { self.begin + self.timeout };
         let Self { key, argument, begin: Time(begin), .. } = self;
-        let key = format!("{side}/{key}");
         let (kind, failed) = (format!("{:?}", self.verb).to_lowercase(), reply.is_none());
         let ttl = self.ttl.unwrap_or_default().as_micros();
         let condition = self.if_version.map_or("null".into(), |version| version.to_string());

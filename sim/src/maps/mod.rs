@@ -7,12 +7,9 @@
 //! - The map may start empty only where the history says so: in the simulator at a new generation, and on the rig
 //!   after the exit of the last replica.
 //! - Versions must rise, except at a reset in which the register may have been lost too.
-//! - If voters without disks lose the list and find no copy, the map starts empty beside its old primary. Each of
-//!   the two sides is then judged separately.
 //!
 //! The simulator also checks that an orderly deployment fails no call and resets nothing, that copies and watches
-//! converge, and that no listed copy is running and reachable at a reset. It excuses a copy that was paused for 8 s
-//! or more on one machine, and voters that have lost their memory before the new primary has met a listed copy.
+//! converge, and that no listed copy is running and reachable at a reset.
 
 mod checks;
 mod history;
@@ -48,8 +45,6 @@ struct User {
     watched: BTreeMap<String, u64>,
     /// For how long it was paused or cut off in this deployment.
     absence: Duration,
-    /// The last generation of the map that it has known, or 0.
-    generation: u64,
 }
 
 #[derive(Default)]
@@ -87,8 +82,8 @@ impl Platform {
         let Some(Ok(map)) = opened else {
             return self.judge_progress(Some(format!("node {node} has no map: {opened:?}")));
         };
-        let (is_ready, open, watched, absence, generation) = Default::default();
-        let user = User { map, started, has_copy, is_ready, open, watched, absence, generation };
+        let (is_ready, open, watched, absence) = Default::default();
+        let user = User { map, started, has_copy, is_ready, open, watched, absence };
         self.maps.users.insert(node, user);
         self.start_map_call(node, READY, MapCall::Ready { timeout: Duration::from_secs(86_400) });
         self.start_map_call(node, WATCH, MapCall::Changes { prefix: "", cursor: &[] });
@@ -102,11 +97,9 @@ impl Platform {
         open.for_each(|call| self.record_call(node, &call, None));
     }
 
-    /// Adds a call to the history. Without a reply, it may have taken effect on any side of a split.
+    /// Adds a call to the history. Without a reply, it may have taken effect.
     fn record_call(&mut self, node: usize, call: &Call, reply: Option<&MapReply>) {
-        let known = reply.map(|_| self.side_of(node));
-        let sides = known.map_or(0..=self.maps.seen.splits, |side| side..=side);
-        self.maps.history.extend(sides.map(|side| call.line(node, side, self.world.now, reply)));
+        self.maps.history.push(call.line(node, self.world.now, reply));
     }
 
     fn start_map_call(&mut self, node: usize, ticket: u64, call: MapCall<'_>) {

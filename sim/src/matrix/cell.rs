@@ -27,7 +27,7 @@ pub enum Kind {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 #[non_exhaustive]
 pub enum Decider {
-    /// The kernel lock, or for tasks and locks the processes of the machine.
+    /// The store of the machine.
     Machine,
     /// Three voters with disks.
     Voters,
@@ -120,10 +120,6 @@ impl Cell {
                 cells.extend(endings.map(|ending| Self { kind, decider, ending, has_peers: true }));
             }
         }
-        // A process cannot lose contact with its own kernel.
-        cells.retain(|cell| {
-            cell.decider != Decider::Machine || !matches!(cell.ending, Partition | Outage)
-        });
         // Keys move after `work_timeout_millis`, and a lock with `at_most` has no lease to renew.
         cells
             .retain(|cell| cell.ending != Outlast || !matches!(cell.kind, Kind::Key | Kind::Timed));
@@ -131,7 +127,7 @@ impl Cell {
         cells.retain(|cell| {
             cell.decider != Decider::Rows || !matches!(cell.kind, Kind::Lead | Kind::Key)
         });
-        let alone = cells.iter().filter(|cell| cell.has_store() && cell.kind != Kind::Key);
+        let alone = cells.iter().filter(|cell| cell.has_arbiter() && cell.kind != Kind::Key);
         cells.extend(alone.map(|cell| Self { has_peers: false, ..*cell }).collect::<Vec<_>>());
         for wanted in filter.split_terminator('/') {
             cells.retain(|cell| cell.to_string().split('/').any(|part| part == wanted));
@@ -147,6 +143,10 @@ impl Cell {
     }
 
     pub(super) const fn has_store(self) -> bool {
+        !matches!(self.decider, Decider::Voters)
+    }
+
+    pub(super) const fn has_arbiter(self) -> bool {
         matches!(self.decider, Decider::Postgres | Decider::Rows | Decider::Kubernetes)
     }
 
@@ -218,7 +218,7 @@ impl Setup {
             cell,
             control,
             has_job_leases: cell.decider == Decider::Voters && random.chance(500),
-            has_wills: is_local || cell.ending != Ending::Partition && random.chance(300),
+            has_wills: cell.ending != Ending::Partition && random.chance(300),
             delay: Duration::from_millis(if is_local { 1 } else { random.between(1, 30) }),
             loss_permille: if is_local || is_slow { 0 } else { random.below(2) * 10 },
             stop_time: random.span(longest_stop / 2, longest_stop),

@@ -176,7 +176,7 @@ impl Site {
     }
 
     fn crash(&mut self, holder: usize) {
-        if !self.setup.has_wills && self.random.chance(500) {
+        if !self.setup.has_wills && !self.world.is_one_machine && self.random.chance(500) {
             self.world.vanish(holder);
         }
         self.kill(holder);
@@ -195,7 +195,7 @@ impl Site {
     fn partition(&mut self, holder: usize) {
         let span = self.draw_fault(holder);
         self.allow(Rule::OneSuccess, Excuse::SuccessNotRecorded, holder, span);
-        let loses_store = self.setup.cell.has_store() && self.random.chance(700);
+        let loses_store = self.setup.cell.has_arbiter() && self.random.chance(700);
         if loses_store {
             self.note("it cannot reach the store");
             self.world.store.unreachable_from.insert(holder);
@@ -214,7 +214,7 @@ impl Site {
         let span = self.draw_fault(holder);
         self.interrupt_decider(span);
         let cell = self.setup.cell;
-        if cell.has_store()
+        if cell.has_arbiter()
             && matches!(cell.kind, Kind::Task | Kind::Lock)
             && self.random.chance(400)
         {

@@ -42,9 +42,12 @@ impl Site {
         world.network.delay = Delay::Uniform(setup.delay / 10, setup.delay);
         world.network.loss_permille = setup.loss_permille;
         world.store.has_whole_seconds = cell.decider == Decider::Kubernetes;
-        world.is_one_machine = cell.decider == Decider::Machine;
         world.share_machines(if setup.has_wills { usize::MAX } else { 0 });
-        if cell.decider == Decider::Voters {
+        if cell.decider == Decider::Machine {
+            world.use_one_machine();
+            // A member whose application never needs the store must not delay the others.
+            world.start(&[]);
+        } else if cell.decider == Decider::Voters {
             world.give_disks();
             world.start_many(VOTERS.len());
         }
@@ -75,7 +78,7 @@ impl Site {
 
     pub(super) fn add_replicas(&mut self, count: usize) {
         for _ in 0..count {
-            let has_seeds = !self.setup.cell.has_store();
+            let has_seeds = !self.setup.cell.has_arbiter();
             let seeds: Vec<_> = self.world.running().filter(|_| has_seeds).collect();
             let node = self.world.add_host();
             if self.world.is_one_machine {

@@ -2,11 +2,10 @@
 
 use std::time::Duration;
 
-use crate::arbiter::leave;
 use crate::steps::Steps;
-use crate::support::{listing, millis, seconds, started, wait_for_leader};
-use crate::task_calls::{Call, timed};
-use seafoam_proto::{Config, ErrorCode, LogLevel, Result, limits};
+use crate::support::{listing, millis, plain, seconds, started, wait_for_leader};
+use crate::task_calls::{Call, running, timed};
+use seafoam_proto::{ErrorCode, LogLevel, Result, limits};
 use seafoam_sim::cluster::Ticket;
 use seafoam_sim::swarm_claims::{self, Keepers};
 use seafoam_sim::{Cluster, Options, World};
@@ -83,16 +82,111 @@ fn only_the_side_with_a_majority_decides() {
 }
 
 #[test]
-fn without_voters_each_side_of_a_cut_has_a_winner() {
+fn a_simulated_cluster_without_voters_has_one_winner_across_a_cut() {
     let mut cluster = start(0, false);
     cluster.advance(seconds(5));
     cluster.cut(&["a", "b"], &["c", "d", "e"]).unwrap();
     assert_eq!(claim(&mut cluster, "a", "job"), Ok(true));
-    assert_eq!(claim(&mut cluster, "e", "job"), Ok(true));
+    assert_eq!(claim(&mut cluster, "e", "job"), Ok(false));
 }
 
 #[test]
-fn claims_survive_a_restart_of_all_nodes_one_by_one_without_disks() {
+fn without_a_decider_claims_tasks_and_locks_fail_with_the_remedy() {
+    let cases =
+        [(plain(), "SEAFOAM_LIGHTHOUSES="), (listing(0..1).fallback(true), "fallback is set")];
+    for (config, remedy) in cases {
+        let results = started(1, config, 2).command(1, |engine, now| {
+            [
+                engine.claim(now, "job", (seconds(60), seconds(60)), 1),
+                engine.begin_task(now, "job", None, Default::default()).map(drop),
+                engine.begin_lock(now, "job", timed()).map(drop),
+                engine.begin_waiting_lock(now, "job", timed(), None).map(drop),
+                engine.list_tasks(now, 2),
+                engine.list_locks(now, 3),
+                engine.release_lock(now, "job", 4),
+                engine.remove_task(now, "job", 5),
+                engine.inspect_claim(now, "job", false, 6),
+            ]
+        });
+        for error in results.unwrap().map(Result::unwrap_err) {
+            assert_eq!(error.code(), ErrorCode::NotValid);
+            assert!(error.message().contains(remedy), "{error}");
+        }
+    }
+}
+
+/// Starts three voters and another member. The first `without` nodes have no disk.
+fn with_voters_in_containers(without: usize) -> World {
+    let mut world = started(1, listing(0..3), without);
+    world.give_user_directories();
+    world.start_many(4 - without);
+    world.run(seconds(10));
+    world
+}
+
+fn claim_at(world: &mut World, node: usize, name: &str) -> Result<bool> {
+    world.call(node, |engine, now| engine.claim(now, name, (seconds(3600), seconds(5)), 0));
+    world.wait_until(seconds(6), |world| !world.claimed.is_empty());
+    world.claimed.pop().unwrap().1
+}
+
+#[test]
+fn voters_without_disks_elect_a_leader_but_each_caller_learns_that_they_remember_nothing() {
+    for (without, node) in [(2, 0), (2, 2), (3, 3)] {
+        let world = &mut with_voters_in_containers(without);
+        assert_eq!(world.leading().count(), 1);
+        let began = world.now;
+        let errors = [
+            claim_at(world, node, "job").map(drop),
+            Call::task(world, node, "job").run(world).map(drop),
+            Call::lock(world, node, "job", timed()).run(world).map(drop),
+            Call::waiter(world, node, "job", None).run(world).map(drop),
+        ];
+        assert!(world.now.since(began) < millis(100));
+        for error in errors.map(Result::unwrap_err) {
+            assert_eq!(error.code(), ErrorCode::NotValid);
+            assert!(error.message().contains("Set state_dir"), "{error}");
+        }
+    }
+}
+
+#[test]
+fn a_voter_without_a_disk_counts_for_no_claim() {
+    let world = &mut with_voters_in_containers(1);
+    assert_eq!(claim_at(world, 3, "job"), Ok(true));
+    world.crash(1);
+    let error = claim_at(world, 3, "other").unwrap_err();
+    assert!(error.message().contains("has no state_dir that lasts"), "{error}");
+}
+
+#[test]
+fn voters_that_get_new_disks_one_by_one_keep_their_claims_and_locks() {
+    let world = &mut running(listing(0..3), 4);
+    assert_eq!(wins_of_node_0(world, 40), 40);
+    Call::lock(world, 3, "report", timed()).held(world);
+    for voter in 0..3 {
+        world.give_disk(voter);
+        world.restart(voter, &[3]);
+        world.run(seconds(5));
+    }
+    assert_eq!(wins_of_node_0(world, 41), 1);
+    assert_eq!(Call::lock(world, 1, "report", timed()).run(world), Ok(None));
+}
+
+#[test]
+fn new_voters_get_what_another_member_has_stored() {
+    let world = &mut running(listing(3..4), 4);
+    assert_eq!(wins_of_node_0(world, 40), 40);
+    world.configure(listing(0..3));
+    (0..4).for_each(|node| world.crash(node));
+    (0..3).for_each(|voter| world.give_disk(voter));
+    (0..4).for_each(|node| world.restart(node, &[0, 3]));
+    world.run(seconds(10));
+    assert_eq!(wins_of_node_0(world, 41), 1);
+}
+
+#[test]
+fn claims_survive_a_restart_of_all_nodes_one_by_one() {
     for voters in [3, 0] {
         let mut cluster = start(voters, false);
         let names: Vec<_> = (0..200).map(|number| format!("job {number}")).collect();
@@ -106,13 +200,13 @@ fn claims_survive_a_restart_of_all_nodes_one_by_one_without_disks() {
 }
 
 #[test]
-fn only_disks_keep_claims_if_all_nodes_restart_at_once() {
+fn claims_survive_if_all_nodes_restart_at_once() {
     for disks in [true, false] {
         let mut cluster = start(3, disks);
         assert_eq!(claim(&mut cluster, "a", "job"), Ok(true));
         NAMES.iter().for_each(|node| cluster.crash(node).unwrap());
         NAMES[1..].iter().for_each(|node| cluster.restart(node, None).unwrap());
-        assert_eq!(claim(&mut cluster, "b", "job"), Ok(!disks));
+        assert_eq!(claim(&mut cluster, "b", "job"), Ok(false));
     }
 }
 
@@ -125,6 +219,7 @@ fn a_voter_without_its_memory_waits_for_the_one_that_has_the_claim() {
     cluster.advance(seconds(5));
     cluster.heal();
     cluster.cut(&["c", "d"], &["a", "b", "e"]).unwrap();
+    cluster.world().wipe_disk(0);
     cluster.restart("a", None).unwrap();
     let error = claim(&mut cluster, "e", "job").unwrap_err();
     assert!(error.message().contains("a must first copy the claims"), "{error}");
@@ -285,23 +380,6 @@ fn a_win_is_reported_after_a_long_cut() {
     assert_eq!(claim(&mut cluster, "e", "job"), Ok(false));
 }
 
-#[test]
-fn a_node_whose_seeds_are_unreached_waits_and_fails_with_the_reason() {
-    let mut cluster = start(0, false);
-    let set = |cluster: &mut Cluster, reason: Option<&str>| {
-        cluster.world().command(0, |it, now| it.set_unreached_seeds(now, reason.map(Into::into)));
-    };
-    set(&mut cluster, Some("seed shop does not resolve"));
-    let error = claim(&mut cluster, "a", "job").unwrap_err();
-    assert_eq!(error.code(), ErrorCode::Timeout);
-    assert!(error.message().ends_with("seed shop does not resolve"), "{error}");
-    let ticket = cluster.claim("a", "job").unwrap();
-    cluster.advance(seconds(10));
-    set(&mut cluster, None);
-    cluster.advance(seconds(1));
-    assert_eq!(cluster.claimed(ticket), Some(Ok(true)));
-}
-
 /// Lets a node claim `count` names, 1000 at a time. Returns the number of wins.
 fn wins(cluster: &mut Cluster, node: &str, count: usize) -> usize {
     let numbers: Vec<_> = (0..count).collect();
@@ -314,84 +392,6 @@ fn wins(cluster: &mut Cluster, node: &str, count: usize) -> usize {
         tickets.iter().filter(|ticket| cluster.claimed(**ticket).unwrap().unwrap()).count()
     };
     numbers.chunks(1000).map(batch).sum()
-}
-
-/// Adds nodes, and returns as soon as all know each other.
-fn add(cluster: &mut Cluster, prefix: &str, count: usize, config: Option<&Config>) -> Vec<String> {
-    let names: Vec<_> = (0..count).map(|number| format!("{prefix}{number}")).collect();
-    names.iter().for_each(|name| cluster.add(name, config).unwrap());
-    cluster.settle(seconds(10)).unwrap();
-    names
-}
-
-#[test]
-fn without_voters_members_that_leave_together_hand_their_claims_over() {
-    for (seed, new) in [(1, 1), (2, 2), (3, 5), (4, 8)] {
-        let mut cluster = Cluster::start(Options::named(NAMES).seed(seed)).unwrap();
-        assert_eq!(wins(&mut cluster, "a", 200), 200);
-        add(&mut cluster, "new", new, None);
-        NAMES.iter().for_each(|node| cluster.leave(node).unwrap());
-        assert_eq!(wins(&mut cluster, "new0", 200), 0, "seed {seed}");
-        cluster.advance(seconds(2));
-        assert_eq!(cluster.running().count(), new);
-        assert_eq!(wins(&mut cluster, "new0", 200), 0, "seed {seed}");
-    }
-}
-
-#[test]
-fn calls_that_fail_because_their_nodes_leave_together_take_no_name() {
-    for seed in 0..20 {
-        let mut cluster = Cluster::start(Options::named(NAMES).seed(seed)).unwrap();
-        add(&mut cluster, "new", 4, None);
-        assert_eq!(wins(&mut cluster, "a", 10), 10);
-        cluster.set_delay(millis(1), millis(10)).unwrap();
-        let names: Vec<_> = (0..10).map(|number| format!("late {number}")).collect();
-        let tickets: Vec<_> = names.iter().map(|name| cluster.claim("a", name).unwrap()).collect();
-        for node in NAMES.iter().rev() {
-            cluster.leave(node).unwrap();
-            cluster.advance(millis(3));
-        }
-        cluster.advance(seconds(3));
-        for (name, ticket) in names.iter().zip(tickets) {
-            let has_failed = cluster.claimed(ticket).unwrap().is_err();
-            assert_eq!(claim(&mut cluster, "new0", name), Ok(has_failed), "seed {seed}, {name}");
-        }
-    }
-}
-
-#[test]
-fn a_paused_member_delays_a_handover_only_briefly_and_is_replaced() {
-    let mut cluster = start(0, false);
-    assert_eq!(wins(&mut cluster, "a", 100), 100);
-    add(&mut cluster, "new", 4, None);
-    cluster.pause("new3", seconds(60)).unwrap();
-    NAMES.iter().for_each(|node| cluster.leave(node).unwrap());
-    cluster.run_until(seconds(4), |cluster| cluster.running().count() == 4).unwrap();
-    cluster.crash("new3").unwrap();
-    assert_eq!(wins(&mut cluster, "new0", 100), 0);
-}
-
-#[test]
-fn without_voters_new_keepers_copy_before_they_vote() {
-    for seed in 0..3 {
-        let mut cluster = Cluster::start(Options::named(NAMES).seed(seed)).unwrap();
-        assert_eq!(wins(&mut cluster, "a", 200), 200);
-        add(&mut cluster, "new", 10, None);
-        assert_eq!(wins(&mut cluster, "b", 200), 0, "seed {seed}");
-    }
-}
-
-#[test]
-fn short_lived_members_are_not_keepers() {
-    for tags in ["seafoam.short_lived=1", "seafoam.once=waiting"] {
-        let mut cluster = Cluster::start(Options::named(["agent"]).seed(1)).unwrap();
-        let mut config = Config::new();
-        config.set("tags", tags).unwrap();
-        let commands = add(&mut cluster, "command", 8, Some(&config));
-        assert_eq!(wins(&mut cluster, "command0", 50), 50);
-        commands.iter().for_each(|node| cluster.crash(node).unwrap());
-        assert_eq!(wins(&mut cluster, "agent", 50), 0, "{tags}");
-    }
 }
 
 /// Replaces all three voters by `set_lighthouses` as fast as the leader accepts it, under packet loss.
@@ -443,10 +443,10 @@ fn wins_of_node_0(world: &mut World, count: usize) -> usize {
 }
 
 #[test]
-fn voters_without_disks_keep_claims_when_their_configuration_changes() {
+fn voters_keep_claims_when_their_configuration_changes() {
     for (before, after, order) in [(3, 4, [3, 2, 1, 0]), (3, 4, [0, 1, 2, 3]), (4, 3, [3, 0, 1, 2])]
     {
-        let mut world = started(1, listing(0..before), 4);
+        let mut world = running(listing(0..before), 4);
         assert_eq!(wins_of_node_0(&mut world, 40), 40);
         world.run(seconds(10));
         world.configure(listing(0..after));
@@ -463,9 +463,9 @@ fn voters_without_disks_keep_claims_when_their_configuration_changes() {
 }
 
 #[test]
-fn new_voters_without_disks_copy_the_claims_of_a_list_that_lacks_them() {
+fn new_voters_copy_the_claims_of_a_list_that_lacks_them() {
     for (before, after) in [(1, 2), (1, 3), (2, 5)] {
-        let world = &mut started(1, listing(0..before), before);
+        let world = &mut running(listing(0..before), before);
         assert_eq!(wins_of_node_0(world, 40), 40);
         world.configure(listing(0..after));
         (before..after).for_each(|_| _ = world.start(&[0]));
@@ -477,28 +477,9 @@ fn new_voters_without_disks_copy_the_claims_of_a_list_that_lacks_them() {
 }
 
 #[test]
-fn a_sole_voter_without_a_disk_hands_its_latest_claims_and_locks_to_a_new_voter() {
-    for wait in [millis(300), seconds(5), seconds(15)] {
-        let world = &mut World::new(1, listing(0..1));
-        world.start(&[]);
-        assert_eq!(wins_of_node_0(world, 20), 20);
-        world.configure(listing(0..2));
-        world.start(&[0]);
-        world.run(wait);
-        assert_eq!(wins_of_node_0(world, 40), 20);
-        Call::lock(world, 0, "report", timed()).held(world);
-        leave(world, 0);
-        world.restart(0, &[1]);
-        world.run(seconds(5));
-        assert_eq!(wins_of_node_0(world, 41), 1, "{wait:?}");
-        assert_eq!(Call::lock(world, 1, "report", timed()).run(world), Ok(None), "{wait:?}");
-    }
-}
-
-#[test]
 #[ignore = "long"]
 fn a_warning_precedes_the_limit_of_the_table() {
-    let mut cluster = Cluster::start(Options::named(["a"]).seed(1)).unwrap();
+    let mut cluster = Cluster::start(Options::named(["a"]).seed(1).lighthouses(1)).unwrap();
     let warnings = |cluster: &mut Cluster| {
         cluster.advance(seconds(5));
         let log = cluster.log("a").unwrap();
@@ -561,12 +542,6 @@ fn no_fault_gives_a_name_a_second_winner() {
 fn a_copied_vote_does_not_hide_one_that_is_abandoned() {
     let outcome = swarm_claims::run(224_018);
     assert!(outcome.violations.is_empty(), "{outcome:?}");
-}
-
-#[test]
-fn a_restarted_member_wins_nothing_while_all_its_seeds_are_slow() {
-    let outcome = swarm_claims::run_with(367, Keepers::Members);
-    assert!(outcome.violations.is_empty() && outcome.counts[0].1 > 0, "{outcome:?}");
 }
 
 #[test]

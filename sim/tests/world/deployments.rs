@@ -11,22 +11,8 @@ const JOB_LEASES: &[Mode] = &[Mode::Disks, Mode::Memory];
 const CEILINGS: &[(Mode, Check, &str, u64)] = &[
     // With `job_leases`, a deployment pauses processes for up to three leases, as it does with an arbiter.
     (Mode::Disks, Check::OneWorker, "was paused", 2),
-    (Mode::Disks, Check::OneWinner, "lost its memory", 3),
+    (Mode::Disks, Check::OneWinner, "mistaken list", 3),
     (Mode::Disks, Check::NoGap, "got an error", 12),
-    (Mode::Memory, Check::TermsRise, "clocks differ", 10),
-    (Mode::Memory, Check::OneWinner, "lost its memory", 35),
-    (Mode::Memory, Check::OneRun, "lost its memory", 7),
-    (Mode::Memory, Check::NoGap, "lost its memory", 7),
-    (Mode::Memory, Check::NoGap, "got an error", 22),
-    (Mode::NoVoters, Check::OneWinner, "all members had left", 42),
-    (Mode::NoVoters, Check::OneWinner, "stale seed", 6),
-    (Mode::NoVoters, Check::OneRun, "all members had left", 14),
-    (Mode::NoVoters, Check::OneRun, "stale seed", 4),
-    (Mode::NoVoters, Check::NoOverlap, "stale seed", 10),
-    (Mode::NoVoters, Check::RunTokensRise, "all members had left", 3),
-    (Mode::NoVoters, Check::RunTokensRise, "stale seed", 7),
-    (Mode::NoVoters, Check::NoGap, "all members had left", 9),
-    (Mode::NoVoters, Check::NoGap, "got an error", 20),
     (Mode::Arbiter, Check::TermsRise, "clocks differ", 3),
     (Mode::Arbiter, Check::OneWorker, "was paused", 6),
     (Mode::Arbiter, Check::NoGap, "got an error", 7),
@@ -72,10 +58,11 @@ fn assert_safe(seeds: std::ops::Range<u64>, modes: &[Mode]) -> Summary {
     });
     for &mode in modes {
         assert_excuses_are_limited(&summary, mode);
-        let concerns_claims = [Check::OneWinner, Check::FailedClaims, Check::Progress];
-        let checks = if mode == Mode::NoVoters { &concerns_claims[..] } else { &Check::ALL };
-        let of_others = [&Check::OF_TASKS[..], &Check::OF_MESSAGES, &Check::OF_MAPS].concat();
-        for check in checks.iter().filter(|check| !of_others.contains(check)) {
+        let mut of_others = [&Check::OF_TASKS[..], &Check::OF_MESSAGES, &Check::OF_MAPS].concat();
+        if !mode.keeps_claims() {
+            of_others.extend([Check::OneWinner, Check::FailedClaims]);
+        }
+        for check in Check::ALL.iter().filter(|check| !of_others.contains(check)) {
             let count = summary.count(mode, *check);
             assert!(count.checked > count.excused(), "{mode:?}, {check:?}:\n{summary}");
         }
@@ -85,7 +72,7 @@ fn assert_safe(seeds: std::ops::Range<u64>, modes: &[Mode]) -> Summary {
 
 #[test]
 fn a_few_deployments_keep_the_guarantees() {
-    assert_safe(0..12, &Mode::ALL);
+    assert_safe(0..12, &Mode::OF_WORK);
 }
 
 #[test]
@@ -129,7 +116,7 @@ fn only_the_name_of_a_caller_that_exited_unseen_stays_undecided() {
 #[test]
 #[ignore = "long"]
 fn five_thousand_deployments_keep_the_guarantees() {
-    for modes in [&Mode::ALL, ARBITER, JOB_LEASES] {
+    for modes in [&Mode::OF_WORK, ARBITER, JOB_LEASES] {
         let summary = assert_safe(0..840, modes);
         assert!(summary.deployments() >= 5000, "{summary}");
     }
@@ -139,7 +126,7 @@ fn five_thousand_deployments_keep_the_guarantees() {
 fn assert_tasks_are_safe(seeds: std::ops::Range<u64>) -> u64 {
     let summary = run_seeds(seeds, |options| options.has_tasks = true);
     eprintln!("{summary}");
-    let modes = Mode::ALL.into_iter().chain([Mode::Arbiter]);
+    let modes = [Mode::Disks, Mode::Machine, Mode::Arbiter].into_iter();
     modes.clone().for_each(|mode| assert_excuses_are_limited(&summary, mode));
     for (mode, check) in modes.clone().flat_map(|mode| Check::OF_TASKS.map(|it| (mode, it))) {
         let count = summary.count(mode, check);
@@ -158,18 +145,6 @@ fn tasks_run_once_through_a_few_deployments() {
 #[test]
 fn a_term_that_two_holders_have_used_does_not_shorten_a_lease() {
     run_seeds(499..500, |options| options.has_tasks = true);
-}
-
-#[test]
-fn runs_do_not_overlap_after_the_only_voter_has_lost_its_memory() {
-    let mut options = Options::default();
-    (options.has_tasks, options.only) = (true, "RollingVoters".into());
-    let outcome = deployments::run(40, &options);
-    assert!(
-        outcome.mode == Mode::Memory
-            && outcome.deployments.contains(&deployments::Kind::RollingVoters)
-    );
-    assert!(outcome.violations.is_empty(), "{}", outcome.violations[0]);
 }
 
 #[test]
@@ -248,7 +223,7 @@ fn a_store_that_hides_its_failover_is_found() {
 /// Runs seeds with messages in all modes. Returns the number of deployments.
 fn assert_no_silent_loss(seeds: std::ops::Range<u64>) -> u64 {
     let summary = run_seeds(seeds, |options| options.has_messages = true);
-    for mode in Mode::ALL.into_iter().chain([Mode::Arbiter]) {
+    for mode in Mode::OF_MESSAGES.into_iter().chain([Mode::Arbiter]) {
         let losses = summary.count(mode, Check::NoSilentLoss);
         assert!(losses.checked > 100 * losses.excused(), "{summary}");
     }
@@ -290,17 +265,6 @@ fn failed_calls_needless_resets_and_wrong_watches_of_a_map_are_found() {
     assert_found(Control::ShortTimeouts, "rolling", [0, 3, 6], &[Check::NoFailedCall]);
     assert_found(Control::OwnMapNames, "none", [0, 3, 6], &[Check::NoNeedlessReset]);
     assert_found(Control::IgnoresEvents, "none", [0, 3, 6], &[Check::Convergence]);
-}
-
-#[test]
-fn a_map_survives_when_the_only_voter_loses_its_memory() {
-    let mut options = Options::default();
-    (options.has_maps, options.only) = (true, "kill".into());
-    for seed in [184, 349, 664] {
-        let outcome = deployments::run(seed, &options);
-        assert!(outcome.drawn.contains("mode: Memory, voters: 1, voters_work: true"));
-        assert!(outcome.violations.is_empty(), "seed {seed}: {}", outcome.violations[0]);
-    }
 }
 
 #[test]

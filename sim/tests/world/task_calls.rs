@@ -8,7 +8,7 @@ use seafoam_proto::{Config, Result};
 use seafoam_sim::World;
 
 use crate::steps::Steps;
-use crate::support::{listing, millis, plain, seconds, started};
+use crate::support::{listing, millis, plain, seconds};
 
 /// A call for a task or lock.
 #[derive(Clone, Copy)]
@@ -121,7 +121,9 @@ pub fn voters() -> Config {
 }
 
 pub fn running(config: Config, count: usize) -> World {
-    let mut world = started(1, config, count);
+    let mut world = World::new(1, config);
+    world.give_user_directories();
+    world.start_many(count);
     world.run(seconds(20));
     world
 }

@@ -127,8 +127,7 @@ impl Coordination {
     /// Returns whether this node may delay its exit for the runs and locks of other members.
     /// It does so only within the time that a shutdown has for work.
     pub(crate) fn may_stay_for_holders(&self, now: Time) -> bool {
-        self.holds.has_shutdown_time(now)
-            && self.claims.can_stay_for_holders()
+        self.holds.has_shutdown_time(now) && self.claims.can_stay_for_holders()
     }
 
     /// Returns whether a node that has left must not exit yet: it still writes to the store, or is a voter while the

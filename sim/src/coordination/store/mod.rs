@@ -1,4 +1,4 @@
-//! The store of a world whose nodes have an arbiter.
+//! The store of a world whose nodes have an arbiter, or share a machine.
 
 mod rows;
 
@@ -9,12 +9,14 @@ use std::time::Duration;
 use seafoam_proto::Time;
 use seafoam_proto::unstable::rows::{Conversion, EMPTY_RECORD, MARKER, record_names};
 use seafoam_proto::unstable::{Access, Record, RecordWrite, Snapshot, StoreRequest, StoreResponse};
+use seafoam_proto::unstable::{LEADER_RECORD as LEADER, first_record};
 
 use crate::host::Arrival;
 use crate::world::World;
 use rows::Rows;
 
-const LEADER: &str = "leader";
+/// Number of exits that the store of a machine remembers. It matches the runtime.
+const EXITS: usize = 64;
 /// Number of earlier values of the record `leader` to which a failover can return.
 const HISTORY: usize = 8;
 /// The lease that a conversion assumes: the default with PostgreSQL.
@@ -59,11 +61,31 @@ pub struct Store {
     versions: u64,
     /// Changes with each failover, as that of PostgreSQL does.
     id: u64,
+    /// With the store of a machine, the instance ids and short ids of the processes that have exited last.
+    exits: Option<VecDeque<(u64, u32)>>,
     /// A second store, and the nodes that use it.
     copy: Option<(Box<Self>, BTreeSet<usize>)>,
 }
 
 impl Store {
+    /// Makes this the store of a machine, which begins with its first record and shows exits.
+    pub(crate) fn create_for_machine(&mut self) {
+        let (name, value) = first_record(0);
+        self.put(name.into(), value, false);
+        self.exits = Some(VecDeque::new());
+    }
+
+    pub(crate) const fn is_of_machine(&self) -> bool {
+        self.exits.is_some()
+    }
+
+    pub(crate) fn note_exit(&mut self, process_ids: (u64, u32)) {
+        if let Some(exits) = &mut self.exits {
+            exits.push_back(process_ids);
+            exits.drain(..exits.len().saturating_sub(EXITS));
+        }
+    }
+
     /// Deletes the record whose holder leads.
     pub fn delete_leader(&mut self) {
         self.records.remove(LEADER);
@@ -209,6 +231,13 @@ impl World {
         &mut self.store
     }
 
+    /// Puts all nodes on one machine: they get loopback addresses, and its store. Call this before any node starts.
+    #[doc(hidden)]
+    pub fn use_one_machine(&mut self) {
+        self.is_one_machine = true;
+        self.store.create_for_machine();
+    }
+
     /// Moves a share of the records to rows, or back, as `seafoam store` does.
     ///
     /// # Errors
@@ -244,7 +273,7 @@ impl World {
             self.post(
                 self.now + request.timeout,
                 node,
-                Arrival::FromStore { run, token, response },
+                Arrival::FromStore { run, token, response, exits: Vec::new() },
             );
             if !self.store.unreachable_from.contains(&node) {
                 let distance = self.store.distances.get(&node).copied().unwrap_or_default();
@@ -270,6 +299,9 @@ impl World {
             Duration::from_millis(self.wall_millis().saturating_add_signed(offset)),
         );
         self.store.requests += 1;
+        let reads_leader =
+            matches!(&request.access, Access::Record { name, write: None } if **name == *LEADER);
+        let exits = self.store.exits.iter().flatten().filter(|_| reads_leader).copied().collect();
         let response = match self.now < self.store.down_until {
             true => StoreResponse::Failed("connection refused".to_owned()),
             false if request.access.is_write() && self.store.read_only_for.contains(&node) => {
@@ -282,7 +314,7 @@ impl World {
         };
         if !self.network.random.chance(self.store.loss_permille) {
             let at = self.now + self.network.delay();
-            self.post(at, node, Arrival::FromStore { run, token, response });
+            self.post(at, node, Arrival::FromStore { run, token, response, exits });
         }
     }
 }

@@ -1,28 +1,21 @@
 //! Checks the results of all calls of `claim`.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::time::Duration;
 
 use seafoam_proto::{Result, Time};
 
-use super::{Check, Report, Verdict, lists, seconds};
+use super::{Check, Report, Verdict, seconds};
 use crate::random::Random;
-use crate::world::World;
 
-const MAJORITY_RESTARTED: &str = "a majority of the voters had lost its memory";
-const MEMBERS_GONE: &str = "all members had left before a new one joined";
-const STALE_SEED: &str = "all addresses of a stale seed refused, so a node began a second cluster";
+const VOTERS_REPLACED: &str = "a mistaken list had replaced half of the voters";
 const CALLER_KILLED: &str = "a process exited before it could withdraw its call";
 const EXIT_UNSEEN: &str = "a caller exited behind a cut or vanished, so its outcome is unknown";
-
-/// Time that two clusters get to exchange their claims after they have met.
-const MERGING: Duration = Duration::from_secs(5);
 
 struct Win {
     at: Time,
     node: usize,
-    /// Value of [`Claims::restarts`] when the call began.
-    restarts: u64,
+    /// Value of [`Claims::losses`] when the call began.
+    losses: u64,
 }
 
 #[derive(Default)]
@@ -47,7 +40,7 @@ struct Name {
 struct Call {
     node: usize,
     name: String,
-    restarts: u64,
+    losses: u64,
 }
 
 #[derive(Default)]
@@ -58,24 +51,11 @@ pub(crate) struct Claims {
     /// The calls without a result, by ticket.
     calls: BTreeMap<u64, Call>,
     tickets: u64,
-    /// Number of times that a majority of voters without disks was down.
-    restarts: u64,
-    /// Without voters, the lineage of each node. Long-lived members that have listed each other have
-    /// the same one, and a short-lived member has that of a member that it lists.
-    lineages: BTreeMap<usize, usize>,
-    /// The lineages that have a long-lived member that is not shutting down. `None` with voters.
-    living: Option<BTreeSet<usize>>,
-    /// The lineages that a node has begun beside another one, because a stale seed refused it.
-    strays: BTreeSet<usize>,
-    /// Until when such a lineage may lack the claims of the others.
-    split_until: Time,
+    /// Number of times that a mistaken list may have lost claims.
+    losses: u64,
 }
 
 impl Claims {
-    pub(crate) fn started(&mut self, node: usize) {
-        self.lineages.entry(node).or_insert(node);
-    }
-
     pub(crate) fn exited(&mut self, node: usize) {
         for call in self.calls.values().filter(|call| call.node == node) {
             self.names.entry(call.name.clone()).or_default().is_abandoned = true;
@@ -106,41 +86,8 @@ impl Claims {
         self.names.entry(name.to_owned()).or_default().ended_behind_cut.insert(node);
     }
 
-    pub(crate) const fn majority_restarts(&mut self) {
-        self.restarts += 1;
-    }
-
-    /// Records that a node takes itself for the first member, because its seeds have refused it.
-    pub(crate) fn misled(&mut self, node: usize) {
-        self.strays.insert(self.lineages[&node]);
-    }
-
-    /// Without voters, records which members have met. `members` has the node and the name of each
-    /// process that is not shutting down, and whether it is long-lived.
-    pub(crate) fn observe(&mut self, world: &World, members: &[(usize, &str, bool)]) {
-        let stay = || members.iter().filter(|(node, _, stays)| *stays && world.runs(*node));
-        for &(node, name, stays) in members {
-            for &(other, other_name, _) in stay() {
-                let (own, new) = (self.lineages[&node], self.lineages[&other]);
-                if own == new || !lists(world, node, (other, other_name)) {
-                    continue;
-                }
-                if !stays {
-                    self.lineages.insert(node, new);
-                } else if lists(world, other, (node, name)) {
-                    if !self.strays.remove(&own) {
-                        self.strays.remove(&new);
-                    }
-                    self.lineages.values_mut().filter(|it| **it == own).for_each(|it| *it = new);
-                }
-            }
-        }
-        let living: BTreeSet<_> = stay().map(|(node, ..)| self.lineages[node]).collect();
-        let present: BTreeSet<_> = members.iter().map(|(node, ..)| self.lineages[node]).collect();
-        if present.len() > 1 && !present.is_disjoint(&self.strays) {
-            self.split_until = world.now + MERGING;
-        }
-        self.living = Some(living);
+    pub(crate) const fn note_loss(&mut self) {
+        self.losses += 1;
     }
 
     /// Records a call, and returns its ticket.
@@ -150,7 +97,7 @@ impl Claims {
             self.order.push(name.to_owned());
         }
         self.tickets += 1;
-        let call = Call { node, name: name.to_owned(), restarts: self.restarts };
+        let call = Call { node, name: name.to_owned(), losses: self.losses };
         self.calls.insert(self.tickets, call);
         self.tickets
     }
@@ -163,15 +110,14 @@ impl Claims {
         result: &Result<bool>,
         report: &mut Report,
     ) -> Option<(usize, String)> {
-        let Call { node, name, restarts } = self.calls.remove(&ticket)?;
+        let Call { node, name, losses } = self.calls.remove(&ticket)?;
         if let (Some(win), Ok(wins)) = (&self.names.get(&name)?.win, result) {
-            let verdict =
-                if *wins { self.second_win(now, win, node, &name) } else { Verdict::Held };
+            let verdict = if *wins { self.second_win(win, node, &name) } else { Verdict::Held };
             report.judge(now, Check::OneWinner, verdict);
         }
         let state = self.names.get_mut(&name)?;
         match result {
-            Ok(true) => state.win = Some(Win { at: now, node, restarts }),
+            Ok(true) => state.win = Some(Win { at: now, node, losses }),
             Ok(false) => state.is_taken = true,
             Err(error) => {
                 state.failure = Some((node, format!("at {}, {error}", seconds(now))));
@@ -181,32 +127,19 @@ impl Claims {
         Some((node, name))
     }
 
-    pub(crate) const fn restarts(&self) -> u64 {
-        self.restarts
+    pub(crate) const fn losses(&self) -> u64 {
+        self.losses
     }
 
-    /// Returns why the cluster may lack what `node` has stored when [`restarts`](Self::restarts) had this value.
-    pub(crate) fn excuse(&self, now: Time, node: usize, restarts: u64) -> Option<&'static str> {
-        let is_gone = self.living.as_ref().is_some_and(|it| !it.contains(&self.lineages[&node]));
-        let excuses = [
-            (restarts != self.restarts, MAJORITY_RESTARTED),
-            (is_gone, MEMBERS_GONE),
-            (now < self.split_until, STALE_SEED),
-        ];
-        excuses.into_iter().find_map(|(applies, excuse)| applies.then_some(excuse))
+    /// Returns why the cluster may lack what it has stored when [`losses`](Self::losses) had this value.
+    pub(crate) fn excuse(&self, losses: u64) -> Option<&'static str> {
+        (losses != self.losses).then_some(VOTERS_REPLACED)
     }
 
-    fn second_win(&self, now: Time, first: &Win, node: usize, name: &str) -> Verdict {
-        if let Some(excuse) = self.excuse(now, first.node, first.restarts) {
-            return Verdict::Excused(excuse);
-        }
-        let lineage = self.lineages[&first.node];
+    fn second_win(&self, first: &Win, node: usize, name: &str) -> Verdict {
         let (winner, at) = (first.node, seconds(first.at));
-        let has_met = self.living.is_none() || self.lineages[&node] == lineage;
-        let hint = if has_met { "" } else { "; it has not met that cluster" };
-        Verdict::Violated(format!(
-            "node {node} wins {name:?}, which node {winner} won at {at}{hint}"
-        ))
+        let text = format!("node {node} wins {name:?}, which node {winner} won at {at}");
+        self.excuse(first.losses).map_or(Verdict::Violated(text), Verdict::Excused)
     }
 
     /// Checks the names that have a failed call and no open one.

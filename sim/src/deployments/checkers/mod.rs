@@ -8,10 +8,10 @@
 //! | one leader, terms rise | the start of a tenure | in `tasks`, where clocks differ by a minute, the last term may be lost, for 2 minutes |
 //! | one worker | the start of work on a key or job | a worker without a leader needs longer to stop than the manual allows, or was paused |
 //! | tokens rise | the start of work on a key or job | never |
-//! | one winner | the result of a call whose name has a winner | a majority of the voters has lost its memory, or a mistaken list has made half of them new; without voters, all members have left, or all addresses of a stale seed refuse connections |
+//! | one winner | the result of a call whose name has a winner | a mistaken list has made half of the voters new |
 //! | failed claims take no name | a name with a failed call | a process exited before it could withdraw its call |
 //! | one run, runs do not overlap, tokens of runs rise | the start of a run | as for one winner; a retry follows a success that was not recorded; the earlier run was paused |
-//! | run or recorded as missed | an occurrence | as for one winner, if the memory was lost after a call for it; a caller got an error, exited or was paused; ten later occurrences were called first |
+//! | run or recorded as missed | an occurrence | as for one winner, if that happened after a call for it; a caller got an error, exited or was paused; ten later occurrences were called first |
 //! | progress | a deployment, or a step with a voter: within 120 s, a node leads, all work has a worker, and a new name has a winner; at the end of a seed, every name is decided | a mistaken list gives half of the voters or more an empty disk; a caller of the name exited while it was cut off from a voter |
 //!
 //! All checkers also excuse what follows when the entry of a sole voter does not resolve to its running
