@@ -18,6 +18,7 @@ use socket2::{Domain, Socket, Type};
 
 mod files;
 mod named;
+mod owners;
 #[cfg(not(target_os = "linux"))]
 mod sleep;
 #[doc(hidden)]
@@ -33,6 +34,7 @@ pub mod will;
 #[doc(hidden)]
 pub use files::read_into;
 pub use named::{HAS_NAMED_SOCKETS, InheritableSocket, NamedSocket, PeerProcess, TEST_LOCK_DIR};
+pub use owners::{Owner, SocketOwners, SocketQuery, User};
 pub use system::Descriptor;
 
 // Clocks and threads

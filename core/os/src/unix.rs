@@ -54,6 +54,12 @@ pub(crate) fn host_name() -> Option<String> {
     Some(name.to_string_lossy().into_owned())
 }
 
+#[allow(clippy::unnecessary_wraps, reason = "the function can fail on other systems")]
+pub(crate) fn is_current_user(user: u32) -> io::Result<bool> {
+    // SAFETY: the call has no arguments and cannot fail.
+    Ok(user == unsafe { libc::geteuid() })
+}
+
 pub(crate) fn user_name() -> Option<String> {
     let mut entry = std::mem::MaybeUninit::uninit();
     let mut texts = vec![0; 16 << 10];
