@@ -31,6 +31,8 @@ pub(super) struct Asked {
     pub(super) files: &'static [File],
     /// False if the endpoint has `admin_requires_key`, and the client has not proved that it has a key.
     pub(super) has_key_access: bool,
+    /// False for another user, who gets only probes and metrics.
+    pub(super) may_read_names: bool,
 }
 
 impl Asked {

@@ -59,6 +59,13 @@ impl State {
     }
 }
 
+/// What is known about a client when its connection is accepted.
+struct Client {
+    place: Place,
+    /// Why its user is not admitted.
+    refusal: Option<String>,
+}
+
 /// Serves clients until `stopped` ends.
 pub(super) async fn accept(listener: Listener, state: Arc<State>, stopped: oneshot::Receiver<()>) {
     let mut places = Places::default();
@@ -67,8 +74,8 @@ pub(super) async fn accept(listener: Listener, state: Arc<State>, stopped: onesh
     let serve = async {
         loop {
             while connections.try_join_next().is_some() {}
-            let stream = match listener.accept().await {
-                Ok(stream) => stream,
+            let (stream, client) = match listener.accept().await {
+                Ok(accepted) => accepted,
                 Err(error) => {
                     failing.warn(format_args!(
                         "the admin endpoint cannot accept a connection: {error}"
@@ -78,7 +85,9 @@ pub(super) async fn accept(listener: Listener, state: Arc<State>, stopped: onesh
                 }
             };
             let (place, activity) = (places.make_room(Instant::now()), Activity::new());
-            let connection = serve(stream, Arc::clone(&state), place, Arc::clone(&activity));
+            let refusal = client.and_then(|client| state.guard.user_refusal(client));
+            let client = Client { place, refusal };
+            let connection = serve(stream, Arc::clone(&state), client, Arc::clone(&activity));
             places.add(place, activity, connections.spawn(connection));
             if place == Place::Spare {
                 // The connection reads its request before later ones can replace it.
@@ -95,14 +104,20 @@ pub(super) async fn accept(listener: Listener, state: Arc<State>, stopped: onesh
 }
 
 /// Serves the HTTP requests of one connection. A connection on a spare place gets only one.
-async fn serve(stream: Box<dyn Stream>, state: Arc<State>, place: Place, activity: Arc<Activity>) {
+async fn serve(
+    stream: Box<dyn Stream>,
+    state: Arc<State>,
+    client: Client,
+    activity: Arc<Activity>,
+) {
     let mut stream = TimeoutStream::new(Box::into_pin(stream));
     stream.set_write_timeout(Some(WRITE_TIME));
     let mut stream = Box::pin(stream);
     let answer = service_fn(|request| {
-        let (state, busy) = (Arc::clone(&state), activity.begin());
+        let (state, client, busy) = (Arc::clone(&state), &client, activity.begin());
         async move {
-            let response = run(&state, place, request).await.unwrap_or_else(Failure::into_response);
+            let response =
+                run(&state, client, request).await.unwrap_or_else(Failure::into_response);
             Ok::<_, Infallible>(holding(response, busy))
         }
     });
@@ -110,7 +125,7 @@ async fn serve(stream: Box<dyn Stream>, state: Arc<State>, place: Place, activit
         .timer(TokioTimer::new())
         .header_read_timeout(REQUEST_TIME)
         .max_buf_size(HEAD_BYTES)
-        .keep_alive(place == Place::Regular)
+        .keep_alive(client.place == Place::Regular)
         .serve_connection(TokioIo::new(&mut stream), answer);
     let _ = connection.await; // a client that breaks off has no answer to read
     let _ = timeout(LINGER_TIME, linger(stream)).await;
@@ -135,13 +150,13 @@ fn holding(response: Response<Body>, busy: Busy) -> Response<Body> {
 }
 
 /// Checks the access of a request, and runs the handler of its route.
-async fn run(state: &State, place: Place, request: Request<Incoming>) -> Outcome {
+async fn run(state: &State, client: &Client, request: Request<Incoming>) -> Outcome {
     let (mut name, mut method, mut path) = ("", request.method(), request.uri().path());
     check_one_host(&request)?;
     if let Some(probe) = routes::probe(method, path) {
         // Load balancers send any `Host` or none, and a probe reveals nothing to a web page.
         (method, path) = (&Method::GET, probe);
-    } else if place == Place::Spare && !state.guard.has_token(&request) {
+    } else if client.place == Place::Spare && !state.guard.has_token(&request) {
         // Spare places are reserved for probes and for operators with the token.
         return Err(Failure::busy("too many connections are open"));
     } else {
@@ -157,6 +172,10 @@ async fn run(state: &State, place: Place, request: Request<Incoming>) -> Outcome
     let (route, segment) = routes::find(method, path)?;
     if !route.open {
         state.guard.check_token(&request)?;
+        // A monitoring system usually runs as a user of its own. It gets the metrics without names.
+        if let Some(refusal) = client.refusal.as_ref().filter(|_| route.path != "/metrics") {
+            return Err(Failure::new(StatusCode::FORBIDDEN, "forbidden", refusal));
+        }
     }
     let reopen = Reopen { source: Arc::clone(&state.source), name: name.to_owned() };
     let member = reopen.member()?;
@@ -182,6 +201,7 @@ async fn run(state: &State, place: Place, request: Request<Incoming>) -> Outcome
         scrapes,
         files,
         has_key_access,
+        may_read_names: client.refusal.is_none(),
     })
     .await
 }

@@ -10,6 +10,7 @@ use std::net::IpAddr;
 
 use hyper::header::{AUTHORIZATION, HOST, HeaderName, ORIGIN, WWW_AUTHENTICATE};
 use hyper::{Request, StatusCode, Version};
+use seafoam_os::{Owner, SocketOwners, SocketQuery};
 use zeroize::Zeroizing;
 
 use super::answer::Failure;
@@ -18,6 +19,7 @@ use super::query::Query;
 use super::routes::Route;
 use super::source::Member;
 use crate::api::endpoint::Address;
+use crate::sync::Mutex;
 use crate::{Error, Result, Settings};
 
 /// Shortest token, in bytes.
@@ -35,6 +37,8 @@ pub(super) struct Guard {
     local_hosts_only: bool,
     /// Set if some requests need a token that is derived from a key.
     realm: Option<Realm>,
+    /// Set if only the user of this process and root are admitted.
+    owners: Option<Mutex<SocketOwners>>,
 }
 
 impl Guard {
@@ -46,12 +50,12 @@ impl Guard {
         let token = settings.admin_token_file.as_deref().map(read_token).transpose()?;
         let address = settings.admin_address.as_deref().and_then(Address::parse);
         let local_hosts_only = token.is_none() && matches!(address, Some(Address::Tcp(_)));
-        Ok(Self { token, local_hosts_only, realm: None })
+        Ok(Self { token, local_hosts_only, realm: None, owners: None })
     }
 
     /// Returns whether every user of the machine can send all requests.
     pub(super) const fn is_open(&self) -> bool {
-        self.local_hosts_only && self.realm.is_none()
+        self.local_hosts_only && self.realm.is_none() && self.owners.is_none()
     }
 
     /// Makes [`check_key`](Self::check_key) require a token for this realm.
@@ -59,9 +63,30 @@ impl Guard {
         self.realm = Some(realm);
     }
 
+    /// Makes [`user_refusal`](Self::user_refusal) reject other users.
+    pub(super) fn require_own_user(&mut self, owners: SocketOwners) {
+        self.owners = Some(Mutex::new(owners));
+    }
+
+    /// Returns why the user of a client is not admitted. Root is, because it can read this process's
+    /// memory anyway, and forwards ports for `kubectl port-forward` and similar tools.
+    pub(super) fn user_refusal(&self, client: SocketQuery) -> Option<String> {
+        let who = match self.owners.as_ref()?.lock().find(client) {
+            Ok(Owner::Same) => return None,
+            Ok(Owner::Other(user)) if user.is_root() => return None,
+            Ok(Owner::Other(user)) => format!("this request is from {user}"),
+            Ok(Owner::Nobody) => "no process of this machine owns the client's socket".to_owned(),
+            Err(error) => format!("the user of the client is unknown ({error})"),
+        };
+        Some(format!(
+            "without a key, this endpoint admits only the user of its node, but {who}: run the \
+             client as that user, or give the node admin_token_file, a key, or insecure = true"
+        ))
+    }
+
     /// Returns the checks of an endpoint on loopback without a token.
     pub(super) fn of_this_machine() -> Self {
-        Self { token: None, local_hosts_only: true, realm: None }
+        Self { token: None, local_hosts_only: true, realm: None, owners: None }
     }
 
     /// Rejects requests that a browser sends for another site.
@@ -289,7 +314,8 @@ mod tests {
     fn only_the_own_page_passes_a_proxy_that_replaces_the_host() {
         let accepted = |token: Option<&[u8]>, more: &[(&str, &str)]| {
             let token = token.map(|token| Zeroizing::new(token.to_vec()));
-            let guard = Guard { local_hosts_only: token.is_none(), token, realm: None };
+            let guard =
+                Guard { local_hosts_only: token.is_none(), token, realm: None, owners: None };
             let proxied = [("host", "127.0.0.1:1"), ("origin", "http://ops.example")];
             guard.check(&request(&[&proxied, more].concat())).is_ok()
         };
@@ -315,7 +341,7 @@ mod tests {
     #[test]
     fn the_token_must_be_right() {
         let token = Some(Zeroizing::new(b"0123456789abcdef".to_vec()));
-        let guard = Guard { token, local_hosts_only: false, realm: None };
+        let guard = Guard { token, local_hosts_only: false, realm: None, owners: None };
         let accepted = |headers: &[(&str, &str)]| guard.check_token(&request(headers)).is_ok();
         assert!(accepted(&[("authorization", "Bearer 0123456789abcdef")]));
         assert!(accepted(&[("authorization", "bearer  0123456789abcdef")]));

@@ -4,7 +4,9 @@ use std::io::{self, ErrorKind};
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 use std::path::Path;
 
-use seafoam_os::{Inherited, LocalListener, check_wildcard, inherited, is_port_in_use};
+use seafoam_os::{
+    Inherited, LocalListener, SocketQuery, check_wildcard, inherited, is_port_in_use,
+};
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::net::TcpListener;
 
@@ -74,14 +76,15 @@ impl Listener {
         }
     }
 
-    pub(super) async fn accept(&self) -> io::Result<Box<dyn Stream>> {
+    /// Returns the next connection, and for TCP the socket of its client.
+    pub(super) async fn accept(&self) -> io::Result<(Box<dyn Stream>, Option<SocketQuery>)> {
         match self {
-            Self::Tcp { listener, .. } => {
-                let (stream, _) = listener.accept().await?;
+            Self::Tcp { listener, address, .. } => {
+                let (stream, from) = listener.accept().await?;
                 let _ = stream.set_nodelay(true); // a failure only delays responses slightly
-                Ok(Box::new(stream))
+                Ok((Box::new(stream), Some(SocketQuery::client(from, *address))))
             }
-            Self::Local { listener, .. } => Ok(Box::new(listener.accept().await?)),
+            Self::Local { listener, .. } => Ok((Box::new(listener.accept().await?), None)),
         }
     }
 }

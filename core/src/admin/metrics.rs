@@ -19,7 +19,6 @@ const NAMED_LOCK_AGE_MILLIS: u64 = 10_000;
 
 /// Renders all statistics of a node. Names of counters end in `_total`, as Prometheus recommends.
 pub(super) fn render(cluster: &Cluster, records: &Records) -> Result<String> {
-    let stats = cluster.stats()?;
     let node = cluster.local_node()?;
     let settings = cluster.settings()?;
     let mut text = String::with_capacity(16 << 10);
@@ -31,19 +30,7 @@ pub(super) fn render(cluster: &Cluster, records: &Records) -> Result<String> {
     let labels = labels.map(|(name, value)| format!("{name}=\"{}\"", escaped(value))).join(",");
     let about = "Constant 1, with the name of the node and the version of the library.";
     put(&mut text, "info", "gauge", about, &format!("{{{labels}}} 1"));
-    // Without lighthouses there is neither a quorum nor a leader whose absence could be reported.
-    if cluster.validity()?.state != ValidityState::Fallback {
-        let (leads, valid) = (u8::from(cluster.is_leader()), u8::from(cluster.is_valid()));
-        put(&mut text, "leader", "gauge", "Whether this node leads.", &format!(" {leads}"));
-        put(&mut text, "valid", "gauge", "Whether this node has a quorum.", &format!(" {valid}"));
-    }
-    for ((name, kind, about), value) in Stats::ROWS.iter().zip(stats.values()) {
-        let ending = if *kind == "counter" { "_total" } else { "" };
-        put(&mut text, &format!("{name}{ending}"), kind, about, &format!(" {value}"));
-    }
-    let about = "1 while a new connection to the arbiter fails, although the open one works.";
-    let is_failing = u8::from(problems::login_failure(cluster)?.is_some());
-    put(&mut text, "arbiter_login_failing", "gauge", about, &format!(" {is_failing}"));
+    put_unlabelled(&mut text, cluster)?;
     put_work(&mut text, cluster)?;
     put_failures(&mut text, &failures::report(cluster)?);
     put_maps(&mut text, &cluster.maps()?);
@@ -60,6 +47,32 @@ pub(super) fn render(cluster: &Cluster, records: &Records) -> Result<String> {
         put_voters(&mut text, &report);
     }
     Ok(text)
+}
+
+/// Renders the statistics that another user may read.
+pub(super) fn render_without_names(cluster: &Cluster) -> Result<String> {
+    let mut text =
+        "# Metrics with labels need the user of the node, or admin_token_file.\n".to_owned();
+    put_unlabelled(&mut text, cluster)?;
+    Ok(text)
+}
+
+fn put_unlabelled(text: &mut String, cluster: &Cluster) -> Result<()> {
+    let stats = cluster.stats()?;
+    // Without lighthouses there is neither a quorum nor a leader whose absence could be reported.
+    if cluster.validity()?.state != ValidityState::Fallback {
+        let (leads, valid) = (u8::from(cluster.is_leader()), u8::from(cluster.is_valid()));
+        put(text, "leader", "gauge", "Whether this node leads.", &format!(" {leads}"));
+        put(text, "valid", "gauge", "Whether this node has a quorum.", &format!(" {valid}"));
+    }
+    for ((name, kind, about), value) in Stats::ROWS.iter().zip(stats.values()) {
+        let ending = if *kind == "counter" { "_total" } else { "" };
+        put(text, &format!("{name}{ending}"), kind, about, &format!(" {value}"));
+    }
+    let about = "1 while a new connection to the arbiter fails, although the open one works.";
+    let is_failing = u8::from(problems::login_failure(cluster)?.is_some());
+    put(text, "arbiter_login_failing", "gauge", about, &format!(" {is_failing}"));
+    Ok(())
 }
 
 /// Renders a sample for each voter that cannot vote, and for each other voter list.

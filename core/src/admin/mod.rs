@@ -35,12 +35,13 @@ pub(crate) mod wording;
 use std::sync::{Arc, Weak};
 use std::{io, thread};
 
-use seafoam_os::leave_signals;
+use seafoam_os::{SocketQuery, leave_signals};
 use tokio::runtime::{Builder, Runtime};
 use tokio::sync::oneshot;
 
 use crate::cluster::handle::Handle;
 use crate::log::logged;
+use crate::runtime::users::{is_shared_on_purpose, socket_owners};
 use crate::{Error, Event, Result, Settings};
 use connection::State;
 use guard::Guard;
@@ -67,8 +68,9 @@ impl Prepared {
     /// Takes the address in `admin_address`. Returns `None` if the key is not set.
     ///
     /// # Errors
-    /// `address_in_use`, `invalid_address`, `invalid_config` if the token cannot be read or a required
-    /// key is missing, or `busy` if the system has no resources left.
+    /// `address_in_use`, `invalid_address`, `invalid_config` if the token cannot be read, a required
+    /// key is missing or the users of clients cannot be known, or `busy` if the system has no
+    /// resources left.
     pub(crate) fn new(settings: &Settings) -> Result<Option<Self>> {
         let Some(address) = &settings.admin_address else { return Ok(None) };
         let mut guard = Guard::new(settings)?;
@@ -87,6 +89,12 @@ impl Prepared {
         };
         if requires_key && let Listener::Tcp { address, .. } = &listener {
             guard.require_key(Realm::new(*address)?);
+        }
+        if guard.is_open()
+            && !is_shared_on_purpose(settings)
+            && let Listener::Tcp { address, .. } = &listener
+        {
+            guard.require_own_user(socket_owners(&[SocketQuery::listener(*address)])?);
         }
         Ok(Some(Self { runtime, listener, guard, has_keys }))
     }

@@ -141,6 +141,10 @@ impl Driver {
         if let Some(udp) = &self.udp {
             udp.ready().await;
         }
+        if let Some(users) = self.dialer.users.clone() {
+            let shared = Arc::clone(&self.shared);
+            super::spawn(&self.shared, async move { users.follow_split(&shared).await });
+        }
         self.feed_and_send(|_, _| ());
         // The future is reused in each iteration, because registering it with the runtime costs more
         // than polling it.
@@ -277,10 +281,12 @@ impl Driver {
         self.send();
     }
 
-    /// Counts a datagram, and passes it to the engine unless it is too long.
+    /// Counts a datagram, and passes it to the engine unless it is too long or from another user.
     fn handle(&mut self, bytes: &[u8], from: SocketAddr) {
         self.count(bytes.len());
-        if bytes.len() <= limits::DATAGRAM_BYTES {
+        if self.dialer.users.as_ref().is_some_and(|users| !users.admits_datagram(from)) {
+            self.shared.counters.dropped_foreign_cluster.one();
+        } else if bytes.len() <= limits::DATAGRAM_BYTES {
             self.feed(|engine, now| engine.handle_datagram(now, from, bytes));
         }
     }
@@ -367,8 +373,11 @@ impl Driver {
 
     fn send_datagram(&self, to: SocketAddr, bytes: &[u8]) {
         let Some(udp) = &self.udp else { return };
-        let to = scoped(to, &self.scope);
         let counters = &self.shared.counters;
+        if self.dialer.users.as_ref().is_some_and(|users| !users.allows_datagram(to)) {
+            return counters.datagrams_failed.one();
+        }
+        let to = scoped(to, &self.scope);
         let mut sent = udp.try_send_to(bytes, to);
         if sent.as_ref().is_err_and(|error| error.kind() == ErrorKind::ConnectionRefused) {
             sent = udp.try_send_to(bytes, to); // the error belonged to an earlier datagram

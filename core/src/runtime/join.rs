@@ -261,7 +261,12 @@ async fn reach_address(
                 Ok(Some(temporary @ (Failure::Silent | Failure::Unresponsive | Failure::Busy))) => {
                     last = temporary;
                 }
-                Ok(Some(failure)) => return Err(failure),
+                Ok(Some(failure)) => {
+                    if let Failure::OtherUser(user) = failure {
+                        shared.report_split(user);
+                    }
+                    return Err(failure);
+                }
                 Err(_) => {} // the exchange was dropped without an outcome
             }
         }

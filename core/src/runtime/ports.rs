@@ -177,7 +177,9 @@ fn to_try(
 fn combine(one: Finding, other: Finding) -> Finding {
     let rank = |finding: &Finding| match finding {
         Finding::Member => 0,
-        Finding::Failed(Failure::Busy | Failure::Unresponsive | Failure::Silent) => 1,
+        Finding::Failed(
+            Failure::OtherUser(_) | Failure::Busy | Failure::Unresponsive | Failure::Silent,
+        ) => 1,
         Finding::Pending => 2,
         Finding::Own => 3,
         Finding::Failed(Failure::Foreign) => 4,

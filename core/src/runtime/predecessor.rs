@@ -141,6 +141,11 @@ async fn inspect_entry(shared: &Shared, target: &Target, listen: SocketAddr) -> 
                 return Finding::Taken(format!("the process at {at} has the same name"));
             }
             None | Some(Failure::Refused) => {}
+            // It does not reveal its name, and would never learn of this node's decisions.
+            Some(Failure::OtherUser(user)) => {
+                shared.report_split(user);
+                return Finding::Taken(format!("the node at {at} belongs to {user}"));
+            }
             // A process accepts connections there. It can be a paused or busy predecessor.
             Some(failure @ (Failure::Unresponsive | Failure::Busy)) => {
                 return Finding::Taken(format!("{at} does not respond: {failure}"));

@@ -26,6 +26,7 @@ counters! {
     bytes_sent,
     bytes_received,
     datagrams_failed,
+    dropped_foreign_cluster,
     dropped_oversized,
     streams_opened,
     streams_accepted,

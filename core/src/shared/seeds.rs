@@ -1,6 +1,7 @@
 //! The state of seeds and added nodes: their addresses, and why they do not answer.
 
 mod first_contact;
+pub(crate) mod other_users;
 
 use std::collections::BTreeSet;
 use std::fmt;
@@ -9,6 +10,7 @@ use std::pin::pin;
 use std::sync::atomic::{AtomicBool, AtomicU32, Ordering};
 use std::time::Duration;
 
+use seafoam_os::User;
 use seafoam_proto::unstable::SeedEvidence;
 use seafoam_proto::{SortedMap, StreamFailure};
 use tokio::sync::{Notify, oneshot};
@@ -18,6 +20,7 @@ use crate::sync::Mutex;
 use crate::system::host::is_elsewhere;
 use crate::{JoinReason, limits};
 use first_contact::FirstContact;
+use other_users::{OtherUsers, SHARING_REMEDY};
 
 /// Maximum number of seeds that an error describes.
 const EXPLAINED: usize = 8;
@@ -45,6 +48,7 @@ pub(crate) struct Seeds {
     /// that calls contact at the same time.
     watchers: Mutex<Vec<(SocketAddr, Watcher)>>,
     pub(crate) first_contact: FirstContact,
+    pub(crate) other_users: OtherUsers,
     /// Notified when there may be new evidence about a seed.
     pub(crate) evidence_changed: Notify,
     /// Notified when the voter list has changed.
@@ -89,6 +93,8 @@ impl Finding {
 /// Outcome of a failed exchange with a seed. The most informative one comes first.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub(crate) enum Failure {
+    /// A node with this cluster name belongs to a user whom this node does not admit.
+    OtherUser(User),
     /// A node accepted the connection and closed it, because it has too many others.
     Busy,
     /// The connection was accepted and closed without a valid answer.
@@ -105,7 +111,7 @@ impl Failure {
     pub(crate) const fn reason(self) -> JoinReason {
         match self {
             Self::Busy => JoinReason::Busy,
-            Self::Foreign => JoinReason::Foreign,
+            Self::OtherUser(_) | Self::Foreign => JoinReason::Foreign,
             Self::Refused => JoinReason::Refused,
             Self::Unresponsive | Self::Silent => JoinReason::Silent,
         }
@@ -116,6 +122,9 @@ impl Failure {
 impl fmt::Display for Failure {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(match self {
+            Self::OtherUser(user) => {
+                return write!(f, "{}: {SHARING_REMEDY}", other_users::describe(*user));
+            }
             Self::Busy => "it is busy: a node listens there, but all its connection slots are taken",
             Self::Foreign => {
                 "something accepts the connection there but gives no valid answer: another cluster_name, \
@@ -147,6 +156,13 @@ impl Seeds {
         self.connected.lock().insert(at, Failure::Busy);
     }
 
+    /// Notes that the node at an address belongs to another user, if a table exchange is in progress.
+    pub(crate) fn note_other_user(&self, at: SocketAddr, user: User) {
+        if let Some(failure) = self.connected.lock().get_mut(&at) {
+            *failure = Failure::OtherUser(user);
+        }
+    }
+
     /// Stores the outcome of a table exchange, and returns its failure.
     pub(crate) fn note(
         &self,
@@ -160,7 +176,9 @@ impl Seeds {
                 return None;
             }
             // An empty response means that the peer has closed the connection without a table.
-            Ok(_) | Err(StreamFailure::Broken) => Failure::Foreign,
+            Ok(_) | Err(StreamFailure::Broken) => connected
+                .filter(|failure| matches!(failure, Failure::OtherUser(_)))
+                .unwrap_or(Failure::Foreign),
             Err(StreamFailure::Refused) => Failure::Refused,
             Err(StreamFailure::TimedOut) => connected.unwrap_or(Failure::Silent),
         };
@@ -401,6 +419,11 @@ impl Seeds {
         if parts.len() > EXPLAINED {
             let rest = parts.split_off(EXPLAINED).len();
             parts.push(format!("and {rest} other seeds"));
+        }
+        if let Some(split) = self.other_users.split()
+            && !parts.iter().any(|part| part.contains(&split))
+        {
+            parts.push(format!("{split}: {SHARING_REMEDY}"));
         }
         match (parts.is_empty(), has_announced) {
             (false, _) => parts.join("; "),

@@ -7,7 +7,7 @@ use std::time::{Duration, Instant};
 use seafoam::{Config, Event, NodeStatus};
 
 use crate::net_support::{
-    address, cluster_name, config, events, eventually, start, wait_for, within,
+    address, cluster_name, config, events, eventually, ping, start, wait_for, within,
 };
 
 /// Cluster, seed and key of the process that is killed, which runs the same test.
@@ -49,6 +49,10 @@ fn kill(key: &str) -> Duration {
         .unwrap();
     let mut lines = BufReader::new(victim.stdout.take().unwrap()).lines();
     let is_connected = lines.any(|line| line.unwrap().contains(CONNECTED));
+    // The survivor must have accepted the connection, because a closed socket has no user.
+    for _ in 0..2 {
+        ping(&survivor, "victim");
+    }
     victim.kill().unwrap();
     victim.wait().unwrap();
     assert!(is_connected);

@@ -125,7 +125,8 @@ impl Membership {
         let most = self.ctx.settings.max_datagram_bytes as usize;
         let mut packet =
             PacketWriter::new(&mut bytes, self.ctx.cluster_tag, &Message::Announce {}, most);
-        packet.push_member(&self.ctx.me());
+        // Without a key, every user of the machine can read this. The tags follow in the exchange.
+        packet.push_member(&MemberRecord { tags: None, ..self.ctx.me() });
         self.ctx.transmits.push_back(Transmit::Announce { bytes });
     }
 

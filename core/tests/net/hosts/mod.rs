@@ -3,6 +3,7 @@
 mod network;
 mod program;
 mod role;
+mod users;
 
 use network::Network;
 use program::{Program, State};

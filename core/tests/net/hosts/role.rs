@@ -1,7 +1,7 @@
 //! What a [`Program`](super::program::Program) does in its own process.
 
 use std::collections::BTreeMap;
-use std::io::Write;
+use std::io::{Read, Write};
 use std::net::{TcpListener, TcpStream, UdpSocket};
 use std::process::Command;
 use std::sync::{Arc, Mutex};
@@ -12,6 +12,8 @@ use seccompiler::{
     SeccompRule,
 };
 use serde_json::{Value, json};
+
+use crate::net_support::LONG;
 
 /// Environment variable with the steps of the role, as JSON.
 const VARIABLE: &str = "HOSTS_TEST_ROLE";
@@ -36,6 +38,11 @@ impl Role {
             .fold(Self(Vec::new()), |role, (key, value)| role.and("set", key, value))
     }
 
+    /// A node without any settings but these.
+    pub fn local_node(config: &[(&str, &str)]) -> Self {
+        config.iter().fold(Self(Vec::new()), |role, (key, value)| role.and("set", key, value))
+    }
+
     /// A DNS server on loopback that answers each query with an SRV record: port 7000 of `one.example`.
     pub fn dns_server() -> Self {
         Self(Vec::new()).and("serve names", "", "")
@@ -44,6 +51,37 @@ impl Role {
     /// A program that takes all ports for outgoing connections, and answers with their number.
     pub fn port_holder() -> Self {
         Self(Vec::new()).and("hold ports", "", "")
+    }
+
+    /// An HTTP client that answers with the response to a request such as `GET /members`.
+    pub fn client(address: &str, request: &str) -> Self {
+        Self(Vec::new()).and("request", address, request)
+    }
+
+    /// A program that receives datagrams at an address, and answers with their number.
+    pub fn receiver(address: &str) -> Self {
+        Self(Vec::new()).and("receive", address, "")
+    }
+
+    /// Runs as this user id from the beginning.
+    pub fn run_by(mut self, user: u32) -> Self {
+        self.0.insert(0, ["user".to_owned(), user.to_string(), String::new()]);
+        self
+    }
+
+    /// Changes to this user id after the node has bound its sockets.
+    pub fn dropping_to(self, user: u32) -> Self {
+        self.and("later user", &user.to_string(), "")
+    }
+
+    /// Waits for the end of the first search. Its error counts as that of the start.
+    pub fn settling(self) -> Self {
+        self.and("settle", "", "")
+    }
+
+    /// Pings an address. Its error counts as that of the start.
+    pub fn pinging(self, address: &str) -> Self {
+        self.and("ping", address, "")
     }
 
     /// Calls `add_node` after the start.
@@ -90,10 +128,17 @@ impl Role {
 pub fn play_if_assigned() {
     let Ok(steps) = std::env::var(VARIABLE) else { return };
     let (mut config, mut added) = (Config::new().without_env(), Vec::new());
+    let (mut later_user, mut pinged, mut settles) = (None, None, false);
     for [verb, first, second] in serde_json::from_str::<Vec<[String; 3]>>(&steps).unwrap() {
         match &*verb {
             "set" => config.set(&first, &second).unwrap(),
             "add" => added.push(first),
+            "user" => become_user(&first),
+            "later user" => later_user = Some(first),
+            "ping" => pinged = Some(first),
+            "settle" => settles = true,
+            "request" => answer_with(|| json!(request(&first, &second))),
+            "receive" => count_datagrams(&first),
             "file" => replace_file(&first, &second),
             "refuse netlink" => {
                 refuse(libc::SYS_socket, &[(0, libc::AF_NETLINK)], libc::EAFNOSUPPORT);
@@ -115,7 +160,30 @@ pub fn play_if_assigned() {
             _ => panic!("{verb} is no step"),
         }
     }
-    run_node(config, &added);
+    run_node(config, &added, |cluster| {
+        later_user.as_deref().into_iter().for_each(become_user);
+        pinged.map(|address| cluster.ping_node(&address).wait()).transpose()?;
+        if settles { cluster.settled(LONG).wait() } else { Ok(()) }
+    });
+}
+
+#[expect(unsafe_code, reason = "the standard library cannot change the user of this process")]
+fn become_user(user: &str) {
+    // SAFETY: the call takes an integer.
+    assert_eq!(unsafe { libc::setuid(user.parse().unwrap()) }, 0);
+}
+
+fn request(address: &str, request: &str) -> String {
+    let (mut stream, mut response) = (TcpStream::connect(address).unwrap(), String::new());
+    write!(stream, "{request} HTTP/1.0\r\n\r\n").unwrap();
+    stream.read_to_string(&mut response).unwrap();
+    response
+}
+
+fn count_datagrams(address: &str) -> ! {
+    let socket = UdpSocket::bind(address).unwrap();
+    socket.set_nonblocking(true).unwrap();
+    answer_with(|| json!(std::iter::from_fn(|| socket.recv(&mut [0]).ok()).count()))
 }
 
 /// Answers each line of the input, and exits at its end.
@@ -128,7 +196,11 @@ fn answer_with(answer: impl Fn() -> Value) -> ! {
     std::process::exit(0)
 }
 
-fn run_node(config: Config, added: &[String]) -> ! {
+fn run_node(
+    config: Config,
+    added: &[String],
+    prepare: impl FnOnce(&Cluster) -> seafoam::Result<()>,
+) -> ! {
     let warnings = Arc::new(Mutex::new(Vec::new()));
     let log = Arc::clone(&warnings);
     set_logger(Some(Box::new(move |level, text| {
@@ -136,7 +208,7 @@ fn run_node(config: Config, added: &[String]) -> ! {
             log.lock().unwrap().push(text.to_owned());
         }
     })));
-    let cluster = match Cluster::start(config).wait() {
+    let cluster = match Cluster::start(config).wait().and_then(|it| prepare(&it).map(|()| it)) {
         Ok(cluster) => cluster,
         Err(error) => answer_with(|| json!(error.to_string())),
     };
