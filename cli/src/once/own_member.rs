@@ -58,7 +58,10 @@ pub async fn claim(
     loop {
         match Cluster::start(config.clone()).await {
             Ok(cluster) => {
-                return member.insert(OwnMember::new(cluster)).claim(claim, claim.time_left()).await;
+                return member
+                    .insert(OwnMember::new(cluster))
+                    .claim(claim, claim.time_left())
+                    .await;
             }
             Err(error) if !is_in_use(&error) => return Err(error.into()),
             Err(error) if claim.time_left().is_zero() => {

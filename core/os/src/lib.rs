@@ -19,6 +19,7 @@ use socket2::{Domain, Socket, Type};
 pub mod disk;
 mod files;
 mod named;
+mod owners;
 #[cfg(not(target_os = "linux"))]
 mod sleep;
 #[doc(hidden)]
@@ -34,6 +35,7 @@ pub mod will;
 #[doc(hidden)]
 pub use files::read_into;
 pub use named::{NamedSocket, PeerProcess, TEST_LOCK_DIR, user_id};
+pub use owners::{Owner, SocketOwners, SocketQuery, User};
 pub use system::Descriptor;
 
 // Clocks and threads
