@@ -5,7 +5,6 @@ const args = require('./lib/args.js')
 const { SeafoamError, refused } = require('./lib/errors.js')
 const { clusterOption, started, startedAtExit } = require('./lib/link.js')
 const { log } = require('./lib/log.js')
-const { checkProject, markProject } = require('./lib/project.js')
 
 const OPEN_LINK = Symbol.for('seafoam.cache')
 /** Maximum number of keys that wait for the start of the cluster. Beyond it, the others empty their caches. */
@@ -89,11 +88,9 @@ class Invalidator {
     if (names.has(this.name)) {
       throw new SeafoamError('conflict', `this node already has an invalidator for the cache ${this.name}`)
     }
-    markProject(cluster)
     this.#cluster = cluster
     this.#link = cluster[OPEN_LINK](this.name, {
       remove: (key) => this.#receive(key),
-      member: () => checkProject(cluster),
       end: () => this.#receive(null),
     })
     namesInUse.set(cluster, names.add(this.name))

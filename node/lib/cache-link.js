@@ -11,7 +11,7 @@ class CacheLink {
   #ending
   #receiver
 
-  /** The receiver has the functions `remove`, for a key or null, `member`, for a new member, and `end`. */
+  /** The receiver has the functions `remove`, for a key or null, and `end`. */
   constructor(handle, ending, receiver) {
     this.#handle = handle
     this.#ending = ending
@@ -39,8 +39,7 @@ class CacheLink {
 
   /** Waits for invalidations, applies them in order, and then waits again. */
   #listen() {
-    watch(this.#handle.readable(), async (hasNewMember) => {
-      if (hasNewMember) this.#receiver.member()
+    watch(this.#handle.readable(), async () => {
       const keys = this.#handle.take()
       if (keys === null) return this.#receiver.end()
       for (const key of keys) await this.#receiver.remove(key)

@@ -9,14 +9,12 @@ const { SeafoamError } = require('./errors.js')
 const { clusterOption, started } = require('./link.js')
 const { log } = require('./log.js')
 const { MAP_OPTIONS, mayBeHeld, serveAsCache } = require('./map.js')
-const { checkProject, markProject } = require('./project.js')
 
 const LINK_OPTIONS = ['name', 'cluster', ...MAP_OPTIONS]
 const CONCURRENT_CALLS = 64
 const LOAD_POLL_MILLIS = 200
 const LOAD_IDLE_MILLIS = 2000
 const LONGEST_LOAD_MILLIS = 30_000
-const PROJECT_CHECK_MILLIS = 5000
 const LONGEST_TTL_MILLIS = 3650 * 86_400_000
 
 /** Opens a map in the background, so that the process has a copy before its first call. */
@@ -29,7 +27,6 @@ class MapLink {
   #openedAt = 0
   #isFailing = false
   #hasSkippedValue = false
-  #checkAt = 0
 
   constructor(defaultName, { name = defaultName, cluster, ...options }) {
     this.#name = name
@@ -45,10 +42,6 @@ class MapLink {
       const { cluster, map } = await this.#opened
       const result = await action(map, cluster)
       this.#isFailing = false
-      if (performance.now() >= this.#checkAt) {
-        this.#checkAt = performance.now() + PROJECT_CHECK_MILLIS
-        checkProject(cluster)
-      }
       return result
     } catch (error) {
       if (!this.#isFailing) log('error', `a call of the map ${this.#name} has failed: ${error.message}`)
@@ -128,7 +121,6 @@ class MapLink {
   async #open() {
     try {
       const cluster = await started(this.#clusterOption)
-      markProject(cluster)
       const map = cluster.map(this.#name, this.#options)
       serveAsCache(map)
       this.#openedAt = performance.now()

@@ -3,7 +3,6 @@
 // One membership in a group for all objects of an integration in this process, because a node joins a group only once.
 
 const { log } = require('./log.js')
-const { checkProject, markProject } = require('./project.js')
 const { Rooms } = require('./rooms.js')
 
 /** By cluster and name of the group. */
@@ -32,7 +31,6 @@ class Membership {
   }
 
   constructor(cluster, name, { allRooms }) {
-    markProject(cluster)
     this.cluster = cluster
     this.group = allRooms ? cluster[Symbol.for('seafoam.groupWithAllSubjects')](name) : cluster.group(name)
     this.rooms = new Rooms(this.group)
@@ -41,7 +39,6 @@ class Membership {
       message: (sender, bytes) => this.#tellAll((user) => user.message(sender, bytes)),
       subjectMessage: (sender, _, bytes) => handlers.message(sender, bytes),
       request: (sender, bytes) => this.#respond(sender, bytes),
-      member: (_, joined) => (joined ? checkProject(cluster) : undefined),
       lagged: (missed) => this.#lagged(missed),
     }
     this.#served = this.group

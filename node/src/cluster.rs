@@ -394,15 +394,6 @@ impl NativeCluster {
         guard(|| NativeCache::new(&self.cluster, name, &self.bell))
     }
 
-    /// Returns a row for each group: its name, followed by the names of its members.
-    #[napi]
-    pub fn groups(&self) -> Result<Vec<Vec<String>>> {
-        let row = |(group, names): (String, Vec<Arc<str>>)| {
-            std::iter::once(group).chain(names.iter().map(ToString::to_string)).collect()
-        };
-        guard(|| Ok(self.cluster.groups()?.into_iter().map(row).collect()))
-    }
-
     #[napi]
     pub fn map(&self, name: String, arguments: MapArguments) -> Result<NativeMap> {
         guard(|| NativeMap::open(&self.cluster, &name, &arguments, &self.bell))

@@ -9,7 +9,7 @@ import {
   addressOf,
   cluster,
   first,
-  handleOf,
+  nameOf,
   outputOf,
   publish,
   seedOf,
@@ -111,13 +111,13 @@ describe('the caches of a process', { concurrency: true }, () => {
     const [[{ calls }], , [{ invalidator }]] = await Promise.all(
       [one, job, writer].map((node) => caches(t, node, ['prices'])),
     )
-    const knows = (node, count) =>
-      handleOf(node)
-        .groups()
-        .some((row) => row[0] === COMMON && row.length === count + 1)
+    // The tags of a member arrive together with its groups.
+    for (const node of [one, job, writer]) node.setTags({ cache: 'open' })
+    const knows = (node, count) => node.healthyNodes().filter(({ tags }) => tags.cache).length === count
     await until('all members', () => knows(one, 3) && knows(writer, 3))
+    const name = nameOf(job)
     await job.close()
-    await until('the first death', () => knows(one, 2))
+    await until('the first death', () => one.why(name).node.status === 'dead')
     await invalidator.invalidate('tea')
     await until('the key', () => calls.includes('tea'))
     assert.deepEqual(calls, ['tea'])

@@ -247,19 +247,6 @@ describe('a job that emits', () => {
   testWithNode('warns if it exits before its cluster has started', async (node) => {
     assert.match((await run('early', node)).err, /exits with unsent messages/)
   })
-
-  test('warns of another project under the default name only', async (t) => {
-    const warnings = async (clusterName, way) => {
-      const [{ node }] = await servers(t, 1, cluster(t, 1, { clusterName }))
-      return (await run(way, node)).err.split('belong to another project').length - 1
-    }
-    const counts = [
-      warnings('seafoam', 'elsewhere'),
-      warnings('shop', 'elsewhere'),
-      warnings('seafoam', 'own and ready'),
-    ]
-    assert.deepEqual(await Promise.all(counts), [1, 0, 0])
-  })
 })
 
 describe('in trouble, the adapter', { concurrency: true }, () => {

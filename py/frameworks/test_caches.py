@@ -185,12 +185,15 @@ def run_job(cache: Cache, action: str) -> None:
     code = f"""if True:
         import os, seafoam.caches
         cache = seafoam.caches.Invalidator({cache.name!r}, clear=list, name="job")
+        seafoam.shared().set_tags({{"cache": "open"}})
         {action}
         os._exit(0)
     """
     with started("-c", code, pipes=True) as process:
         if "input" in action:
-            assert until(lambda: "job" in _shared.shared()._groups()[GROUP])
+            # The tags of a member arrive together with its groups.
+            members = _shared.shared().healthy_nodes
+            assert until(lambda: any(node.name == "job" and node.tags for node in members()))
         process.communicate("\n", timeout=3 * SECONDS)
     assert until(lambda: str(_shared.shared().why("job").node.status) == "dead")
 

@@ -24,7 +24,6 @@ impl NativeCaches {
         Pending::nothing(self.0.flush())
     }
 
-    /// The result is whether a member has joined.
     fn readable(&self) -> Pending {
         Pending::of(self.0.readable())
     }

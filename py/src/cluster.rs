@@ -260,11 +260,6 @@ impl ClusterBase {
         self.call(|cluster| CacheLink::open(cluster, first)).map(NativeCaches)
     }
 
-    fn _groups(&self) -> PyResult<BTreeMap<String, Vec<String>>> {
-        let groups = self.call(Cluster::groups)?.into_iter();
-        Ok(groups.map(|(group, names)| (group, crate::node::texts(&names))).collect())
-    }
-
     fn _group(&self, name: &str, shares_state: bool, reads: bool) -> PyResult<NativeGroup> {
         check_role(shares_state, reads)?;
         let group = self.call(|cluster| match reads {

@@ -8,7 +8,7 @@ from collections.abc import Callable, Mapping
 from contextlib import suppress
 from typing import TYPE_CHECKING, Any
 
-from seafoam import _exit, _project, _shared
+from seafoam import _exit, _shared
 from seafoam._errors import SeafoamError
 from seafoam._forked import call_in_child
 from seafoam._log import records
@@ -24,7 +24,6 @@ class CacheLink:
     """The invalidations of all caches of this process."""
 
     def __init__(self, cluster: Cluster, cache: str, apply: Apply) -> None:
-        _project.mark(cluster)
         self._native = cluster._caches(cache)
         self._cluster = cluster
         self._apply = apply
@@ -83,9 +82,7 @@ class CacheLink:
         """Apply the invalidations of other processes until the link ends."""
         with suppress(SeafoamError):  # the node has left, or the cluster has closed
             while True:
-                has_new_member = self._native.readable().wait_in_background()
-                if has_new_member:
-                    _project.check()
+                self._native.readable().wait_in_background()
                 while (invalidation := self._native.take()) is not None:
                     self._apply(*invalidation)
         # No more invalidations arrive, so any entry could become stale unnoticed.

@@ -10,7 +10,7 @@ from collections.abc import Iterator, Mapping
 from contextlib import contextmanager
 from typing import TYPE_CHECKING, Any, TypeVar
 
-from seafoam import _exit, _project, _shared
+from seafoam import _exit, _shared
 from seafoam._errors import SeafoamError, SeafoamTimeoutError
 from seafoam._forked import call_in_child
 from seafoam._handlers import report
@@ -107,7 +107,6 @@ class Link(ABC):
                 # The link only sends. A group cannot begin to read, so it is joined anew.
                 link.is_ready = False
                 link.group.leave()
-            _project.mark(cluster)
             if all_rooms:
                 native = cluster._group_with_all_subjects(name)
                 group = Group(name, native, cluster._work, ErrorLog(cluster))
@@ -294,7 +293,6 @@ class Link(ABC):
             self._member(event.node.name, event.joined)
             if event.joined:
                 self.group.post(self._greeting(), to=[event.node.name])
-                _project.check()
             else:
                 self._unawaited.pop(event.node.name, None)
         elif isinstance(event, LaggedEvent):

@@ -9,7 +9,7 @@ import time
 from collections.abc import Callable, Generator, Mapping, Sequence
 from typing import Any, TypeAlias, TypeVar, cast
 
-from seafoam import _project, _shared
+from seafoam import _shared
 from seafoam._errors import SeafoamError, SeafoamTimeoutError
 from seafoam._log import records
 from seafoam._loop import result
@@ -28,7 +28,6 @@ _CONCURRENT_CALLS = 64
 _CONCURRENT_BYTES = 2**19
 _UPDATE_SECONDS = 10.0
 _LONGEST_BACKOFF_SECONDS = 0.25
-_PROJECT_CHECK_SECONDS = 5.0
 _LOAD_POLL_SECONDS = 0.2
 _LOAD_IDLE_SECONDS = 2.0
 _LONGEST_LOAD_SECONDS = 30.0
@@ -43,7 +42,7 @@ class MapLink:
         self._config = dict(settings)
         self._options = {key: self._config.pop(key) for key in _MAP_OPTIONS if key in settings}
         self._opened: tuple[Cluster, Map] | None = None
-        self._opened_at = self._check_at = 0.0
+        self._opened_at = 0.0
         self._warnings = set[str]()
         Cluster(**self._config)  # raises for an unknown key or an invalid value
 
@@ -51,13 +50,9 @@ class MapLink:
         """Return the open map. Raises the errors of `shared` and `Cluster.map`."""
         if self._opened is None or self._opened[0].is_closed():
             cluster = _shared.shared(**self._config)
-            _project.mark(cluster)
             opened = cluster.map(self._name, **self._options)
             opened._native.serve_as_cache()
             self._opened, self._opened_at = (cluster, opened), time.monotonic()
-        if (now := time.monotonic()) >= self._check_at:
-            self._check_at = now + _PROJECT_CHECK_SECONDS
-            _project.check()
         return self._opened[1]
 
     @property

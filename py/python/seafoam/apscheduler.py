@@ -14,7 +14,7 @@ import concurrent.futures
 from collections.abc import Generator
 from contextlib import AsyncExitStack, ExitStack, closing, suppress
 from dataclasses import dataclass
-from datetime import datetime, timezone
+from datetime import datetime, timedelta, timezone
 from functools import partial
 from time import monotonic
 from typing import Any
@@ -26,7 +26,7 @@ from apscheduler.triggers.cron import CronTrigger
 from apscheduler.util import iscoroutinefunction_partial
 
 from seafoam import _apscheduler_runs as runs
-from seafoam import _project, _runs_asyncio, _runs_blocking, _shared
+from seafoam import _runs_asyncio, _runs_blocking, _shared
 from seafoam._apscheduler_runs import Job, Occurrence
 from seafoam._duration import Duration, to_seconds
 from seafoam._errors import SeafoamError
@@ -110,8 +110,13 @@ class _ClaimingExecutor(base.BaseExecutor):  # type: ignore[misc]
         """The runs that wait for the decision about an earlier one, by the id of their job."""
 
     def start(self, scheduler: Any, alias: str) -> None:  # noqa: ANN401 - untyped
-        """Start the shared cluster, so that it has found the others before the first run."""
-        self._cluster()
+        """Start the shared cluster, so that it has found the others before the first run.
+
+        Raises `invalid_config` or `not_valid` if the settings of the cluster allow no tasks.
+        """
+        # The first run can be days away. This task is closed before it is due, so it never runs.
+        later = (datetime.now(timezone.utc) + timedelta(hours=1)).timestamp()
+        NativeRunner.task(self._cluster(), "apscheduler", later, (1.0, 0, "skip", None)).close()
         self._startup_ends = monotonic() + _STARTUP_SECONDS
         super().start(scheduler, alias)
         events = EVENT_JOB_ADDED | EVENT_JOB_MODIFIED | EVENT_JOB_REMOVED
@@ -193,10 +198,7 @@ class _ClaimingExecutor(base.BaseExecutor):  # type: ignore[misc]
                 self._at_startup[job.id] = job.next_run_time
 
     def _cluster(self) -> Cluster:
-        cluster = _shared.shared(**self._config)
-        _project.mark(cluster)
-        _project.check()
-        return cluster
+        return _shared.shared(**self._config)
 
     def _prepare(self, job: Job, run_times: list[datetime]) -> _Submission:
         """Check a job that is due, and return what identifies its runs. Raises ValueError."""

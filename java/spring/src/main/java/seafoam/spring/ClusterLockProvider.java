@@ -10,9 +10,9 @@ import net.javacrumbs.shedlock.core.ExtensibleLockProvider;
 import net.javacrumbs.shedlock.core.LockConfiguration;
 import net.javacrumbs.shedlock.core.SimpleLock;
 import net.javacrumbs.shedlock.support.LockException;
-import org.apache.commons.logging.LogFactory;
 import seafoam.Cluster;
 import seafoam.ClusterLock;
+import seafoam.ErrorCode;
 import seafoam.LockOptions;
 import seafoam.SeafoamException;
 
@@ -34,27 +34,34 @@ public final class ClusterLockProvider implements ExtensibleLockProvider {
   private final OpenLocks open;
   private final LockOptions options;
 
-  /**
-   * Creates a provider whose timeout is 45 s. It logs a warning if the cluster has neither an
-   * arbiter nor voters.
-   */
+  /** Creates a provider whose timeout is 45 s. */
   public ClusterLockProvider(Cluster cluster) {
     this(cluster, DEFAULT_TIMEOUT);
   }
 
   /**
    * Creates a provider that waits for this long while the arbiter or the voters are unavailable.
+   *
+   * @throws SeafoamException {@code INVALID_CONFIG} or {@code NOT_VALID} if the cluster has neither
+   *     an arbiter nor voters, and its settings allow no locks
    */
   public ClusterLockProvider(Cluster cluster, Duration timeout) {
     options = LockOptions.DEFAULT.decisionTimeout(timeout);
     this.cluster = Objects.requireNonNull(cluster, "cluster");
     open = OpenLocks.of(cluster);
     if (cluster.get("arbiter").isEmpty() && cluster.get("lighthouses").isEmpty()) {
-      LogFactory.getLog(ClusterLockProvider.class)
-          .warn(
-              "Scheduler locks exclude only the replicas that can reach each other, by default"
-                  + " those on this machine and outside of containers. Set seafoam.arbiter and"
-                  + " seafoam.keys to exclude all.");
+      checkLocks();
+    }
+  }
+
+  /** Tries a lock at the start, because the first scheduled method can be days away. */
+  private void checkLocks() {
+    try {
+      cluster.tryLock("shedlock-startup", LockOptions.DEFAULT.decisionTimeout(SHORTEST)).close();
+    } catch (SeafoamException failed) {
+      if (failed.code() != ErrorCode.TIMEOUT) {
+        throw failed;
+      }
     }
   }
 

@@ -11,18 +11,14 @@ import net.javacrumbs.shedlock.core.LockConfiguration;
 import net.javacrumbs.shedlock.core.LockProvider;
 import net.javacrumbs.shedlock.support.LockException;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
-import org.springframework.boot.test.system.CapturedOutput;
-import org.springframework.boot.test.system.OutputCaptureExtension;
 import org.springframework.context.annotation.Bean;
 import org.springframework.context.support.DefaultLifecycleProcessor;
 import org.springframework.scheduling.TaskScheduler;
 import org.springframework.scheduling.concurrent.SimpleAsyncTaskScheduler;
 import org.springframework.scheduling.concurrent.ThreadPoolTaskScheduler;
 
-@ExtendWith(OutputCaptureExtension.class)
 class SchedulerLocksTest extends Support {
   private static final LockConfiguration REPORT =
       new LockConfiguration(Instant.now(), "Reports#send $1", Duration.ofHours(1), Duration.ZERO);
@@ -35,13 +31,12 @@ class SchedulerLocksTest extends Support {
   }
 
   @Test
-  void aLockOutlivesItsApplication(CapturedOutput output) {
+  void aLockOutlivesItsApplication() {
     var first = run(application().properties("seafoam.arbiter=in-process"));
     var second = run(application().properties("seafoam.arbiter=in-process"));
     assertThat(first.getBean(LockProvider.class).lock(REPORT)).isPresent();
     first.close();
     assertThat(second.getBean(LockProvider.class).lock(REPORT)).isEmpty();
-    assertThat(output).doesNotContain("Scheduler locks exclude only");
   }
 
   @ParameterizedTest
@@ -76,9 +71,17 @@ class SchedulerLocksTest extends Support {
   }
 
   @Test
-  void aClusterWithoutAnArbiterOrVotersIsReported(CapturedOutput output) {
-    run(application());
-    assertThat(output).contains("Scheduler locks exclude only");
+  void anApplicationWithoutANameDoesNotStart() {
+    assertThatThrownBy(() -> run(application().properties("spring.application.name=")))
+        .rootCause()
+        .hasMessageContaining("SEAFOAM_CLUSTER_NAME");
+  }
+
+  @Test
+  void anApplicationWithoutADeciderDoesNotStart() {
+    assertThatThrownBy(() -> run(application().properties("seafoam.fallback=true")))
+        .rootCause()
+        .hasMessageContaining("arbiter");
   }
 
   @Test
