@@ -9,6 +9,7 @@ services:
     deploy:
       replicas: 3
     environment:
+      SEAFOAM_CLUSTER_NAME: shop # "seafoam" if the cluster has run without a name before
       SEAFOAM_ARBITER: postgres://postgres:${POSTGRES_PASSWORD:?is missing}@db/postgres
       SEAFOAM_KEYS: ${SEAFOAM_KEYS:?is missing, see docs/reference/deployment.md}
     depends_on: [db] # so that the replicas stop first, and can release the lead

@@ -5,7 +5,6 @@ x-cluster: &cluster
   SEAFOAM_LISTEN_IP: 0.0.0.0
   SEAFOAM_KEYS: ${SEAFOAM_KEYS:?is missing, see docs/reference/deployment.md}
   SEAFOAM_LIGHTHOUSES: a=a:9999,b=b:9999,c=c:9999
-  SEAFOAM_JOB_LEASES: "true"
 
 x-voter: &voter
   image: shop # the Python package contains the command

@@ -41,7 +41,6 @@ spec:
             - name: SEAFOAM_LIGHTHOUSES
               value: >-
                 voter-0=voter-0.shop-voters:9999,voter-1=voter-1.shop-voters:9999,voter-2=voter-2.shop-voters:9999
-            - { name: SEAFOAM_JOB_LEASES, value: "true" }
             - name: SEAFOAM_KEYS
               valueFrom: { secretKeyRef: { name: shop-keys, key: keys } }
             - { name: SEAFOAM_CLUSTER_NAME, value: shop }

@@ -68,7 +68,6 @@ spec:
             - name: SEAFOAM_LIGHTHOUSES
               value: >-
                 shop-0=shop-0.shop-members:9999,shop-1=shop-1.shop-members:9999,shop-2=shop-2.shop-members:9999
-            - { name: SEAFOAM_JOB_LEASES, value: "true" }
             - { name: SEAFOAM_KEYS_FILE, value: /run/seafoam/keys }
             - { name: SEAFOAM_STATE_DIR, value: /var/lib/seafoam/state }
             - { name: SEAFOAM_ADMIN_ADDRESS, value: "0.0.0.0:7373" } # with IPv6: "[::]:7373"

@@ -68,7 +68,6 @@ spec:
             - name: SEAFOAM_LIGHTHOUSES
               value: >-
                 voter-0=voter-0.shop-voters:9999,voter-1=voter-1.shop-voters:9999,voter-2=voter-2.shop-voters:9999
-            - { name: SEAFOAM_JOB_LEASES, value: "true" }
             - { name: SEAFOAM_KEYS_FILE, value: /run/seafoam/keys }
             - { name: SEAFOAM_STATE_DIR, value: /var/lib/seafoam/state }
             - { name: SEAFOAM_ADMIN_ADDRESS, value: "0.0.0.0:7373" } # with IPv6: "[::]:7373"

@@ -14,7 +14,7 @@ from typing import Any
 
 from seafoam.blocking import Cluster
 
-from harness import free_port, until
+from harness import free_port, store_directory, until
 from stores import POSTGRES, call, servers, succeeds
 
 HERE = Path(__file__).resolve().parent
@@ -78,6 +78,7 @@ def lighthouse(name: str, *, leads: bool) -> Iterator[dict[str, str]]:
         "leader_lease_millis": str(LEASE_MILLIS),
         "multicast_enabled": "false",
         "log_level": "error",
+        "store_dir": store_directory(),
     }
     environment = {f"SEAFOAM_{key.upper()}": value for key, value in common.items()}
     environment |= {"SEAFOAM_LISTEN_PORT": "0", "SEAFOAM_LEADER_ELIGIBLE": str(not leads).lower()}

@@ -1,10 +1,11 @@
+import seafoam.Config;
 import seafoam.Handlers;
 import seafoam.Seafoam;
 
 /** Greets each member that joins a group, and prints what arrives. Start it in two terminals. */
 public class Chat {
   public static void main(String[] arguments) throws InterruptedException {
-    var group = Seafoam.shared().group("chat");
+    var group = Seafoam.shared(new Config().clusterName("chat")).group("chat");
     group.serve(
         new Handlers()
             .onMember(

@@ -12,7 +12,6 @@ import shlex
 import signal
 import sys
 import time
-import uuid
 from collections.abc import Iterator, Sequence
 from contextlib import ExitStack, contextmanager
 from functools import cache
@@ -49,9 +48,10 @@ class Terminal:
         shell.write_line("trap : INT")  # like an interactive shell, it survives Ctrl-C
 
     def type(self, command: str) -> None:
-        """Start a command."""
+        """Start a command, with ports and a cluster name that no parallel test has."""
         self.command, self.printed = command, []
         command = re.sub(r"\b(9999|1000[01]|7373-7404)\b", lambda it: _port(it[0]), command)
+        command = re.sub(r"(?<=SEAFOAM_CLUSTER_NAME=)\w+", rf"\g<0>-{os.getpid()}", command)
         self.shell.write_line(f'{command}\necho "{_PROMPT}$?"')
 
     def _read_until(self, pattern: str) -> None:
@@ -109,7 +109,7 @@ def two_terminals(directory: Path) -> Iterator[list[Terminal]]:
     variables = clean_environment() | {
         "PATH": f"{directory}{os.pathsep}{os.environ['PATH']}",
         "SEAFOAM_ARBITER": "none",  # the guide asks for it inside a container
-        "SEAFOAM_CLUSTER_NAME": uuid.uuid4().hex,
+        "SEAFOAM_STORE_DIR": str(directory / "store"),  # and for this
         "SEAFOAM_LISTEN_PORT": "0",
     }
     command = ["env", "--default-signal=INT", "bash"]

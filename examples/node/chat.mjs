@@ -1,6 +1,7 @@
 // A chat without a server in the middle: a browser may connect to any of these processes, and all of them show the same
 // lines. A new process gets the earlier lines from another one.
 //
+//   export SEAFOAM_CLUSTER_NAME=shop
 //   PORT=8080 node examples/node/chat.mjs     # and again with another PORT
 
 import { once } from 'node:events'

@@ -1,6 +1,7 @@
 // Jobs of node-cron that run in one process, however many processes run this program.
 //
 //   npm install --prefix examples/node --no-save node-cron
+//   export SEAFOAM_CLUSTER_NAME=shop
 //   node examples/node/cron_once.mjs     # in several terminals
 
 import cron from 'node-cron'

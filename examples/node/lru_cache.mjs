@@ -1,6 +1,7 @@
 // A web service that keeps the files of a folder in an LRU cache. A PUT in one process evicts the file in all of them.
 //
 //   npm install --prefix examples/node --no-save lru-cache
+//   export SEAFOAM_CLUSTER_NAME=shop
 //   PORT=8080 node examples/node/lru_cache.mjs FOLDER     # and again with another PORT
 
 import { readFile, writeFile } from 'node:fs/promises'

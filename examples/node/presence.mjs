@@ -1,6 +1,7 @@
 // Who is online: each websocket gets the names of the users of all processes, whenever they change.
 //
 //   npm install --prefix examples/node --no-save ws
+//   export SEAFOAM_CLUSTER_NAME=shop
 //   PORT=8080 node examples/node/presence.mjs     # and again with another PORT; connect to ws://127.0.0.1:8080/NAME
 
 import { shared } from 'seafoam'

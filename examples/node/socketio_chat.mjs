@@ -1,6 +1,7 @@
 // A chat over Socket.IO: browsers may connect to any of these processes, and all of them are in the same rooms.
 //
 //   npm install --prefix examples/node --no-save socket.io
+//   export SEAFOAM_CLUSTER_NAME=shop
 //   PORT=8080 node examples/node/socketio_chat.mjs     # and again with another PORT
 
 import { once } from 'node:events'

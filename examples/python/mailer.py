@@ -1,4 +1,7 @@
-"""Runs a job in one process at a time. Start it in two terminals, and kill the one that works."""
+"""Runs a job in one process at a time. Start it in two terminals, and kill the one that works.
+
+All processes need the name of their cluster: `export SEAFOAM_CLUSTER_NAME=shop`.
+"""
 
 import asyncio
 import contextlib

@@ -1,4 +1,7 @@
-"""Runs a block under a lock. Start it in two terminals: the second process waits for the first."""
+"""Runs a block under a lock. Start it in two terminals: the second process waits for the first.
+
+All processes need the name of their cluster: `export SEAFOAM_CLUSTER_NAME=shop`.
+"""
 
 import asyncio
 import contextlib

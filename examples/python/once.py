@@ -2,6 +2,7 @@
 """A scheduled task: every process has the schedule, and one of them runs the task each time.
 
 Start it several times. The argument is the interval in seconds.
+All processes need the name of their cluster: `export SEAFOAM_CLUSTER_NAME=shop`.
 """
 
 import asyncio

@@ -1,5 +1,8 @@
 #!/usr/bin/env python3
-"""Polls each feed from one of the processes. Start it in several terminals."""
+"""Polls each feed from one of the processes. Start it in several terminals.
+
+All processes need the name of their cluster: `export SEAFOAM_CLUSTER_NAME=shop`.
+"""
 
 import asyncio
 import logging

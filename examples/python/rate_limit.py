@@ -1,4 +1,7 @@
-"""Allows three requests per minute, in all processes together. Start it in two terminals."""
+"""Allows three requests per minute, in all processes together. Start it in two terminals.
+
+All processes need the name of their cluster: `export SEAFOAM_CLUSTER_NAME=shop`.
+"""
 
 import asyncio
 import contextlib

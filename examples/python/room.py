@@ -1,4 +1,7 @@
-"""Enters a chat room and greets the others. Start it in several terminals."""
+"""Enters a chat room and greets the others. Start it in several terminals.
+
+All processes need the name of their cluster: `export SEAFOAM_CLUSTER_NAME=shop`.
+"""
 
 import asyncio
 import contextlib

@@ -8,7 +8,7 @@ import seafoam
 
 async def main() -> None:
     """Print the messages, and send them whenever this process has the job."""
-    async with seafoam.Cluster() as cluster, cluster.group("news") as news:
+    async with seafoam.Cluster(cluster_name="ticker") as cluster, cluster.group("news") as news:
 
         async def tick(_: seafoam.Run) -> None:
             print("this process has the job")

@@ -11,6 +11,7 @@ services:
       replicas: 3
     environment:
       DATABASE_URL: &database postgres://postgres:tutorial@db/postgres
+      SEAFOAM_CLUSTER_NAME: billing
       SEAFOAM_ARBITER: *database
       SEAFOAM_KEYS: ${SEAFOAM_KEYS:?export a key first}
     depends_on:

@@ -70,15 +70,7 @@ def test_compose_has_a_service_and_a_volume_for_each_voter() -> None:
         assert services[name]["volumes"] == [f"state-{name}:{services[name]['command'][-1]}"]
 
 
-def test_every_node_of_the_examples_with_voters_has_job_leases() -> None:
-    (compose,) = documents("compose-voters.yaml")
-    for service in compose["services"].values():
-        assert service["environment"]["SEAFOAM_JOB_LEASES"] == "true"
-    (container,) = documents("kubernetes.yaml")[1]["spec"]["template"]["spec"]["containers"]
-    assert {"name": "SEAFOAM_JOB_LEASES", "value": "true"} in container["env"]
-
-
-def test_the_examples_with_an_arbiter_set_it_and_a_key() -> None:
+def test_the_examples_with_an_arbiter_set_it_a_name_and_a_key() -> None:
     account, _, binding = documents("rbac.yaml")
     pods, _ = documents("deployment.yaml")
     pod = pods["spec"]["template"]["spec"]
@@ -88,7 +80,7 @@ def test_the_examples_with_an_arbiter_set_it_and_a_key() -> None:
     (compose,) = documents("compose-postgres.yaml")
     of_pod = {row["name"] for row in pod["containers"][0]["env"]}
     for names in (of_pod, set(compose["services"]["shop"]["environment"])):
-        assert {"SEAFOAM_ARBITER", "SEAFOAM_KEYS"} <= names <= VARIABLES
+        assert {"SEAFOAM_ARBITER", "SEAFOAM_CLUSTER_NAME", "SEAFOAM_KEYS"} <= names <= VARIABLES
 
 
 @pytest.mark.parametrize("name", WORKLOADS)

@@ -1,6 +1,7 @@
 // A cache that every process holds in full: reads are local, and a write reaches all processes. The
 // program serves it over HTTP: PUT and GET /KEY. docs/reference/groups.md explains it.
 //
+//	export SEAFOAM_CLUSTER_NAME=shop
 //	PORT=8080 go run ./cache     # and again with another PORT
 package main
 

@@ -25,7 +25,7 @@ func TestAllProcessesHaveEveryValue(t *testing.T) {
 			}
 		}
 		cluster, err := seafoam.Start(ctx, seafoam.WithoutEnvironment(), seafoam.WithName(name),
-			seafoam.WithClusterName(t.Name()), seafoam.WithListenPort(0),
+			seafoam.WithClusterName(t.Name()), seafoam.WithListenPort(0), seafoam.WithArbiter("none"),
 			seafoam.WithMulticastEnabled(false), seafoam.WithInitialHosts(seed))
 		if err != nil {
 			t.Fatal(err)

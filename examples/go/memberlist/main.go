@@ -15,7 +15,8 @@ import (
 )
 
 func run(ctx context.Context) error {
-	cluster, err := seafoam.Start(ctx, seafoam.WithMeta([]byte("api"))) // Create, Join, NodeMeta
+	// Create, Join, Label, NodeMeta
+	cluster, err := seafoam.Start(ctx, seafoam.WithClusterName("delegates"), seafoam.WithMeta([]byte("api")))
 	if err != nil {
 		return err
 	}

@@ -1,4 +1,5 @@
 // A NestJS application whose replicas share a chat and a rate limit, and of which one writes each report.
+// All replicas need the name of their cluster: `export SEAFOAM_CLUSTER_NAME=shop`.
 
 import { setTimeout as sleep } from 'node:timers/promises'
 

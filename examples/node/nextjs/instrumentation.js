@@ -1,4 +1,5 @@
 // Next.js calls `register` once in each server, before the first request, and not during the build.
+// All servers need the name of their cluster: `export SEAFOAM_CLUSTER_NAME=shop`.
 
 async function sendMails({ signal }) {
   console.log('sends mail')

@@ -1,4 +1,7 @@
-"""A background task in one of the workers: `uvicorn background_job:app --workers 3`."""
+"""A background task in one of the workers: `uvicorn background_job:app --workers 3`.
+
+All processes need the name of their cluster: `export SEAFOAM_CLUSTER_NAME=shop`.
+"""
 
 import asyncio
 import os

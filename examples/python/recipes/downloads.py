@@ -2,6 +2,7 @@
 
 Both are lost when the last replica stops, and a user then asks for a new link.
 Run `PASSWORD=sesame uvicorn downloads:app --port 8001`, and the same with the ports 8002 and 8003.
+All processes need the name of their cluster: `export SEAFOAM_CLUSTER_NAME=shop`.
 
     curl localhost:8001/link --json '{"user": "ada", "password": "sesame"}'
     curl -X POST localhost:8002/download --header 'Token: ...'

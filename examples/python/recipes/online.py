@@ -1,6 +1,7 @@
 """Who is online, over websockets: `uvicorn online:app --workers 3`.
 
 A client connects to `/online/NAME`, and gets the sorted names of all users at each change.
+All processes need the name of their cluster: `export SEAFOAM_CLUSTER_NAME=shop`.
 """
 
 import asyncio

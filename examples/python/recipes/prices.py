@@ -1,5 +1,8 @@
 #!/usr/bin/env python3
-"""A cached function in each process. Start it twice, and type `get` or `change` in each."""
+"""A cached function in each process. Start it twice, and type `get` or `change` in each.
+
+All processes need the name of their cluster: `export SEAFOAM_CLUSTER_NAME=shop`.
+"""
 
 import functools
 import sys

@@ -1,5 +1,8 @@
 #!/usr/bin/env python3
-"""APScheduler in each process, and each run in only one of them. Start it several times."""
+"""APScheduler in each process, and each run in only one of them. Start it several times.
+
+All processes need the name of their cluster: `export SEAFOAM_CLUSTER_NAME=shop`.
+"""
 
 import os
 import time

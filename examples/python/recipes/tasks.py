@@ -1,6 +1,7 @@
 """Celery beat on each host, and only one of them sends each task: `celery -A tasks beat`.
 
 Set CELERY_BROKER_URL to your broker. The hosts need no shared schedule file.
+All processes need the name of their cluster: `export SEAFOAM_CLUSTER_NAME=shop`.
 """
 
 import time
@@ -10,6 +11,9 @@ import seafoam
 from celery import Celery
 from celery.beat import Scheduler
 from celery.schedules import schedule
+
+WRONG_SETTINGS = (seafoam.ErrorCode.INVALID_CONFIG, seafoam.ErrorCode.NOT_VALID)
+"""The errors that no later attempt would overcome."""
 
 
 class OnceScheduler(Scheduler):  # type: ignore[misc]
@@ -30,7 +34,9 @@ class OnceScheduler(Scheduler):  # type: ignore[misc]
         try:
             cluster = seafoam.shared()
             cluster.run_task(entry.name, scheduled, send, grace=due - scheduled + 60)
-        except Exception:  # it would end beat
+        except Exception as error:  # it would end beat
+            if isinstance(error, seafoam.SeafoamError) and error.code in WRONG_SETTINGS:
+                raise
             self.logger.exception("Could not send %s", entry.name)
 
 

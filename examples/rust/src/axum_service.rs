@@ -1,5 +1,5 @@
 //! A web service that counts its visits, and asks the other replicas for theirs. Start it in two
-//! terminals, and open the addresses that it prints.
+//! terminals with `SEAFOAM_CLUSTER_NAME=shop`, and open the addresses that it prints.
 #![allow(clippy::print_stdout)]
 
 use std::sync::Arc;

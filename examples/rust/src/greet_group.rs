@@ -6,7 +6,7 @@ use std::time::Duration;
 use seafoam::{Cluster, Config, GroupEvent};
 
 async fn greet() -> seafoam::Result<()> {
-    let cluster = Cluster::start(Config::from_env()?).await?;
+    let cluster = Cluster::start(Config::from_env()?.cluster_name("greet")).await?;
     let group = cluster.group("greeters")?;
     group.ready(2, Duration::from_secs(60)).await?;
     group.publish(b"hello").await?;
