@@ -19,6 +19,7 @@ func alone(name string, more ...seafoam.Option) []seafoam.Option {
 	return append([]seafoam.Option{
 		seafoam.WithClusterName("examples"), seafoam.WithName(name), seafoam.WithListenPort(0),
 		seafoam.WithMulticastEnabled(false), seafoam.WithHeartbeatMillis(100),
+		seafoam.WithArbiter("none"), seafoam.WithStoreDir(os.Getenv(storeVariable)),
 	}, more...)
 }
 

@@ -552,7 +552,7 @@ func (p *play) start(ctx context.Context, step step) error {
 	}
 	config := map[string]string{
 		"name": step.Node, "cluster_name": p.group, "listen_port": "0", "multicast_enabled": "false",
-		"initial_hosts": strings.Join(seeds, ","),
+		"initial_hosts": strings.Join(seeds, ","), "arbiter": "none", "store_dir": os.Getenv(storeVariable),
 	}
 	if step.Disk {
 		config["state_dir"] = p.tempDir()

@@ -20,6 +20,9 @@ const patience = 20 * time.Second
 // endlessMillis is for a lease or timeout that must not expire during a test.
 const endlessMillis = 600_000
 
+// storeVariable names the store_dir of all tests, and of the processes that they start.
+const storeVariable = "TEST_STORE_DIR"
+
 // callbackWait is how long a call waits for a running callback.
 const callbackWait = seafoam.LimitCallbackWaitMillis * time.Millisecond
 
@@ -70,7 +73,8 @@ func quiet(cluster string, more ...seafoam.Option) []seafoam.Option {
 		seafoam.WithMulticastEnabled(false), seafoam.WithHeartbeatMillis(50),
 		seafoam.WithMinPingTimeMillis(100), seafoam.WithSuspicionFloorMillis(400),
 		seafoam.WithLogLevel(seafoam.LevelOff),
-		seafoam.WithArbiter("none"), // in a container, exclusive calls need the setting
+		seafoam.WithArbiter("none"), // in a container, groups and exclusive calls need the setting
+		seafoam.WithStoreDir(os.Getenv(storeVariable)),
 	}, more...)
 }
 

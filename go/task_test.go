@@ -81,7 +81,7 @@ func TestATaskThatReturnsAfterItsContextHasEndedFails(t *testing.T) {
 
 func TestTheBodyOfATenureKeepsItsJobAfterClose(t *testing.T) {
 	t.Parallel()
-	options := []seafoam.Option{seafoam.WithArbiter("none"), seafoam.WithLeaderLeaseMillis(600_000)}
+	options := []seafoam.Option{seafoam.WithLeaderLeaseMillis(600_000)}
 	first := start(t, options...)
 	second := start(t, append(options, seededBy(t, first))...)
 	must(t, first.Ready(soon(t), 2))

@@ -66,7 +66,15 @@ func TestMain(m *testing.M) {
 	if err := seafoam.SetLogLevel(seafoam.LevelOff); err != nil {
 		panic(err)
 	}
-	os.Exit(m.Run())
+	store, err := os.MkdirTemp("", "seafoam-store-")
+	if err != nil {
+		panic(err)
+	}
+	defer os.RemoveAll(store)
+	if err := os.Setenv(storeVariable, store); err != nil {
+		panic(err)
+	}
+	m.Run()
 }
 
 func exitWithAClusterThatRuns() int {

@@ -16,12 +16,12 @@ import (
 // patientNodes counts the calls of startPatient.
 var patientNodes atomic.Int32
 
-// startPatient starts a node whose lease and work timeout never expire. The kernel lock decides,
-// because voters wait a lease before they elect.
+// startPatient starts a node whose lease and work timeout never expire. It has no voters,
+// because they wait a lease before they elect.
 func startPatient(t *testing.T) *seafoam.Cluster {
 	t.Helper()
-	// The lock is shared by all processes that use a cluster name.
-	return start(t, seafoam.WithClusterName(fmt.Sprint(os.Getpid(), "-", patientNodes.Add(1))), seafoam.WithArbiter("none"),
+	// An earlier node of the same cluster could still hold its lease.
+	return start(t, seafoam.WithClusterName(fmt.Sprint(os.Getpid(), "-", patientNodes.Add(1))),
 		seafoam.WithLeaderLeaseMillis(endlessMillis), seafoam.WithWorkTimeoutMillis(endlessMillis))
 }
 

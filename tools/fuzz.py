@@ -24,7 +24,7 @@ WORK = TREE / "build" / "fuzz"
 TARGET_DIR = TREE / "target" / "fuzz"
 
 # What part of the time each target gets.
-SHARES = {"datagram": 1, "stream": 1, "tags": 1, "engine": 5, "groups": 3, "machine": 2}
+SHARES = {"datagram": 1, "stream": 1, "tags": 1, "engine": 5, "groups": 3}
 # Longest input. A story of 300 inputs has room in it.
 LONGEST = 4096
 SECONDS_BETWEEN_LINES = 10.0

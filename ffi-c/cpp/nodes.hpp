@@ -3,6 +3,7 @@
 #define SEAFOAM_NODES_HPP
 
 #include <chrono>
+#include <cstdlib>
 #include <unistd.h>
 
 #include "check.hpp"
@@ -21,13 +22,20 @@ inline std::string group_name(const std::string& group, long process = getpid())
   return "test-cpp-" + group + "-" + std::to_string(process);
 }
 
+/// The directory that run.sh provides, or else the default.
+inline std::string_view store_dir() {
+  const char* directory = std::getenv("TEST_STORE_DIR");
+  return directory == nullptr ? "" : directory;
+}
+
 inline Config config(const std::string& group, std::string_view name, std::string_view seed = "") {
   Config config;
   config.ignore_environment()
       .cluster_name(group_name(group))
       .listen_port(0)
       .multicast_enabled(false)
-      .arbiter("none") // in a container, exclusive calls need the setting
+      .arbiter("none") // in a container, groups and exclusive calls need the setting
+      .store_dir(store_dir())
       .heartbeat_millis(100)
       .suspicion_floor_millis(300)
       .log_level(seafoam::LogLevel::warn)

@@ -569,6 +569,7 @@ private:
     Config config;
     config.ignore_environment().listen_port(0).multicast_enabled(false);
     config.cluster_name(group_name(written_.name)).initial_hosts(hosts);
+    config.arbiter("none").store_dir(store_dir());
     for (const setting* each = step.settings; each->key != nullptr; each++) {
       config.set(each->key, each->value);
     }

@@ -6,6 +6,7 @@
 #include <stdatomic.h>
 #include <stdbool.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "seafoam.h"
@@ -48,6 +49,12 @@ static int check_tests_failed;
 #define REPORT()                                                                                   \
   (printf("%d passed, %d failed\n", check_tests_passed, check_tests_failed),                       \
    check_tests_failed == 0 && check_tests_passed > 0 ? 0 : 1)
+
+/* The store_dir that run.sh provides, or else the default. */
+static inline const char* store_dir(void) {
+  const char* directory = getenv("TEST_STORE_DIR");
+  return directory == NULL ? "" : directory;
+}
 
 /* Whether a call gave this code, with a sentence that contains `fragment`; frees the error. */
 static inline bool failed_with(seafoam_code got, seafoam_code wanted, seafoam_error** error,

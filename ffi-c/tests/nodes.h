@@ -27,7 +27,8 @@ static inline seafoam_config* test_config(const char* group, const char* name, c
       {SEAFOAM_KEY_CLUSTER_NAME, cluster_name},
       {SEAFOAM_KEY_LISTEN_PORT, "0"},
       {SEAFOAM_KEY_MULTICAST_ENABLED, "false"},
-      {SEAFOAM_KEY_ARBITER, "none"}, /* in a container, exclusive calls need the setting */
+      {SEAFOAM_KEY_ARBITER, "none"}, /* in a container, most calls need the setting */
+      {SEAFOAM_KEY_STORE_DIR, store_dir()},
       {SEAFOAM_KEY_HEARTBEAT_MILLIS, "100"},
       {SEAFOAM_KEY_SUSPICION_FLOOR_MILLIS, "300"},
       {SEAFOAM_KEY_LOG_LEVEL, "warn"},

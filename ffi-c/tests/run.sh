@@ -11,6 +11,9 @@ shift
 passed=0
 failed=0
 skipped=0
+# The store_dir of all nodes, which ignore the variables of seafoam.
+TEST_STORE_DIR=$(mktemp -d)
+export TEST_STORE_DIR
 
 count() { # what it was, whether it went well
   if [[ $2 -eq 0 ]]; then
@@ -36,7 +39,7 @@ fi
 
 # Most of their time they wait for clusters: some run side by side.
 reports=$(mktemp -d)
-trap 'rm -rf "$reports"' EXIT
+trap 'rm -rf "$reports" "$TEST_STORE_DIR"' EXIT
 run() {
   # Memcheck can take the tags of ring's AES-GCM for uninitialised, as in openssl/openssl#19719.
   [[ $1 != keys ]] || export VALGRIND_OPTS=--undef-value-errors=no

@@ -163,6 +163,8 @@ static seafoam_code set_all(seafoam_config* config, struct run* run, const struc
   const struct setting own[] = {{SEAFOAM_KEY_CLUSTER_NAME, group},
                                 {SEAFOAM_KEY_LISTEN_PORT, "0"},
                                 {SEAFOAM_KEY_MULTICAST_ENABLED, "false"},
+                                {SEAFOAM_KEY_ARBITER, "none"},
+                                {SEAFOAM_KEY_STORE_DIR, store_dir()},
                                 {SEAFOAM_KEY_INITIAL_HOSTS, hosts},
                                 {NULL, NULL}};
   seafoam_code code = seafoam_config_ignore_environment(config, error);

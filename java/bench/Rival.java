@@ -134,6 +134,7 @@ final class Rival {
       throws InterruptedException {
     var config =
         new Config().withoutEnvironment().listenPort(port).initialHosts(List.of(addresses));
+    config.clusterName("rival").arbiter("none");
     var group =
         Seafoam.start(config.multicastEnabled(false).logLevel(LogLevel.ERROR)).group("bench");
     var events = group.events();

@@ -34,7 +34,13 @@ const FAULTS = { SIGSTOP: 13_000, SIGKILL: 3000 }
 
 /** Returns an adapter, the address of the node, and a function that returns the processor time of the Redis server. */
 async function seafoam(name, seed) {
-  const settings = { clusterName: name, listenPort: 0, multicastEnabled: false, logLevel: 'error' }
+  const settings = {
+    clusterName: name,
+    arbiter: 'none',
+    listenPort: 0,
+    multicastEnabled: false,
+    logLevel: 'error',
+  }
   const cluster = await shared({ ...settings, initialHosts: seed ? [seed] : [] })
   return [createAdapter(), cluster.localNode().address, () => 0]
 }

@@ -3,13 +3,20 @@
 import assert from 'node:assert/strict'
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { readFileSync } from 'node:fs'
+import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
 import { createRequire } from 'node:module'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
 import { text } from 'node:stream/consumers'
 import { test } from 'node:test'
 import { fileURLToPath } from 'node:url'
 
 import { Cluster } from 'seafoam'
+
+/** The store of the nodes of this process, and of the programs that it starts. */
+export const STORE_DIR = mkdtempSync(join(tmpdir(), 'seafoam-store-'))
+process.env.SEAFOAM_STORE_DIR = STORE_DIR
+process.on('exit', () => rmSync(STORE_DIR, { recursive: true, force: true, maxRetries: 3 }))
 
 export const native = createRequire(import.meta.url)('../native.js')
 export const manifest = JSON.parse(readFileSync(new URL('../../include/seafoam-api.json', import.meta.url)))
@@ -17,7 +24,7 @@ export const manifest = JSON.parse(readFileSync(new URL('../../include/seafoam-a
 export const LONG = 20_000
 /** Milliseconds for a lease or timeout that must not expire. It outlasts the time limit of a test. */
 export const ENDLESS = 600_000
-/** No stall ends a tenure. The kernel lock decides, because voters wait a lease before they elect. */
+/** No stall ends a tenure. It has no voters, because they wait a lease before they elect. */
 export const LONG_LEASE = { arbiter: 'none', leaderLeaseMillis: ENDLESS }
 export const camel = (name) => name.replace(/_([a-z0-9])/g, (_, letter) => letter.toUpperCase())
 
@@ -45,7 +52,7 @@ export const local = (clusterName, more = {}) => ({
   clusterName,
   listenPort: 0,
   multicastEnabled: false,
-  arbiter: 'none', // in a container, exclusive calls need the setting
+  arbiter: 'none', // in a container, groups and exclusive calls need the setting
   heartbeatMillis: 50,
   minPingTimeMillis: 50,
   suspicionFloorMillis: 300,

@@ -8,7 +8,7 @@ import { join as joinPath } from 'node:path'
 
 import { Cluster, SeafoamError } from 'seafoam'
 
-import { camel, manifest, turns, until, within } from './helpers.mjs'
+import { camel, manifest, STORE_DIR, turns, until, within } from './helpers.mjs'
 
 export const list = JSON.parse(
   readFileSync(new URL('../../testing/scenarios/scenarios.json', import.meta.url)),
@@ -493,6 +493,8 @@ export class Run {
       listenPort: '0',
       multicastEnabled: 'false',
       initialHosts: join.map((seed) => this.#addresses.get(seed)).join(','),
+      arbiter: 'none',
+      storeDir: STORE_DIR,
       stateDir,
       ...camelKeys(this.scenario.config),
       ...camelKeys(this.scenario.nodes[node]),

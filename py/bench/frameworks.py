@@ -269,6 +269,7 @@ def main() -> None:
     parser.add_argument("--rounds", type=int, default=3, help="runs for each median of a rate")
     rounds = parser.parse_args().rounds
     # Except for the name of the cluster and the log, the nodes have the default settings.
+    os.environ["SEAFOAM_ARBITER"] = "none"  # the default, which a container must confirm
     os.environ.update(SEAFOAM_CLUSTER_NAME=f"bench-{uuid4()}", SEAFOAM_LOG_LEVEL="error")
     processes.set_forkserver_preload(
         ["channels_redis.pubsub", "seafoam.channels", "seafoam.socketio", "socketio"]

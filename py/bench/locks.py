@@ -59,9 +59,9 @@ def cluster(directory: str = "") -> Iterator[tuple[Cluster, dict[str, str]]]:
     """Run three voters. Yield a member that is not one, and its configuration."""
     ports, keys = configuration()
     with contextlib.ExitStack() as stack:
+        directory = directory or stack.enter_context(tempfile.TemporaryDirectory())
         for name, port in ports.items():
-            own = {"name": name, "listen_port": str(port)}
-            own["state_dir"] = directory and str(Path(directory, name))
+            own = {"name": name, "listen_port": str(port), "state_dir": str(Path(directory, name))}
             stack.enter_context(process(sys.executable, "-c", MEMBER, **keys | own))
         member = stack.enter_context(Cluster(**keys))  # type: ignore[arg-type]
         member.try_lock("ready", timeout=60).release()

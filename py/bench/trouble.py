@@ -33,6 +33,7 @@ class Service:
         """Run a member that leaves in order at the end of the block."""
         cluster = seafoam.Cluster(
             cluster_name=f"trouble-{os.getpid()}",
+            arbiter="none",  # in a container, groups need the setting
             listen_port=0,
             initial_hosts=self.hosts[:1],
             multicast_enabled=False,

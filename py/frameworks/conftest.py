@@ -12,11 +12,12 @@ from support import own
 
 
 @pytest.fixture(scope="module")
-def seed() -> Iterator[blocking.Cluster]:
+def seed(tmp_path_factory: pytest.TempPathFactory) -> Iterator[blocking.Cluster]:
     """Start a node, which the shared clusters of this process and of its children join."""
     with pytest.MonkeyPatch.context() as patch:
         for name in [name for name in os.environ if name.startswith("SEAFOAM_")]:
             patch.delenv(name)
+        patch.setenv("SEAFOAM_STORE_DIR", str(tmp_path_factory.mktemp("store")))
         with blocking.Cluster(**own(name="seed")) as cluster:
             patch.setenv("SEAFOAM_CLUSTER_NAME", cluster.get("cluster_name"))
             patch.setenv("SEAFOAM_INITIAL_HOSTS", cluster.local_node().address)

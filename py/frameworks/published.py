@@ -53,6 +53,7 @@ def run(suite: Suite) -> int:
     }
     with tempfile.TemporaryDirectory() as folder:
         report = Path(folder, "report.xml")
+        environment["SEAFOAM_STORE_DIR"] = str(Path(folder, "store"))
         command = [
             *(sys.executable, "-m", "pytest", "-q", "-c", os.devnull, f"--rootdir={root}"),
             *("-p", "no:cacheprovider", "-p", __name__, "-p", suite.plugin),

@@ -1,4 +1,4 @@
-"""Every test begins without configuration from the machine's environment."""
+"""Every test begins with an empty store, and without configuration from the environment."""
 
 import os
 from collections.abc import Iterator
@@ -32,9 +32,10 @@ def pytest_pycollect_makemodule(
 
 
 @pytest.fixture(autouse=True)
-def no_environment(monkeypatch: pytest.MonkeyPatch) -> None:
+def no_environment(monkeypatch: pytest.MonkeyPatch, tmp_path_factory: pytest.TempPathFactory):
     for name in [name for name in os.environ if name.startswith("SEAFOAM_")]:
         monkeypatch.delenv(name)
+    monkeypatch.setenv("SEAFOAM_STORE_DIR", str(tmp_path_factory.mktemp("store")))
 
 
 @pytest.fixture

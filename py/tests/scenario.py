@@ -443,6 +443,7 @@ class Run:
             "cluster_name": self.group,
             "listen_port": "0",
             "multicast_enabled": "false",
+            "arbiter": "none",
             "initial_hosts": ",".join(self.addresses[seed] for seed in step.get("join", [])),
             **self.scenario.get("config", {}),
             **self.scenario["nodes"][node],

@@ -40,7 +40,7 @@ VOTER: dict[str, Any] = {"lighthouses": "n0=127.0.0.1:1"}
 # For a quick first election, in a test that also passes if a stall ends a tenure.
 QUICK_VOTER: dict[str, Any] = {**VOTER, "leader_lease_millis": 500}
 
-# No stall ends a tenure. The kernel lock decides, because voters wait a lease before they elect.
+# No stall ends a tenure. It has no voters, because they wait a lease before they elect.
 LONG_LEASE: dict[str, Any] = {"arbiter": "none", "leader_lease_millis": ENDLESS_MILLIS}
 
 needs_proc = pytest.mark.skipif(sys.platform != "linux", reason="reads /proc")
@@ -135,7 +135,7 @@ def own(**more: object) -> dict[str, Any]:
         "cluster_name": f"test-{uuid4()}",
         "listen_port": 0,
         "multicast_enabled": False,
-        "arbiter": "none",  # in a container, exclusive calls need the setting
+        "arbiter": "none",  # in a container, groups and exclusive calls need the setting
         **more,
     }
 

@@ -24,7 +24,8 @@ CALLS: dict[str, Callable[[blocking.Cluster], object]] = {
     "task": lambda cluster: cluster.run_task("report", None, print),
     "lead": lambda cluster: hold(cluster.leadership()),
     "job": lambda cluster: hold(cluster.leadership(job="mailer")),
-    "keys": lambda cluster: cluster.group("feeds").share_exclusively(["news"]),
+    "group": lambda cluster: cluster.group("feeds"),
+    "map": lambda cluster: cluster.map("prices"),
 }
 
 
@@ -34,7 +35,7 @@ def in_container(monkeypatch: pytest.MonkeyPatch) -> None:
 
 
 @pytest.mark.parametrize("call", CALLS)
-def test_each_exclusive_call_is_rejected(call: str) -> None:
+def test_each_call_that_needs_the_replicas_is_rejected(call: str) -> None:
     with (
         blocking.Cluster(**own(arbiter=None)) as cluster,
         pytest.raises(SeafoamError, match=MESSAGE) as caught,

@@ -14,7 +14,7 @@ from pathlib import Path
 
 from judge import Judge
 
-from harness import Process, clean_environment, free_port
+from harness import Process, clean_environment, free_port, store_directory
 
 TOP = Path(__file__).resolve().parents[2]
 PROGRAMS = Path(__file__).resolve().parent / "tests"
@@ -57,6 +57,7 @@ class Sequence:
             "CLUSTER_NAME": f"calls-{uuid.uuid4().hex[:12]}",
             "LISTEN_IP": "127.0.0.1",
             "MULTICAST_ENABLED": "false",
+            "STORE_DIR": store_directory(),
             "WORK_TIMEOUT_MILLIS": "2000",
         }
         if self.decider == "machine":

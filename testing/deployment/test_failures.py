@@ -72,6 +72,7 @@ class Service:
         self.database = site.start_database(site.network.ip("db"))
         self.variables = {
             "PYTHONPATH": os.environ.get("PYTHONPATH", ""),
+            "SEAFOAM_CLUSTER_NAME": "shop",
             "SEAFOAM_ARBITER": self.database.url(),
             "SEAFOAM_KEYS": secrets.token_hex(32),
         }

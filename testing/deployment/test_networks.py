@@ -117,7 +117,7 @@ FROZEN, COPY, LAPTOP = "Frozen between requests", "A copy of the database", "A s
 def start(site: Site, host: str, url: str, settings: dict[str, str]) -> Process:
     own = {"HOST_IP": site.network.ip(host), "PRIVATE_IP": private_ip(host)}
     env = {"PYTHONPATH": os.environ.get("PYTHONPATH", "")}
-    env |= {"SEAFOAM_ARBITER": url}
+    env |= {"SEAFOAM_CLUSTER_NAME": "shop", "SEAFOAM_ARBITER": url}
     if "SEAFOAM_PEERS_ENABLED" not in settings:
         env["SEAFOAM_KEYS"] = KEY
     env |= {name: Template(value).substitute(own) for name, value in settings.items()}

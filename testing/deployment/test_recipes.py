@@ -42,6 +42,7 @@ class Service:
             "HOME": str(self.project),
             "PATH": f"{self.project}/bin:{Path(sys.executable).parent}:{os.environ['PATH']}",
             "PYTHONPATH": f"{self.project}:{os.environ.get('PYTHONPATH', '')}",
+            "SEAFOAM_CLUSTER_NAME": "shop",
             "SEAFOAM_ARBITER": self.database.url(),
             "SEAFOAM_KEYS": secrets.token_hex(32),
         }

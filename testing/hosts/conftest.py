@@ -13,7 +13,7 @@ import seafoam
 from runtimes import HOSTS, TOP, Command
 from seafoam import blocking
 
-from harness import Process, clean_environment, until
+from harness import Process, clean_environment, store_directory, until
 
 # Behind a shell's `&`, SIGINT is ignored, and the hosts would inherit that.
 signal.signal(signal.SIGINT, signal.default_int_handler)
@@ -62,6 +62,7 @@ def stage(tmp_path: Path) -> Iterator[Stage]:
         cluster_name=name,
         keys=key,
         arbiter="none",
+        store_dir=store_directory(),
         listen_ip="127.0.0.1",
         listen_port=0,
         multicast_enabled=False,
@@ -74,6 +75,7 @@ def stage(tmp_path: Path) -> Iterator[Stage]:
             "SEAFOAM_CLUSTER_NAME": name,
             "SEAFOAM_KEYS": key,
             "SEAFOAM_ARBITER": "none",
+            "SEAFOAM_STORE_DIR": store_directory(),
             "SEAFOAM_LISTEN_IP": "127.0.0.1",
             "SEAFOAM_LISTEN_PORT": "0",
             "SEAFOAM_MULTICAST_ENABLED": "false",

@@ -48,6 +48,7 @@ class Project:
             PGUSER="shop",
             PGPASSWORD=PASSWORD,
             DATABASE_URL=self.database.url(),
+            SEAFOAM_CLUSTER_NAME="shop",
             SEAFOAM_ARBITER=self.database.url(),
             SEAFOAM_PEERS_ENABLED="false",
             MAVEN_OPTS=f"-XX:TieredStopAtLevel=1 -Dmaven.repo.local={TOP}/.tools/maven",

@@ -11,7 +11,7 @@
 /* The default of net.inet.udp.maxdgram. */
 enum { MOST_DATAGRAM_BYTES = 9216 };
 
-/* macOS has no abstract sockets, so the lock of the machine is a file. Each process sets the
+/* macOS has no abstract sockets, so a named socket is a locked file. Each process sets the
  * variable, because tests remove those of seafoam from the environment of their children. */
 __attribute__((constructor)) static void use_lock_files(void) {
   const char* directory = getenv("APPLE_RULES_DIR");

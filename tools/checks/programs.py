@@ -95,7 +95,9 @@ def fault(block: Block, isolate: Sequence[str]) -> str:
     variables["PORT"] = "0"  # of web servers
     variables["SEAFOAM_ARBITER"] = "none"  # as the pages advise inside a container
     with tempfile.TemporaryDirectory(prefix="seafoam-program-") as folder:
-        if not isolate:
+        variables["SEAFOAM_STORE_DIR"] = str(Path(folder, "store"))
+        # The first page of the guide exports a name. Other programs must pass their own.
+        if not isolate or block.place.startswith("docs/guide/"):
             variables["SEAFOAM_CLUSTER_NAME"] = Path(folder).name
         try:
             command = LANGUAGES[block.language].build(block.code, Path(folder))

@@ -13,7 +13,6 @@ import shutil
 import subprocess
 import sys
 from collections import defaultdict
-from collections.abc import Mapping, Sequence
 from pathlib import Path
 
 TREE = Path(__file__).resolve().parents[2]
@@ -21,8 +20,6 @@ SOURCES = TREE / "proto/src/coordination"
 OUTPUT = TREE / "build/coverage"
 # In the shared directory, cargo would replace the simulator that other steps run.
 TARGET = TREE / os.environ.get("CARGO_TARGET_DIR", "target") / "coverage"
-# The test programs, with the arguments that select their simulations.
-SIMULATIONS = {"world": (), "engine": ("machine::",)}
 LEAST_PERCENT = 90
 LEAST_PERCENT_OF_A_PART = 80
 
@@ -61,26 +58,23 @@ def llvm_tools() -> Path:
     return prefix / "bin"
 
 
-def build() -> dict[str, str]:
-    """Return the path of each instrumented test program."""
+def build() -> str:
+    """Return the path of the instrumented simulations."""
     command = ["cargo", "test", "--locked", "--no-run", "--message-format=json-render-diagnostics"]
-    command += ["-p", "seafoam-sim", "-p", "seafoam-proto", f"--target-dir={TARGET}"]
-    command += [f"--test={name}" for name in SIMULATIONS]
+    command += ["-p", "seafoam-sim", "--test=world", f"--target-dir={TARGET}"]
     wrapper = str(Path(__file__).resolve().with_name("instrumented_rustc.sh"))
     messages = map(json.loads, output_of(*command, RUSTC_WORKSPACE_WRAPPER=wrapper).splitlines())
-    return {
-        each["target"]["name"]: each["executable"] for each in messages if each.get("executable")
-    }
+    artifacts = (each for each in messages if each.get("executable"))
+    return next(str(each["executable"]) for each in artifacts if each["target"]["name"] == "world")
 
 
-def measure(tools: Path, runs: Mapping[str, Sequence[str]]) -> Coverage:
-    """Run each program with its arguments, and return what they have executed together."""
+def measure(tools: Path, program: str, *arguments: str) -> Coverage:
+    """Run the program, and return what it has executed."""
     shutil.rmtree(OUTPUT, ignore_errors=True)
-    for program, arguments in runs.items():
-        output_of(program, *arguments, LLVM_PROFILE_FILE=str(OUTPUT / "%p.profraw"))
+    output_of(program, *arguments, LLVM_PROFILE_FILE=str(OUTPUT / "%p.profraw"))
     profile = OUTPUT / "all.profdata"
     output_of(tools / "llvm-profdata", "merge", *OUTPUT.glob("*.profraw"), "-o", profile)
-    options = ["--format=lcov", f"--instr-profile={profile}", *(f"--object={run}" for run in runs)]
+    options = ["--format=lcov", f"--instr-profile={profile}", f"--object={program}"]
     coverage: Coverage = defaultdict(dict)
     file = Path()
     for line in output_of(tools / "llvm-cov", "export", *options).splitlines():
@@ -113,13 +107,13 @@ def write_missed(coverage: Coverage) -> None:
 
 def main() -> int:
     """Print the coverage of each part, then the counts."""
-    tools, programs = llvm_tools(), build()
+    tools, program = llvm_tools(), build()
     # The counters are not atomic, and a lost update can make a line look executed.
     os.sched_setaffinity(0, {min(os.sched_getaffinity(0))})
     print("The control, which runs no simulation:")
-    results = [not reaches(measure(tools, {programs["world"]: ["--list"]}), SOURCES, 1)]
+    results = [not reaches(measure(tools, program, "--list"), SOURCES, 1)]
     print("The simulations:")
-    coverage = measure(tools, {programs[name]: words for name, words in SIMULATIONS.items()})
+    coverage = measure(tools, program)
     write_missed(coverage)
     parts = sorted(filter(Path.is_dir, SOURCES.iterdir()))
     results += [reaches(coverage, part, LEAST_PERCENT_OF_A_PART) for part in parts]

@@ -5,6 +5,7 @@ from __future__ import annotations
 import os
 import shlex
 import sys
+import tempfile
 import threading
 import time
 from collections import Counter
@@ -180,15 +181,18 @@ class Run:
     def _command(self, step: Step, command: Sequence[str]) -> Result:
         log = self._logs / step.log_name
         env = {**self._env, **step.env, notes.VARIABLE: str(self._logs / step.notes_name)}
-        ended = process.run(
-            command,
-            cwd=self._tree,
-            env=env,
-            log=log,
-            silence_s=step.silence_s,
-            stop=self._stop,
-            niceness=step.niceness,
-        )
+        # Nodes store claims, tasks and votes in the user's directory for state, unless a test names
+        # another one. They must reach neither the real one nor a later step.
+        with tempfile.TemporaryDirectory(prefix="state-", ignore_cleanup_errors=True) as state:
+            ended = process.run(
+                command,
+                cwd=self._tree,
+                env=env | {"XDG_STATE_HOME": state},
+                log=log,
+                silence_s=step.silence_s,
+                stop=self._stop,
+                niceness=step.niceness,
+            )
         output = log.read_text(errors="replace")
         counts, reason = judge(step.reads, ended.status, output)
         if ended.stalled:

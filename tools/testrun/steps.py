@@ -773,7 +773,7 @@ _NIGHTLY = (
             "unit",
             "python3 tools/checks/simulator_coverage.py",
             plain,
-            (*_SIMULATOR, "proto/tests/*"),
+            _SIMULATOR,
         ),
     ),
     # After the coverage, which would leave a core idle at the end of the run.

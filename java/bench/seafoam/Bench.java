@@ -59,6 +59,8 @@ final class Bench {
   private static Config config() {
     return new Config()
         .withoutEnvironment()
+        .clusterName("bench")
+        .arbiter("none")
         .listenPort(0)
         .multicastEnabled(false)
         .logLevel(LogLevel.OFF);

@@ -72,6 +72,7 @@ class Orders:
     def command(self, main_class: str, more: dict[str, str]) -> list[str]:
         address = f"{self.database.servers.ip}:{self.database.port}"
         properties = {
+            "seafoam.cluster-name": "seafoam",
             "seafoam.arbiter": "datasource",
             "seafoam.listen-ip": "127.0.0.1",
             "seafoam.listen-port": "0",

@@ -4,7 +4,14 @@ import { Cluster } from 'seafoam'
 import { createEmitter } from 'seafoam/socket.io'
 
 const [clusterName, initialHosts] = process.argv.slice(2)
-const settings = { clusterName, initialHosts, listenPort: 0, multicastEnabled: false, logLevel: 'warn' }
+const settings = {
+  clusterName,
+  initialHosts,
+  arbiter: 'none',
+  listenPort: 0,
+  multicastEnabled: false,
+  logLevel: 'warn',
+}
 const cluster = await Cluster.start(settings)
 const emitter = createEmitter(cluster)
 await cluster.ready()

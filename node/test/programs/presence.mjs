@@ -4,7 +4,13 @@ import { setTimeout as sleep } from 'node:timers/promises'
 
 import { Cluster } from '../../index.mjs'
 
-const cluster = await Cluster.start({ listenPort: 0, multicastEnabled: false, logLevel: 'warn' })
+const cluster = await Cluster.start({
+  clusterName: `presence-${process.pid}`,
+  arbiter: 'none',
+  listenPort: 0,
+  multicastEnabled: false,
+  logLevel: 'warn',
+})
 await cluster.group('directory').announce('services', 'api', 'port 8000')
 
 // The second join succeeds when the garbage collector has released the first handle.

@@ -12,6 +12,7 @@ export const flood = (cluster, ...rate) => new native.Flood(cluster[Symbol.for('
 export const startNode = (more = {}) =>
   Cluster.start({
     clusterName: `program-${process.pid}`,
+    arbiter: 'none',
     listenPort: 0,
     multicastEnabled: false,
     logLevel: 'off',

@@ -2,7 +2,7 @@
 
 import { startNode } from './start.mjs'
 
-const cluster = await startNode({ arbiter: 'none' })
+const cluster = await startNode()
 const what = process.argv[2]
 const later = (action) => setTimeout(action, 300).unref()
 

@@ -31,6 +31,7 @@ def start_clients(redis_port: int, sizes: list[int]) -> list[Process]:
             "SEAFOAM_NAME": role,
             "SEAFOAM_CLUSTER_NAME": f"bench-{os.getpid()}",
             "SEAFOAM_ARBITER": "none",
+            "SEAFOAM_STORE_DIR": str(WORK / "store"),
             "SEAFOAM_LISTEN_PORT": str(seed_port if role == "primary" else 0),
             "SEAFOAM_INITIAL_HOSTS": f"127.0.0.1:{seed_port}",
             "SEAFOAM_MULTICAST_ENABLED": "false",

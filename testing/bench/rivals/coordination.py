@@ -37,14 +37,14 @@ class Service(NamedTuple):
         return Process(f"{self.system}-{role}-{next(_numbers)}", command)
 
 
-def _voters(port: int, disk: bool = True, lead: bool = False, **settings: object) -> Service:
+def _voters(port: int, lead: bool = False, **settings: object) -> Service:
     voters = [f"v{i}=127.0.0.1:{port + i}" for i in range(3)]
     settings |= {"cluster_name": f"c{port}", "lighthouses": voters, "listen_port": 0}
     service = Service("seafoam", [], settings)
     for i in range(3):
         own = {"name": f"v{i}", "listen_port": port + i, "leader_eligible": lead}
-        state = {"state_dir": str(WORK / f"voter-{port + i}")} if disk else {}
-        service.servers.append(service.start("voter", **own, **state))
+        state_dir = str(WORK / f"voter-{port + i}")
+        service.servers.append(service.start("voter", **own, state_dir=state_dir))
     return service
 
 
@@ -167,9 +167,9 @@ def measure(table: Table, turns: int) -> None:
     """Run all rows. The failovers mostly wait, so they run concurrently."""
     etcd, redis = _etcd(), _redis(26_000)
     seeds = [f"127.0.0.1:{25_050 + i}" for i in range(3)]
-    ports = "25050-25059"
+    store = {"cluster_name": "machine", "arbiter": "none", "store_dir": str(WORK / "store")}
     machine = Service(
-        "seafoam", [], {"arbiter": "none", "listen_port": ports, "initial_hosts": seeds}
+        "seafoam", [], {**store, "listen_port": "25050-25059", "initial_hosts": seeds}
     )
     kinds = [
         ("", _voters(25_000, last_will=False)),
@@ -185,6 +185,5 @@ def measure(table: Table, turns: int) -> None:
     durable = _voters(25_030, lead=True)
     synced = _redis(26_001, "--appendonly", "yes", "--appendfsync", "always")
     _claims(table, turns, "on disk", [durable, etcd, synced])
-    _claims(table, turns, "in memory", [_voters(25_040, disk=False), redis])
     for service in (durable, etcd):
         _lose_server(table, service)

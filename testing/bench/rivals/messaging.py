@@ -172,6 +172,7 @@ class Fleet:
             "SEAFOAM_LIBRARY": str(self._build / "libseafoam.so"),
             "SEAFOAM_NAME": f"n{index}",
             "SEAFOAM_CLUSTER_NAME": f"bench{self._port}",
+            "SEAFOAM_ARBITER": "none",  # in a container, groups need the setting
             "SEAFOAM_LISTEN_PORT": str(self._port + index),
         }
         seed_ip = "127.0.0.1"

@@ -5,6 +5,7 @@ The tests of installed packages import it too, so it needs only Python 3.10 and 
 
 from harness.ports import free_port
 from harness.process import Lines, Process, clean_environment, is_running, process_state
+from harness.store import store_directory
 from harness.waiting import LONG_S, StuckError, until
 
 __all__ = [
@@ -16,5 +17,6 @@ __all__ = [
     "free_port",
     "is_running",
     "process_state",
+    "store_directory",
     "until",
 ]

@@ -17,6 +17,7 @@ from pathlib import Path
 from subprocess import PIPE
 from typing import Any
 
+from harness.store import store_directory
 from harness.waiting import LONG_S, StuckError, until
 
 STOP_S = 15.0
@@ -24,8 +25,13 @@ SHOWN_LINES = 30
 
 
 def clean_environment() -> dict[str, str]:
-    """Return the environment of this process without settings for seafoam."""
-    return {name: text for name, text in os.environ.items() if not name.startswith("SEAFOAM_")}
+    """Return the environment of this process without settings for seafoam.
+
+    The user's directory for state is a temporary one. Inside a container, claims and tasks also
+    need `SEAFOAM_STORE_DIR`.
+    """
+    kept = {name: text for name, text in os.environ.items() if not name.startswith("SEAFOAM_")}
+    return kept | {"XDG_STATE_HOME": store_directory()}
 
 
 def process_state(pid: int) -> str:

@@ -10,7 +10,7 @@ import plain
 import seafoam.blocking
 from table import LONG_LEASE_S, SHORT_LEASE_S
 
-from harness import LONG_S
+from harness import LONG_S, store_directory
 from rig.relay import Relay
 
 
@@ -37,6 +37,7 @@ class Machine:
             "listen_ip": "127.0.0.1",
             "listen_port": "0",
             "arbiter": "none",
+            "store_dir": store_directory(),
             "leader_lease_millis": str(SHORT_LEASE_S * 1000),
         }
 
@@ -86,7 +87,7 @@ class Voter(Machine):
         super().__init__(cell, stack, url)
         self.relay = open_relay(stack, ("voter", "holder", "successor"))
         del self.common["arbiter"]
-        self.common |= {"lighthouses": f"voter={self.address('voter')}", "job_leases": "true"}
+        self.common["lighthouses"] = f"voter={self.address('voter')}"
 
     def address(self, name):
         return "{}:{}".format(*self.relay.advertised[name])

@@ -96,8 +96,7 @@ def _first_python_programs(python: Runner, folder: Path, log: Path) -> None:
         script = shutil.copy(name, folder)
         greet(replace(python, command=(*python.command, "-u", str(script))), log)
     mailer = (*python.command, "-u", str(TREE / "examples" / "python" / "mailer.py"))
-    environment = {"SEAFOAM_CLUSTER_NAME": f"trial-{uuid.uuid4()}", **python.environment}
-    if isolated(Runner(mailer, python.how, environment), log, "takeover.py")[0] != 0:
+    if isolated(Runner(mailer, python.how, python.environment), log, "takeover.py")[0] != 0:
         raise command.failure(mailer, log)
 
 

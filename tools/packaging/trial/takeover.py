@@ -1,11 +1,13 @@
-"""Tries the kernel lock: `unshare --net python3 takeover.py python3 -u mailer.py`.
+"""Tries the store of one machine: `unshare --net python3 takeover.py python3 -u mailer.py`.
 
 Three copies of the guide's program run. The one that works is killed until none is left.
 """
 
 from __future__ import annotations
 
+import os
 import sys
+import tempfile
 import time
 
 from pair import turn_loopback_on
@@ -49,4 +51,7 @@ def main(command: list[str]) -> None:
 
 
 if __name__ == "__main__":
-    main(sys.argv[1:])
+    with tempfile.TemporaryDirectory(ignore_cleanup_errors=True) as state:
+        os.environ["SEAFOAM_CLUSTER_NAME"] = f"takeover-{os.getpid()}"
+        os.environ["XDG_STATE_HOME"] = state
+        main(sys.argv[1:])

@@ -19,6 +19,8 @@ const KEY: &str = "c2VhZm9hbSBzZWFmb2FtIHNlYWZvYW0gc2VhZm9hbS4=";
 /// Starts nodes that know each other. An empty `key` turns encryption off.
 fn start(name: &str, count: usize, key: &str) -> Outcome<Vec<Cluster>> {
     let config = || Config::new().without_env().listen_port(0_u16).multicast_enabled(false);
+    // In a container, groups need a value for `arbiter`.
+    let config = || config().arbiter("none");
     let config = || config().keys(key).cluster_name(format!("bench-{name}-{}", std::process::id()));
     let first = Cluster::start(config()).wait()?;
     let seed = first.local_node()?.address.to_string();

@@ -321,6 +321,8 @@ final class Play {
             .clusterName(clusterName)
             .listenPort(0)
             .multicastEnabled(false)
+            .arbiter("none")
+            .storeDir(disks.resolve("store"))
             .initialHosts(listed(step.join()).stream().map(addresses::get).toList());
     Stream.of(story.config(), story.nodes().get(step.node()), step.config())
         .flatMap(Stream::ofNullable)

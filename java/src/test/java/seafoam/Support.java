@@ -18,11 +18,14 @@ import java.util.function.BooleanSupplier;
 import java.util.function.Predicate;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.function.Executable;
+import org.junit.jupiter.api.io.TempDir;
 
 /** Starts the nodes of a test in a cluster of their own, and stops them afterwards. */
 abstract class Support {
   static final Path TOP = Path.of(System.getProperty("seafoam.top"));
   static final Duration PATIENCE = Duration.ofSeconds(20);
+
+  @TempDir Path store;
 
   private final String clusterName = UUID.randomUUID().toString();
   private final List<Cluster> started = new CopyOnWriteArrayList<>();
@@ -41,7 +44,8 @@ abstract class Support {
         .withoutEnvironment()
         .clusterName(clusterName)
         .name(name)
-        .arbiter("none") // in a container, exclusive calls need the setting
+        .arbiter("none") // in a container, groups and exclusive calls need the setting
+        .storeDir(store)
         .listenPort(0)
         .multicastEnabled(false);
   }

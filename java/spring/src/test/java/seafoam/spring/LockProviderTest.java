@@ -2,6 +2,7 @@ package seafoam.spring;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicInteger;
@@ -9,6 +10,7 @@ import net.javacrumbs.shedlock.core.ExtensibleLockProvider;
 import net.javacrumbs.shedlock.test.support.AbstractExtensibleLockProviderIntegrationTest;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.io.TempDir;
 import org.springframework.context.ConfigurableApplicationContext;
 
 /**
@@ -20,7 +22,8 @@ class LockProviderTest extends AbstractExtensibleLockProviderIntegrationTest {
   private static List<ConfigurableApplicationContext> applications;
 
   @BeforeAll
-  static void startApplications() throws InterruptedException {
+  static void startApplications(@TempDir Path store) throws InterruptedException {
+    SUPPORT.store = store;
     applications = List.of(start(), start(), start());
     for (var application : applications) {
       Support.cluster(application).ready(applications.size(), Support.PATIENCE);
