@@ -104,8 +104,7 @@ impl Lead {
         let settings = config.resolve()?;
         let lease = settings.leader_lease();
         let mut times = Times::of(lease, self.grace)?;
-        let has_job_lease = settings.arbiter.is_some() || settings.job_leases;
-        if has_job_lease && self.job.is_some() && self.grace.is_none() {
+        if self.job.is_some() && self.grace.is_none() {
             times = times.within(lease * 3 / 5); // the shortest permit while all is well
         }
         let mut signals = PassedOn::open()?;
@@ -117,7 +116,7 @@ impl Lead {
         };
         cluster.use_whole_lease(); // `times` has the margins
         let end = match Role::of(&cluster, self.job.as_deref()) {
-            Ok(role) => self.lead(&cluster, &role, lease, times, &mut signals).await,
+            Ok(role) => self.lead(&role, lease, times, &mut signals).await,
             Err(error) => Err(error.into()),
         };
         member::stop(&cluster).await;
@@ -127,20 +126,16 @@ impl Lead {
     /// Runs the command in each tenure of this node, until it exits or a signal arrives.
     async fn lead(
         &self,
-        cluster: &Cluster,
         role: &Role,
         lease: Duration,
         times: Times,
         signals: &mut PassedOn,
     ) -> Outcome<End> {
-        let is_job = self.job.is_some();
-        // The lock of one machine does not hold back a job whose node has left the cluster.
-        let pause = || if is_job { times.pause() } else { role::pause(cluster, times) };
         let mut after = 0;
         loop {
             let deadline = self.timeout.map(|time| tokio::time::Instant::now() + time);
             let Lease { term, remaining_millis, .. } = tokio::select! {
-                granted = next_tenure(role, after, pause()) => granted?,
+                granted = next_tenure(role, after, times.pause()) => granted?,
                 number = signals.ending() => return Ok(End::Signal(number)),
                 () = until(deadline) => return Ok(End::Code(TIMED_OUT)),
             };
@@ -158,8 +153,7 @@ impl Lead {
                 &format!("leads{job} in term {term}: starts {}", program.display()),
             );
             let tenure = Tenure(role, term);
-            let start = || Run::start(&tenure, times, &self.command, self.secrets);
-            let run = role::sharing(cluster, !is_job, start)?;
+            let run = Run::start(&tenure, times, &self.command, self.secrets)?;
             let ended = run.supervise(lease, signals).await;
             // Another node can lead at once: nothing of the command runs here.
             role.step_down(term).await?;

@@ -3,6 +3,7 @@
 use std::net::SocketAddr;
 
 use crate::api::node::NodeStatus;
+use crate::context::Context;
 use crate::coordination::Coordination;
 use crate::membership::Membership;
 use crate::membership::layers::{
@@ -12,7 +13,6 @@ use crate::membership::members::{MemberId, SELF};
 use crate::membership::probe::ProbeKind;
 use crate::messaging::Messaging;
 use crate::messaging::unicast::{DirectHeader, Reaction};
-use crate::secure::KeyList;
 use crate::time::Time;
 use crate::wire::{Message, PacketWriter, Record};
 
@@ -98,12 +98,8 @@ impl Layers for UpperLayers<'_> {
         }
     }
 
-    fn on_keys_changed(&mut self, keys: &KeyList) {
-        // The kernel lock excludes the nodes that have any of the present keys.
-        if let Some(machine) = &mut self.coordination.machine {
-            machine.set_keys(keys);
-        }
-        self.coordination.claims.are_marks_stale = true;
+    fn on_keys_changed(&mut self, ctx: &mut Context) {
+        self.coordination.follow_keys(ctx);
     }
 
     fn write_first(
