@@ -22,7 +22,7 @@ use std::ffi::OsString;
 use std::time::Duration;
 
 use clap::Args;
-use seafoam::{Cluster, Error, ErrorCode, Lease, LogLevel, log};
+use seafoam::{Error, ErrorCode, Lease, LogLevel, log};
 
 use crate::config::{Loaded, Source};
 use crate::member;

@@ -210,11 +210,6 @@ impl StateDir {
         self.replace(stored.name, &render(entries, stored.title, &self.cluster))
     }
 
-    /// Like [`save`](Self::save). When this returns, the file survives a crash.
-    pub(super) fn save_durably<T: Display>(&self, stored: Stored, entries: &[T]) -> io::Result<()> {
-        self.replace_durably(stored.name, &render(entries, stored.title, &self.cluster))
-    }
-
     /// Replaces a file. When this returns, the new file survives a crash.
     pub(super) fn replace_durably(&self, name: &str, text: &str) -> io::Result<()> {
         self.replace(name, text)?;

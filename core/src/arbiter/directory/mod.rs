@@ -98,18 +98,6 @@ impl Directory {
         store_of_keys(&self.0.root.path, keys, Some(name)).map(drop)
     }
 
-    /// Does what [`add_keys`](Self::add_keys) does for a node that has not opened its store, and does not create that.
-    /// Otherwise a cluster that uses no store during a rotation would not find its claims afterwards.
-    ///
-    /// # Errors
-    /// Those of `add_keys`.
-    pub(crate) fn follow_rotation(settings: &Settings) -> Result<(), String> {
-        if place::is_identified_by_keys(settings) && settings.keys.0.len() > 1 {
-            store_of_keys(&Root::open(settings, user_dir::lasting)?.path, &settings.keys, None)?;
-        }
-        Ok(())
-    }
-
     /// Registers a node of this process, so that [`exited`](Self::exited) reports it when the process has exited.
     pub(crate) fn register(&self, instance: u64, short_id: u32) -> io::Result<Presence> {
         Presence::new(&self.records().join(PROCESSES), instance, short_id)

@@ -4,9 +4,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use super::Arbiter;
 use crate::context::Context;
-use crate::coordination::tasks::registers::Registers;
 use crate::time::Time;
 use crate::timers::CoordinationTimer;
 
@@ -18,7 +16,9 @@ const EXIT_CHECK_DELAY: Duration = Duration::from_millis(10);
 pub(crate) struct Machine {
     /// Whether the application has asked for a decision.
     is_used: bool,
-    /// Whether it has asked for the lead, a job or exclusive keys.
+    /// Whether a request of an operator is open.
+    pub(super) is_inspected: bool,
+    /// Whether the application has asked for the lead, a job or exclusive keys.
     pub(super) needs_leader: bool,
     /// When this node reads the record `leader`, even if it is dormant.
     reads_at: Option<Time>,
@@ -47,46 +47,38 @@ impl Machine {
             self.reads_at.get_or_insert(now + EXIT_CHECK_DELAY);
         }
     }
-}
 
-impl Arbiter {
     /// Returns whether this node leaves the store alone. It still follows the announcements of a leader.
-    pub(crate) fn is_dormant(&self) -> bool {
-        self.machine.as_ref().is_some_and(|machine| !machine.is_used && machine.reads_at.is_none())
-            && self.inspections() == 0
+    pub(crate) const fn is_dormant(&self) -> bool {
+        !self.is_used && !self.is_inspected && self.reads_at.is_none()
     }
 
-    /// Ends the dormancy for good.
-    pub(super) fn begin_use(&mut self, ctx: &mut Context, now: Time) {
-        if let Some(machine) = self.machine.as_mut().filter(|machine| !machine.is_used) {
-            machine.is_used = true;
-            // The last read of a dormant node can be of any age.
-            self.read_at = None;
-            ctx.timers.arm(now, CoordinationTimer::Arbiter);
+    /// Ends the dormancy for good. The last read of a dormant node can be of any age, so another one follows.
+    pub(super) fn begin_use(&mut self, ctx: &mut Context) {
+        if !std::mem::replace(&mut self.is_used, true) {
+            self.visit_store(ctx);
         }
     }
 
     /// Makes this node a candidate for the lead from now on. Returns whether that is new.
-    pub(crate) fn need_leader(&mut self, ctx: &mut Context, now: Time) -> bool {
-        self.begin_use(ctx, now);
-        self.machine.as_mut().is_some_and(|it| !std::mem::replace(&mut it.needs_leader, true))
-    }
-
-    /// Makes the next request a read if one is due. Returns when to call this again.
-    pub(super) fn plan_read(&mut self, now: Time) -> Time {
-        let Some(machine) = &mut self.machine else { return Time::NEVER };
-        // A request in flight may have begun before the reason for the read.
-        if self.lane.is_idle() && machine.reads_at.take_if(|at| *at <= now).is_some() {
-            self.contender.on_conflict();
-        }
-        machine.reads_at.filter(|at| *at > now).unwrap_or(Time::NEVER)
+    pub(crate) fn need_leader(&mut self, ctx: &mut Context) -> bool {
+        self.begin_use(ctx);
+        !std::mem::replace(&mut self.needs_leader, true)
     }
 
     /// Makes even a dormant node read the store once.
     pub(crate) fn visit_store(&mut self, ctx: &mut Context) {
-        if let Some(machine) = &mut self.machine {
-            machine.reads_at = Some(Time::ZERO);
-            ctx.timers.arm(Time::ZERO, CoordinationTimer::Arbiter);
-        }
+        self.reads_at = Some(Time::ZERO);
+        ctx.timers.arm(Time::ZERO, CoordinationTimer::Arbiter);
+    }
+
+    /// Returns whether a read is due, and regards it as done.
+    pub(super) fn take_due_read(&mut self, now: Time) -> bool {
+        self.reads_at.take_if(|at| *at <= now).is_some()
+    }
+
+    /// Returns when a read becomes due.
+    pub(super) fn next_read(&self, now: Time) -> Time {
+        self.reads_at.filter(|at| *at > now).unwrap_or(Time::NEVER)
     }
 }

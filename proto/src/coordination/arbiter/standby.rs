@@ -73,7 +73,7 @@ impl Arbiter {
             return Time::NEVER;
         }
         let lease = self.timing.lease;
-        let may_lead = self.obstacle(ctx, local).is_none();
+        let may_lead = self.watch.obstacle(ctx, local).is_none();
         let rank = if may_lead { self.candidates(ctx).rank() } else { STANDBYS as u32 };
         // On one machine, the first candidates can be dormant, and all others can afford to watch the record.
         self.is_standby = rank < STANDBYS as u32 || (may_lead && self.machine.is_some());

@@ -4,6 +4,7 @@ use super::Coordination;
 use crate::api::level::LogLevel;
 use crate::api::value::LeaderScope;
 use crate::context::Context;
+use crate::coordination::arbiter::machine::Machine;
 use crate::membership::Membership;
 use crate::time::Time;
 
@@ -24,6 +25,10 @@ impl Coordination {
         self.arbiter.as_ref().is_some_and(|arbiter| arbiter.machine.is_some())
     }
 
+    pub(crate) fn machine(&mut self) -> Option<&mut Machine> {
+        self.arbiter.as_mut()?.machine.as_mut()
+    }
+
     /// Returns why the store of this machine no longer decides.
     pub(crate) fn why_ruled_out(&self) -> Option<&str> {
         self.arbiter.as_ref()?.machine.as_ref()?.ruled_out.as_deref()
@@ -31,18 +36,14 @@ impl Coordination {
 
     /// Stops using the store of this machine for good, because this seed is on another one.
     pub(crate) fn rule_out_machine(&mut self, membership: &mut Membership, now: Time, seed: &str) {
-        let Some(arbiter) = self.arbiter.as_deref_mut() else { return };
-        let is_used = !arbiter.is_dormant();
-        let Some(machine) = arbiter.machine.as_mut().filter(|it| it.ruled_out.is_none()) else {
-            return;
-        };
+        let Some(machine) = self.machine().filter(|it| it.ruled_out.is_none()) else { return };
         let ctx = &mut membership.ctx;
         let any = if ctx.settings.listen_ip.is_ipv4() { "0.0.0.0" } else { "::" };
         let why = format!(
             "the seed {seed} is on another machine, so this machine cannot decide alone. Set \
              listen_ip to {any} and give all nodes the same arbiter or lighthouses, or remove that seed"
         );
-        if is_used {
+        if !machine.is_dormant() {
             let text = format!("{}: gets no lead, job, task, lock or claim: {why}", ctx.name());
             ctx.log(LogLevel::Error, text);
         }
@@ -54,14 +55,14 @@ impl Coordination {
     /// have only the new key, and would otherwise find no claims.
     pub(crate) fn follow_keys(&mut self, ctx: &mut Context) {
         if ctx.settings.keys.0.len() > 1 && ctx.settings.cluster_name == "seafoam" {
-            self.arbiter.iter_mut().for_each(|arbiter| arbiter.visit_store(ctx));
+            self.machine().into_iter().for_each(|machine| machine.visit_store(ctx));
         }
     }
 
     /// Makes this node a candidate for the lead. With the store of a machine, it is none before its application needs
     /// a leader.
     pub(crate) fn need_leader(&mut self, membership: &mut Membership, now: Time) {
-        if self.arbiter.as_mut().is_some_and(|it| it.need_leader(&mut membership.ctx, now)) {
+        if self.machine().is_some_and(|machine| machine.need_leader(&mut membership.ctx)) {
             self.update_arbiter(membership, now);
         }
     }

@@ -28,8 +28,7 @@ impl Engine {
     /// Sets why it is not known yet whether all seeds are on this machine. Meanwhile, its store does not begin to
     /// decide.
     pub fn set_machine_doubt(&mut self, now: Time, doubt: Option<Arc<str>>) {
-        if let Some(machine) = self.coordination.arbiter.as_mut().and_then(|it| it.machine.as_mut())
-        {
+        if let Some(machine) = self.coordination.machine() {
             machine.set_doubt(doubt);
             self.coordination.update_arbiter(&mut self.membership, now);
         }
