@@ -10,6 +10,8 @@ from pathlib import Path
 import pytest
 from fleet import Agents
 
+from harness import store_directory
+
 
 def pytest_configure(config: pytest.Config) -> None:
     """Declare the marker of slow tests."""
@@ -24,20 +26,11 @@ def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item
                 item.add_marker(pytest.mark.skip(reason="slow; runs with SLOW_TESTS=1"))
 
 
-@pytest.fixture(scope="session", autouse=True)
-def state_of_the_session(tmp_path_factory: pytest.TempPathFactory) -> Iterator[None]:
-    """Keep the nodes of longer-lived fixtures out of the user's home."""
-    with pytest.MonkeyPatch.context() as patch:
-        patch.setenv("XDG_STATE_HOME", str(tmp_path_factory.mktemp("state")))
-        yield
-
-
 @pytest.fixture(autouse=True)
-def state_of_the_test(
-    tmp_path_factory: pytest.TempPathFactory, monkeypatch: pytest.MonkeyPatch
-) -> None:
+def own_state(monkeypatch: pytest.MonkeyPatch) -> None:
     """Give each test its own store of the machine, and its own directories for voters."""
-    monkeypatch.setenv("XDG_STATE_HOME", str(tmp_path_factory.mktemp("state")))
+    store_directory.cache_clear()
+    monkeypatch.setenv("XDG_STATE_HOME", store_directory())
 
 
 @pytest.fixture

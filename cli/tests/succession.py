@@ -78,9 +78,9 @@ def from_zero(url: str) -> float:
         return (made.latest("mailer", after=first).begin - started) / 1e9
 
 
-def with_voters(job_leases: str, case: str) -> float:
+def with_voters(case: str) -> float:
     """Return the seconds to the first job of three new voters, or from a kill to its successor."""
-    settings = {"SEAFOAM_JOB_LEASES": job_leases, "SEAFOAM_LEADER_LEASE_MILLIS": ""}
+    settings = {"SEAFOAM_LEADER_LEASE_MILLIS": ""}
     with (
         tempfile.TemporaryDirectory() as directory,
         voters(Path(directory), **settings) as (made, start),
@@ -177,9 +177,8 @@ def rows(postgres: Postgres, kubernetes: Kubernetes) -> Iterable[tuple[str, Tria
     for store in (postgres, kubernetes):
         yield f"start from zero, {type(store).__name__}", partial(from_zero, store.url())
         yield f"SIGKILL, {type(store).__name__}, retry of a task", partial(retry, store.url())
-    for job_leases in ("true", "false"):
-        for case in ("holder", "holder that leads", "start from zero"):
-            yield f"voters, job_leases={job_leases}, {case}", partial(with_voters, job_leases, case)
+    for case in ("holder", "holder that leads", "start from zero"):
+        yield f"voters, {case}", partial(with_voters, case)
     yield "etcd with the lease of voters", partial(etcd, kubernetes, signal.SIGKILL, 3)
 
 

@@ -1,4 +1,4 @@
-"""The setting `job_leases`, with three voters as real processes."""
+"""The leases of jobs, with three voters as real processes."""
 
 # Safety tests: never retried.
 
@@ -21,7 +21,7 @@ SILENCE = 4
 def test_a_job_continues_without_the_leader_and_moves_when_its_holder_is_killed(
     tmp_path: Path,
 ) -> None:
-    with voters(tmp_path, SEAFOAM_JOB_LEASES="true") as (made, start):
+    with voters(tmp_path) as (made, start):
         leading = start("a", "lead")
         start("b", "lead", "--job=mailer", SEAFOAM_LEADER_ELIGIBLE="false")
         first = made.latest("mailer")
@@ -43,7 +43,7 @@ def test_a_job_continues_without_the_leader_and_moves_when_its_holder_is_killed(
 
 @pytest.mark.slow
 def test_a_job_leaves_a_paused_holder(tmp_path: Path) -> None:
-    with voters(tmp_path, SEAFOAM_JOB_LEASES="true") as (made, start):
+    with voters(tmp_path) as (made, start):
         for name in "abc":
             start(name, "lead", "--job=mailer")
         for _ in range(3):

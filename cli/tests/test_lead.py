@@ -169,7 +169,7 @@ def test_the_timeout_counts_again_after_a_loss_of_the_lead(tmp_path: Path) -> No
 
 @pytest.mark.slow
 def test_a_job_lease_causes_no_warning_about_its_permit() -> None:
-    code, _, errors = run(*only_voter(), "--job-leases=true", "--job=mailer", "--", "true")
+    code, _, errors = run(*only_voter(), "--job=mailer", "--", "true")
     assert (code, "the permit for the job" in errors) == (0, False), errors
 
 

@@ -100,14 +100,21 @@ class Unconfigured:
 
     @contextlib.contextmanager
     def agent(self, *options: str) -> Iterator[None]:
-        words = ("agent", "--listen-port=0", f"--admin-address=unix:{self.socket}", *options)
-        with running(*words, "--heartbeat-millis=10", log=self._folder / "log", env=self.env):
+        words = ("agent", f"--admin-address=unix:{self.socket}", *(options or ["--listen-port=0"]))
+        with running(*words, log=self._folder / "log", env=self.env):
             until("the endpoint is open", self.socket.exists)
             yield
 
 
 RAN, SKIPPED = (0, "ran\n"), (0, "")
 BEYOND_LOOPBACK = ("--listen-ip=0.0.0.0", "--insecure=true", "--multicast-enabled=false")
+
+
+def voter_beyond_loopback() -> tuple[str, ...]:
+    """Return the options of an agent that decides for several hosts."""
+    port = free_port()
+    own = ("--name=agent", f"--listen-port={port}", f"--lighthouses=agent=127.0.0.1:{port}")
+    return ("--cluster-name=shop", *own, *BEYOND_LOOPBACK)
 
 
 def test_other_nodes_on_the_machine_do_not_decide_for_a_user(tmp_path: Path) -> None:
@@ -122,7 +129,7 @@ def test_other_nodes_on_the_machine_do_not_decide_for_a_user(tmp_path: Path) -> 
 def test_a_node_beyond_loopback_also_decides_and_is_then_required(tmp_path: Path) -> None:
     one, other = Unconfigured(tmp_path, "one"), Unconfigured(tmp_path, "other")
     assert one.once("before") == RAN
-    with one.agent("--cluster-name=shop", *BEYOND_LOOPBACK):
+    with one.agent(*voter_beyond_loopback()):
         assert [one.once("before"), one.once("meanwhile")] == [SKIPPED, RAN]
         assert other.once("meanwhile") == SKIPPED
     assert one.once("after") == (125, "")
@@ -133,7 +140,7 @@ def test_a_node_beyond_loopback_also_decides_and_is_then_required(tmp_path: Path
 def test_a_container_runs_the_command_that_a_node_beyond_loopback_grants(tmp_path: Path) -> None:
     user = Unconfigured(tmp_path, "user")
     user.env = without_arbiter(user.env) | {"container": "podman"}
-    with user.agent("--cluster-name=shop", *BEYOND_LOOPBACK):
+    with user.agent(*voter_beyond_loopback()):
         assert [user.once("nightly"), user.once("nightly")] == [RAN, SKIPPED]
 
 

@@ -7,6 +7,7 @@ import signal
 import time
 from collections.abc import Iterator
 from pathlib import Path
+from uuid import uuid4
 
 import pytest
 
@@ -126,10 +127,11 @@ def test_each_node_imports_its_copies_at_its_start_but_undoes_no_release(
         return start(fleet, name, packages, state_dir=str(tmp_path / name))
 
     def claims(*words: str) -> int:
-        command = [CURRENT_COMMAND, "claims", *words, "--cluster-name", "shop"]
+        command = [CURRENT_COMMAND, "claims", *words, "--cluster-name", cluster]
         return fleet.spawn("operator", command, {}, {}).process.wait(SECONDS)
 
-    with Fleet(Path(), tmp_path, cluster_name="shop", keys=KEYS[0]) as fleet:
+    cluster = f"copies-{uuid4()}"
+    with Fleet(Path(), tmp_path, cluster_name=cluster, keys=KEYS[0]) as fleet:
         fleet.seed_with("ab")
         first, second = (node(name, released_packages) for name in "ab")
         first.until("members", "", "2")

@@ -38,7 +38,9 @@ def each_sample(*patterns: str) -> pytest.MarkDecorator:
         samples = sorted(STORED.glob(f"*/{pattern}"))
         assert samples, pattern
         # The samples of voters name fixed addresses, so these cannot be opened side by side.
-        marks = [pytest.mark.xdist_group(pattern)] if pattern in ("state", "voter") else []
+        # Neither can two stores of one cluster on this machine.
+        is_exclusive = pattern in ("state", "voter", "machine", "state/a/claims")
+        marks = [pytest.mark.xdist_group(pattern)] if is_exclusive else []
         cases += [pytest.param(it, id=str(it.relative_to(STORED)), marks=marks) for it in samples]
     return pytest.mark.parametrize("sample", cases)
 
@@ -152,15 +154,18 @@ def test_one_machine_imports_the_claims_file_of_each_release(
     sample: Path, clock_at: ClockAt, tmp_path: Path
 ) -> None:
     """Nodes with and without voters have written the same format."""
-    shutil.copy(sample, tmp_path)
     lines = sample.read_text().splitlines()[3:]
     expires = min(int(words[3]) for words in map(str.split, lines) if words[3] != "0") // 1000
     for seconds, is_free in ((expires - HOUR, "False"), (expires + HOUR, "True")):
-        with Fleet(Path(), Path(), cluster_name="seafoam", state_dir=str(tmp_path)) as fleet:
+        copy = tmp_path / str(seconds) / "claims"
+        copy.parent.mkdir()
+        shutil.copy(sample, copy)
+        with Fleet(Path(), Path(), cluster_name="seafoam", state_dir=str(copy.parent)) as fleet:
             fleet.variables = clock_at(seconds).variables()
             node = fleet.start_python("a", "tasks.py", CURRENT_PACKAGES, keys=SHOP["keys"])
             assert {node.ask("claim", f"'stored {number}'") for number in range(20)} == {is_free}
-    assert (tmp_path / "claims").read_bytes() == sample.read_bytes()
+            node.leave()
+        assert copy.read_bytes() == sample.read_bytes()
 
 
 @each_sample("once")
