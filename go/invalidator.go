@@ -85,8 +85,7 @@ func (i *Invalidator) receive() error {
 	}
 	if !found {
 		start := func(call uintptr) error { return i.call(seafoamFlatCacheReadableAsync, call) }
-		_, err := await(context.Background(), "invalidations", start, finishBool)
-		return err
+		return wait(context.Background(), "invalidations", start)
 	}
 	if !i.acquire() {
 		return errClosed()

@@ -41,7 +41,7 @@ impl NativeCache {
 
     #[napi]
     pub fn readable(&self) -> Result<NativePending> {
-        guard(|| Ok(NativePending::flag(self.link.readable(), &self.bell)))
+        guard(|| Ok(NativePending::done(self.link.readable(), &self.bell)))
     }
 
     /// Returns the next keys, or null after the last one.

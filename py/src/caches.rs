@@ -25,7 +25,7 @@ impl NativeCaches {
     }
 
     fn readable(&self) -> Pending {
-        Pending::of(self.0.readable())
+        Pending::nothing(self.0.readable())
     }
 
     fn take(&self) -> PyResult<Option<(String, Option<String>)>> {

@@ -28,8 +28,7 @@ pub(super) struct Inbox {
     pub(super) caches: BTreeSet<Arc<str>>,
     queue: VecDeque<Invalidation>,
     bytes: usize,
-    reader: Option<Promise<bool>>,
-    has_new_member: bool,
+    reader: Option<Promise<()>>,
     is_closed: bool,
 }
 
@@ -67,16 +66,11 @@ impl Inbox {
         Ok(next)
     }
 
-    pub(super) fn readable(&mut self) -> Pending<bool> {
+    pub(super) fn readable(&mut self) -> Pending<()> {
         let (promise, pending) = pending();
         self.reader = Some(promise);
         self.wake();
         pending
-    }
-
-    pub(super) fn note_member(&mut self) {
-        self.has_new_member = true;
-        self.wake();
     }
 
     pub(super) fn close(&mut self) {
@@ -94,9 +88,9 @@ impl Inbox {
 
     /// Completes the reader's wait if there is something to read.
     fn wake(&mut self) {
-        let is_readable = self.is_closed || self.has_new_member || !self.queue.is_empty();
+        let is_readable = self.is_closed || !self.queue.is_empty();
         if let Some(reader) = self.reader.take_if(|_| is_readable) {
-            reader.deliver(Ok(std::mem::take(&mut self.has_new_member)));
+            reader.deliver(Ok(()));
         }
     }
 }

@@ -116,9 +116,8 @@ impl CacheLink {
         self.with_exchange(Exchange::flush).unwrap_or_else(|error| Pending::ready(Err(error)))
     }
 
-    /// Completes when [`take`](Self::take) has an invalidation or an error. It also completes, with true, when
-    /// a member has joined.
-    pub fn readable(&self) -> Pending<bool> {
+    /// Completes when [`take`](Self::take) has an invalidation or an error.
+    pub fn readable(&self) -> Pending<()> {
         match self.shared.check_home() {
             Ok(()) => self.inbox.lock().readable(),
             Err(forked) => Pending::ready(Err(forked)),

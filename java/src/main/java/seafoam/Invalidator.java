@@ -145,8 +145,7 @@ public final class Invalidator implements AutoCloseable {
     if (next.found()) {
       apply(next.hasKey() ? new String(C.flatCacheKey(handle), StandardCharsets.UTF_8) : null);
     } else {
-      Call.of(() -> C.flatCacheReadableAsync(handle), call -> C.callFinishBool(call))
-          .getUninterruptibly();
+      Call.of(() -> C.flatCacheReadableAsync(handle)).getUninterruptibly();
     }
   }
 
