@@ -109,7 +109,7 @@ def two_terminals(directory: Path) -> Iterator[list[Terminal]]:
     variables = clean_environment() | {
         "PATH": f"{directory}{os.pathsep}{os.environ['PATH']}",
         "SEAFOAM_ARBITER": "none",  # the guide asks for it inside a container
-        "SEAFOAM_STORE_DIR": str(directory / "store"),  # and for this
+        "SEAFOAM_STORE_DIR": str(directory / "store"),
         "SEAFOAM_LISTEN_PORT": "0",
     }
     command = ["env", "--default-signal=INT", "bash"]

@@ -53,6 +53,7 @@ test('a variable that the copy lacks stays set, with a warning', async (t) => {
 
 test('the variables of PostgreSQL apply too', async () => {
   const config = {
+    clusterName: 'shop',
     arbiter: 'postgres://shop@/shop?host=/nonexistent',
     keys: [generateKey()],
   }

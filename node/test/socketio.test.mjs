@@ -267,7 +267,12 @@ describe('in trouble, the adapter', { concurrency: true }, () => {
   })
 
   test('connects the workers of node:cluster, from the first event to the last', async (t) => {
-    const env = { ...process.env, SEAFOAM_CLUSTER_NAME: freshName(), SEAFOAM_LOG_LEVEL: 'off' }
+    const env = {
+      ...process.env,
+      SEAFOAM_CLUSTER_NAME: freshName(),
+      SEAFOAM_ARBITER: 'none',
+      SEAFOAM_LOG_LEVEL: 'off',
+    }
     const path = new URL('programs/socketio_server.cjs', import.meta.url)
     const primary = fork(path, ['primary'], {
       env,

@@ -49,8 +49,6 @@ EXCEPTIONS = {
     "coordination/claims": "coordination/election/rules",
     # The files that the driver stores.
     "output": "coordination/election",
-    # The drivers run this code, outside the engine.
-    "coordination/machine/sockets/host": "engine",
 }
 MOST_METHODS = 50
 # These types compose a layer, and forward its calls. The limit on methods does not apply to them.

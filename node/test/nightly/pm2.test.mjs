@@ -19,6 +19,7 @@ for (const versions of [['socket.io@4.8.0', 'socket.io-adapter@2.5.2'], ['socket
     cpSync(join(root, 'test', 'programs', 'socketio_server.cjs'), join(project, 'server.cjs'))
     const port = await freePort()
     Object.assign(process.env, { PM2_HOME: at(name, 'pm2'), PORT: port, SEAFOAM_CLUSTER_NAME: name })
+    process.env.SEAFOAM_ARBITER = 'none' // the tests can run in a container
     // PM2 asks its makers for new versions otherwise.
     Object.assign(process.env, { PM2_DISCRETE_MODE: 'true', PM2_DISABLE_VERSION_CHECK: 'true' })
     const pm2 = (...words) => succeed(project, 'npx', 'pm2', ...words)

@@ -27,8 +27,8 @@ SHOWN_LINES = 30
 def clean_environment() -> dict[str, str]:
     """Return the environment of this process without settings for seafoam.
 
-    The user's directory for state is a temporary one. Inside a container, claims and tasks also
-    need `SEAFOAM_STORE_DIR`.
+    The user's directory for state is a temporary one. That can be in memory, so claims and tasks
+    also need `SEAFOAM_STORE_DIR`.
     """
     kept = {name: text for name, text in os.environ.items() if not name.startswith("SEAFOAM_")}
     return kept | {"XDG_STATE_HOME": store_directory()}

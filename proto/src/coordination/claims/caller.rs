@@ -413,7 +413,8 @@ impl ClaimCall {
                 let member = io.ctx.members.get(*id)?;
                 ((*timed)?.answer == ClaimAnswer::NoDisk).then_some(&*member.identity.name)
             });
-            let text = format!("{:?} was not claimed: {}", self.name, lack_of_disks(names).message());
+            let text =
+                format!("{:?} was not claimed: {}", self.name, lack_of_disks(names).message());
             return Some(Err(Error::not_valid(text)));
         }
         if tally.count(ClaimAnswer::Full) >= tally.veto {

@@ -122,5 +122,4 @@ impl KeptRows {
     pub(super) fn register_page(&self, now: Time, start: ClaimKey) -> Vec<RegisterRow> {
         self.table.registers.rows_from(now, start).take(STREAM_ROWS).collect()
     }
-
 }

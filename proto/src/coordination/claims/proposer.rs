@@ -392,7 +392,8 @@ impl Proposer {
             self.on_accepted(io.ctx, key);
         } else if count(|vote| *vote == Vote::NoDisk) >= veto {
             let lacks_disk = |voter: &&&Member| round.vote_of(io.now, voter) == Some(&Vote::NoDisk);
-            let error = lack_of_disks(keepers.iter().filter(lacks_disk).map(|it| &*it.identity.name));
+            let error =
+                lack_of_disks(keepers.iter().filter(lacks_disk).map(|it| &*it.identity.name));
             self.complete(io.ctx, key, io.now, Err(error));
         } else if count(|vote| *vote == Vote::Full) >= veto {
             let is_task = self.first(key).is_some_and(|request| request.operation.is_for_task());
@@ -451,11 +452,7 @@ impl Proposer {
                 // Without a change, writing the latest value makes it chosen, and supersedes such a
                 // write.
                 let proposal = Proposal::Accept(content.unwrap_or(reading.latest));
-                self.begin_round(
-                    io,
-                    key,
-                    NewRound { ballot, proposal, verdict: Some(verdict) },
-                );
+                self.begin_round(io, key, NewRound { ballot, proposal, verdict: Some(verdict) });
             }
             Ok((content, _)) if is_late => {
                 // Keepers promise a ballot for a held register only if the prepare is forced.
