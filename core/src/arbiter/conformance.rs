@@ -7,6 +7,8 @@ use std::time::{Duration, Instant};
 
 use tokio::time::{sleep, timeout};
 
+use seafoam_proto::unstable::first_record;
+
 use super::{RecordWrite, Snapshot, Store, StoreFuture};
 use crate::system::wall_millis;
 
@@ -42,14 +44,20 @@ pub async fn check_store(one: &dyn Store, other: &dyn Store) -> Result<(), Strin
     let claims = (0..64).map(|number| format!("claims-{number:02}"));
     let tasks = (0..32).map(|number| format!("tasks-{number:02}"));
     let names: Vec<_> = claims.chain(tasks).collect();
+    let mut first_version = None;
     for name in names.iter().map(String::as_str).chain(["leader"]) {
-        require(read(one, name).await?.record.is_none(), || {
+        let Some(record) = read(one, name).await?.record else { continue };
+        // Some built-in stores begin with this record.
+        require((name, record.value) == first_record(0), || {
             format!("the test needs an empty store, but the record {name} exists")
         })?;
+        first_version = Some(record.version);
     }
-    clients.assert_record("leader", None).await?;
+    if first_version.is_none() {
+        clients.assert_record("leader", None).await?;
+    }
     check_clock(one).await?;
-    let version = clients.check_versions().await?;
+    let version = clients.check_versions(first_version).await?;
     let (contested, others) = names.split_at(RACES);
     for name in contested {
         let created = clients.check_race(name, None).await?;
@@ -85,10 +93,10 @@ impl<'a> Clients<'a> {
     }
 
     /// Writes the record `leader` through both clients. Returns its last version.
-    async fn check_versions(&self) -> Verdict<String> {
+    async fn check_versions(&self, first: Option<String>) -> Verdict<String> {
         let ascii = (' '..='~').chain(['\n']).cycle().take(LONGEST_VALUE_BYTES);
         let longest: String = ascii.collect();
-        let mut versions: Vec<String> = Vec::new();
+        let mut versions = Vec::from_iter(first);
         // A value that returns must get a new version too.
         for (value, client) in ["a", " b \n", "a", &longest, "a"].into_iter().zip(self.in_turn()) {
             let version =

@@ -1,11 +1,11 @@
-//! Leadership without voters, with the nodes in one process. `cli/tests/test_machine.py` kills and
+//! Decisions by the store of the machine, with the nodes in one process. `cli/tests/test_machine.py` kills and
 //! pauses real processes.
 
 // Safety tests: never retried.
 
 use std::time::Duration;
 
-use seafoam::{Cluster, Error, ErrorCode, Event, generate_key};
+use seafoam::{Cluster, Error, ErrorCode, Event, LockOptions, generate_key};
 
 use crate::net_support::*;
 
@@ -51,7 +51,7 @@ fn the_lead_moves_by_resignation_transfer_and_close() {
     crash(a);
     let fourth = elected(&b, second);
     assert!([first, second, third, fourth].is_sorted_by(|one, next| one + 2048 <= *next));
-    assert_eq!((idle.is_leader(), idle.leader().unwrap()), (false, None), "it has not asked");
+    knows_leader(&idle, "b");
 }
 
 #[test]
@@ -73,7 +73,7 @@ fn a_node_that_other_machines_can_reach_asks_for_lighthouses() {
 
 /// An address for documentation (RFC 5737). A node on loopback cannot send to it.
 const ELSEWHERE: &str = "192.0.2.1:9999";
-/// Longer than a node needs to take a free lock.
+/// Longer than a node needs to take a free lead.
 const MOMENT: Duration = Duration::from_millis(500);
 
 fn assert_ruled_out<T>(result: Option<Result<T, Error>>) {
@@ -84,11 +84,14 @@ fn assert_ruled_out<T>(result: Option<Result<T, Error>>) {
 }
 
 #[test]
-fn a_seed_on_another_machine_rules_out_leadership_jobs_and_exclusive_keys() {
+fn a_seed_on_another_machine_rules_out_all_decisions() {
     let node = start(config(&cluster_name()).initial_hosts(["localhost:1", ELSEWHERE]));
     assert_ruled_out(node.elected(0).wait_for(LONG));
     assert_ruled_out(node.job("mailer").unwrap().elected(0).wait_for(LONG));
     assert_ruled_out(Some(node.group("feeds").unwrap().share_exclusively(["one"], 1)));
+    assert_ruled_out(node.claim("invoices").wait_for(LONG));
+    assert_ruled_out(node.try_lock("report", LockOptions::default()).wait_for(LONG));
+    assert_ruled_out(Some(node.map("sessions")));
 }
 
 #[test]
@@ -121,36 +124,80 @@ fn a_leader_stops_when_it_is_given_a_node_on_another_machine() {
 }
 
 #[test]
-fn nodes_exclude_each_other_if_they_share_a_key() {
+fn nodes_with_one_name_exclude_each_other_whatever_their_keys() {
     let name = cluster_name();
-    let [old, new, other] = [(); 3].map(|()| generate_key().unwrap());
-    let with = |keys: &[&str]| start(config(&name).keys(keys.join(",")));
-    let (first, foreign) = (with(&[&old]), with(&[&other]));
+    let [first, second] = [(); 2].map(|()| start(config(&name).keys(generate_key().unwrap())));
     elected(&first, 0);
-    elected(&foreign, 0);
-    let rotated = with(&[&new, &old]);
-    let waiting = rotated.elected(0);
+    let waiting = second.elected(0);
     assert!(waiting.wait_for(MOMENT).is_none());
-    assert!(first.is_leader() && foreign.is_leader());
     crash(first);
     waiting.wait_for(LONG).expect("a tenure in time").unwrap();
-    assert!(with(&[&new]).elected(0).wait_for(MOMENT).is_none());
+}
+
+/// Returns a new path for `store_dir`.
+fn new_store() -> (String, std::path::PathBuf) {
+    let path = temp_dir().join(cluster_name());
+    (path.to_str().unwrap().to_owned(), path)
 }
 
 #[test]
-fn the_term_is_stored_in_the_state_dir() {
-    let (name, dir) = (cluster_name(), temp_dir().join(cluster_name()));
-    let node = start(config(&name).state_dir(dir.to_str().unwrap()));
-    let term = elected(&node, 0);
-    let text = std::fs::read_to_string(dir.join("machine-term")).unwrap();
-    assert!(text.starts_with("seafoam machine term 1\n") && text.contains(&format!("\n{term}\n")));
-    crash(node);
-    std::fs::remove_dir_all(dir).unwrap();
+fn a_node_leaves_the_store_alone_until_it_needs_a_decision() {
+    let (text, path) = new_store();
+    let node = start(config(&cluster_name()).store_dir(text));
+    ready(&[&node], 1);
+    node.broadcast(b"hello").unwrap();
+    let _group = node.group("news").unwrap();
+    assert!(!path.exists());
+    assert_eq!(node.stats().unwrap().arbiter_requests, 0);
+
+    assert!(node.claim("invoices").wait().unwrap());
+    assert!(path.exists());
+    assert_eq!(node.leader().unwrap(), None, "a claim needs no leader");
+    assert!(!node.is_valid(), "the store is no quorum");
+    node.close().wait().unwrap();
+    std::fs::remove_dir_all(path).unwrap();
+}
+
+#[test]
+fn a_key_that_identifies_the_cluster_keeps_its_claims_through_a_rotation() {
+    let (text, path) = new_store();
+    let [old, new, other] = [(); 3].map(|()| generate_key().unwrap());
+    let with = |keys: &str| start(config("seafoam").keys(keys).store_dir(text.as_str()));
+    let wins = |keys: &str| {
+        let node = with(keys);
+        let has_won = node.claim("invoices").wait().unwrap();
+        node.close().wait().unwrap();
+        has_won
+    };
+    assert!(wins(&old));
+    // This node decides nothing during the rotation.
+    let idle = with(&old);
+    idle.keyring().install(&new).unwrap();
+    eventually("a read of the store", || idle.stats().unwrap().arbiter_requests > 0);
+    idle.close().wait().unwrap();
+    assert_eq!((wins(&new), wins(&other)), (false, true));
+    std::fs::remove_dir_all(path).unwrap();
+}
+
+#[test]
+fn a_store_that_is_deleted_in_use_gives_a_lock_no_second_holder() {
+    let (name, (text, path)) = (cluster_name(), new_store());
+    let [holder, late] = [(); 2].map(|()| start(config(&name).store_dir(text.as_str())));
+    let held = holder.try_lock("report", LockOptions::default()).wait().unwrap();
+    eventually("the deletion", || std::fs::remove_dir_all(&path).is_ok());
+    let error = late.try_lock("report", LockOptions::default()).wait().err().expect("an error");
+    assert_eq!(error.code(), ErrorCode::NotValid, "{error}");
+    assert!(error.message().contains("uses another store"), "{error}");
+    drop(held);
+    holder.close().wait().unwrap();
+    eventually("a new store", || late.claim("invoices").wait().is_ok());
+    late.close().wait().unwrap();
+    std::fs::remove_dir_all(path).unwrap();
 }
 
 // Safety test: never retried.
 #[test]
-fn a_node_that_closes_during_its_work_keeps_the_lock_until_the_work_has_ended() {
+fn a_node_that_closes_during_its_work_keeps_the_lead_until_the_work_has_ended() {
     let name = cluster_name();
     let [first, next] = [(); 2].map(|()| start(config(&name).leader_lease_millis(1000)));
     let tenure = first.leadership().next_timeout(LONG).unwrap().expect("a tenure");

@@ -98,6 +98,13 @@ pub fn free_ports(count: usize) -> Vec<u16> {
 /// Returns the configuration of a node on a free port of loopback, without multicast.
 pub fn config(cluster: &str) -> Config {
     let config = Config::new().without_env().cluster_name(cluster).listen_port(0_u16);
+    // `make test` gives each step a directory for state. Other runs must not fill that of the user.
+    let config = match std::env::var_os("XDG_STATE_HOME") {
+        Some(_) => config,
+        None => {
+            config.store_dir(temp_dir().join("seafoam-tests").to_str().expect("a path in UTF-8"))
+        }
+    };
     // The tests may run inside a container.
     config.multicast_enabled(false).arbiter("none")
 }

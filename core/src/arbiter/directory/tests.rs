@@ -46,7 +46,6 @@ async fn it_keeps_the_contract_of_a_store() {
     let (one, other) = (root.open(), root.open());
     assert_eq!(one.id(), other.id());
     assert_eq!(one.read("leader").await.unwrap().record.unwrap().value, first_record(0).1);
-    fs::remove_dir_all(one.records().join("leader")).unwrap(); // the test needs an empty store
     check_store(&one, &other).await.unwrap();
 }
 
