@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use seafoam_proto::{Config, Error, ErrorCode, Result, Settings};
 
-use crate::world::World;
+use crate::world::{World, named};
 
 /// Maximum number of nodes in a cluster. Each pair of nodes takes about 1 kB of memory.
 pub const MOST_NODES: usize = 1000;
@@ -187,7 +187,8 @@ pub(super) fn settings(config: &Config, lighthouses: &[String]) -> Result<Settin
         }
         sealed |= key == "keys";
     }
-    let mut config = config.clone().without_env().multicast_enabled(false).listen_ip("10.0.0.0");
+    let mut config =
+        named(config.clone()).without_env().multicast_enabled(false).listen_ip("10.0.0.0");
     if !sealed {
         config = config.insecure(true);
     }

@@ -177,6 +177,7 @@ fn voters_that_get_new_disks_one_by_one_keep_their_claims_and_locks() {
 fn new_voters_get_what_another_member_has_stored() {
     let world = &mut running(listing(3..4), 4);
     assert_eq!(wins_of_node_0(world, 40), 40);
+    world.run(seconds(1));
     world.configure(listing(0..3));
     (0..4).for_each(|node| world.crash(node));
     (0..3).for_each(|voter| world.give_disk(voter));

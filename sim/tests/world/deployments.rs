@@ -13,6 +13,7 @@ const CEILINGS: &[(Mode, Check, &str, u64)] = &[
     (Mode::Disks, Check::OneWorker, "was paused", 2),
     (Mode::Disks, Check::OneWinner, "mistaken list", 3),
     (Mode::Disks, Check::NoGap, "got an error", 12),
+    (Mode::Machine, Check::OneWorker, "was paused", 6),
     (Mode::Arbiter, Check::TermsRise, "clocks differ", 3),
     (Mode::Arbiter, Check::OneWorker, "was paused", 6),
     (Mode::Arbiter, Check::NoGap, "got an error", 7),
@@ -62,6 +63,8 @@ fn assert_safe(seeds: std::ops::Range<u64>, modes: &[Mode]) -> Summary {
         if !mode.keeps_claims() {
             of_others.extend([Check::OneWinner, Check::FailedClaims]);
         }
+        // Calls to the store of a machine hardly ever fail.
+        of_others.extend((mode == Mode::Machine).then_some(Check::FailedClaims));
         for check in Check::ALL.iter().filter(|check| !of_others.contains(check)) {
             let count = summary.count(mode, *check);
             assert!(count.checked > count.excused(), "{mode:?}, {check:?}:\n{summary}");

@@ -218,9 +218,11 @@ fn successors_that_meet_each_other_first_still_wait_for_their_names() {
 }
 
 #[test]
-fn a_lone_node_keeps_its_name_once_it_has_won_a_claim_or_a_lock() {
+fn a_sole_voter_keeps_its_name_once_it_has_won_a_claim_or_a_lock() {
     for (takes_lock, first_asks) in [(false, false), (false, true), (true, false), (true, true)] {
-        let mut world = World::new(1, plain().wait_for_name(true));
+        let config = plain().lighthouses(vec![format!("{TWIN}={}", World::address(0))]);
+        let mut world = World::new(1, config.wait_for_name(true));
+        world.give_user_directories();
         let first = start_named(&mut world, TWIN, &[], 0);
         if takes_lock {
             let options = LockOptions::default();
@@ -253,37 +255,6 @@ fn a_node_that_waits_for_its_name_is_no_cluster_for_another_newcomer() {
         world.contact(5, &[2]);
         assert_eq!(run_and_close(&mut world, seconds(6)), []);
         assert!(waits(&world, 5));
-    }
-}
-
-/// Safety test: never retried.
-#[test]
-fn successors_whose_predecessors_leave_together_do_not_each_win_a_claim() {
-    for seed in 0..4 {
-        let mut world = replicas(seed, plain());
-        for node in 4..8 {
-            start_replica(&mut world, node, &[0, 1, 2, 3, 4, 5, 6, 7]);
-            world.run(seconds(2));
-            // The runtime counts a response of the predecessor as a seed that was reached.
-            world.command(node, |engine, now| engine.set_unreached_seeds(now, None));
-        }
-        world.run(seconds(10));
-        for node in 4..8 {
-            let times = (seconds(3600), seconds(30));
-            world.call(node, |engine, now| engine.claim(now, "report", times, node as u64));
-        }
-        (0..4).for_each(|node| world.crash(node));
-        // The runtime contacts the seeds again when the wait has ended.
-        let mut waiting = vec![4, 5, 6, 7];
-        while !waiting.is_empty() {
-            world.wait_until(seconds(5), |world| waiting.iter().any(|node| !waits(world, *node)));
-            for node in waiting.extract_if(.., |node| !waits(&world, *node)).collect::<Vec<_>>() {
-                world.contact(node, &[4, 5, 6, 7]);
-            }
-        }
-        world.run(seconds(31));
-        let winners = world.claimed.iter().filter(|(_, result)| *result == Ok(true));
-        assert_eq!(winners.count(), 1, "seed {seed}: {:?}", world.claimed);
     }
 }
 

@@ -11,7 +11,7 @@ use seafoam_sim::{Happening, World};
 use crate::map_calls::Shared;
 use crate::steps::Steps;
 use crate::support::{cluster, deaths, millis, plain, seconds, status_events};
-use crate::task_calls::{Call, leased, postgres, voters};
+use crate::task_calls::{Call, deciding, leased, one_machine, postgres, voters};
 
 #[test]
 fn a_member_that_leaves_is_reported_as_left_and_never_as_dead() {
@@ -143,7 +143,7 @@ fn a_lone_node_leaves_at_once() {
 
 /// Returns a world in which node 3 has a lock, whose work is in this state, and has begun to shut down.
 fn leaving_with_lock(config: seafoam_proto::Config, work: WorkState) -> (World, Call) {
-    let mut world = World::new(1, config);
+    let mut world = deciding(1, config);
     world.start_many(4);
     world.run(seconds(20));
     let lock = Call::lock(&mut world, 3, "migrate", leased());
@@ -182,7 +182,7 @@ fn a_slow_leave_logs_its_phase_and_what_it_waits_for() {
 
 #[test]
 fn a_node_stays_for_running_work_although_its_leave_completes() {
-    for config in [postgres(), voters(), plain()] {
+    for config in [postgres(), voters(), one_machine()] {
         let (mut world, lock) = leaving_with_lock(config, WorkState::Running);
         let waiter = Call::waiter(&mut world, 0, "migrate", None);
         world.run(seconds(21));
@@ -245,7 +245,7 @@ fn close_ends_the_wait_for_work_but_keeps_its_lock() {
 
 /// Returns a world in which `leave` has just returned on node 3, the run that continues there, and a call for its retry.
 fn keeping_a_run(config: seafoam_proto::Config) -> (World, Call, Call) {
-    let mut world = World::new(1, config);
+    let mut world = deciding(1, config);
     world.start_many(4);
     world.run(seconds(20));
     let (scheduled, options) = (world.wall_millis(), TaskOptions::default().retries(1));
@@ -286,9 +286,9 @@ fn the_end_of_a_kept_run_waits_for_the_store_up_to_the_work_timeout() {
 #[test]
 fn the_end_of_kept_work_is_recorded_although_leave_had_no_time() {
     let long_lease = LockOptions::default().lease(seconds(300));
-    for config in [postgres(), voters(), plain()] {
+    for config in [postgres(), voters(), one_machine()] {
         for options in [leased(), long_lease] {
-            let mut world = World::new(1, config.clone());
+            let mut world = deciding(1, config.clone());
             world.start_many(4);
             world.run(seconds(20));
             let lock = Call::lock(&mut world, 3, "migrate", options);

@@ -7,8 +7,10 @@ use seafoam_proto::unstable::{Finding, RunStatus};
 use seafoam_sim::World;
 
 use crate::steps::Steps;
-use crate::support::{millis, name_of, plain, seconds, started};
-use crate::task_calls::{Call, finding, kubernetes, leased, running, store, timed, voters};
+use crate::support::{millis, name_of, seconds, started};
+use crate::task_calls::{
+    Call, finding, kubernetes, leased, one_machine, running, store, timed, voters,
+};
 
 const NAME: &str = "migrate";
 
@@ -147,7 +149,7 @@ fn waiters_without_a_timeout_fail_if_the_store_is_up_but_does_not_serve_them() {
 
 #[test]
 fn a_release_wakes_the_next_waiter() {
-    for config in [store(), voters(), plain()] {
+    for config in [store(), voters(), one_machine()] {
         let world = &mut running(config, 3);
         let mut holder = Call::lock(world, 0, NAME, leased()).held(world);
         for turn in 1..9 {
@@ -190,7 +192,7 @@ fn tokens_rise_if_the_store_loses_its_records_and_its_clock_falls() {
 #[ignore = "long"]
 fn more_waiters_than_a_register_lists_take_turns() {
     // An even share is 10. On Kubernetes the waiters poll, so the lowest one is 5 to 8, by the seed.
-    for (config, least) in [(store(), 7), (kubernetes(), 5), (voters(), 7), (plain(), 7)] {
+    for (config, least) in [(store(), 7), (kubernetes(), 5), (voters(), 7), (one_machine(), 7)] {
         let world = &mut running(config, 12);
         let mut calls: Vec<_> = (0..24).map(|n| Call::waiter(world, n % 12, NAME, None)).collect();
         let (mut grants, deadline) = ([0; 24], world.now + seconds(120));
@@ -295,7 +297,7 @@ fn the_waiters_of_a_node_share_four_reads_per_second() {
 
 #[test]
 fn a_holder_learns_of_an_operators_release_before_the_next_one_starts() {
-    for config in [store(), voters(), plain()] {
+    for config in [store(), voters(), one_machine()] {
         let world = &mut running(config, 4);
         for options in [leased(), leased().at_least(seconds(600)), timed()] {
             let holder = Call::lock(world, 3, NAME, options).held(world);

@@ -28,10 +28,14 @@ impl Shared {
         Self::in_world(running(config, count), options)
     }
 
+    pub fn unopened(world: World, options: MapOptions) -> Self {
+        Self { world, options, id: None, last_ticket: 0, results: BTreeMap::new() }
+    }
+
     /// Opens a map in each node of a running cluster.
     pub fn in_world(world: World, options: MapOptions) -> Self {
         let count = world.nodes();
-        let mut map = Self { world, options, id: None, last_ticket: 0, results: BTreeMap::new() };
+        let mut map = Self::unopened(world, options);
         for node in 0..count {
             map.open(node, options).unwrap();
             map.ready(node).unwrap();

@@ -90,6 +90,18 @@ fn no_map_opens_where_nobody_decides() {
 }
 
 #[test]
+fn a_map_names_state_dir_if_the_voters_would_forget_its_list() {
+    let mut world = crate::support::started(1, crate::task_calls::voters(), 4);
+    world.run(seconds(10));
+    let map = &mut Shared::unopened(world, MapOptions::default());
+    map.open(3, map.options).unwrap();
+    for error in [map.ready(3).unwrap_err(), map.call(3, "a", set(b"x")).unwrap_err()] {
+        assert_eq!(error.code(), ErrorCode::NotValid);
+        assert!(error.message().contains("Set state_dir"), "{error}");
+    }
+}
+
+#[test]
 fn eviction_takes_the_oldest_entries_however_soon_others_expire() {
     for count in [1, 2] {
         let map =

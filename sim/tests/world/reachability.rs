@@ -12,7 +12,7 @@ use seafoam_sim::{Network, World};
 use crate::groups::join;
 use crate::steps::Steps;
 use crate::support::{deaths, millis, name_of, names_of, plain, seconds, status_events};
-use crate::task_calls::{self, leased, voters};
+use crate::task_calls::{self, deciding, leased, voters};
 
 /// The node that makes the calls, and the one behind the cut.
 const NEAR: usize = 1;
@@ -95,7 +95,7 @@ fn three(seed: u64) -> (World, u64) {
 }
 
 fn three_with(seed: u64, config: Config) -> (World, u64) {
-    let mut world = World::new(seed, config);
+    let mut world = deciding(seed, config);
     world.start_many(3);
     world.wait_until_whole(seconds(10));
     let groups = [0, NEAR, FAR].map(|node| join(&mut world, node));
@@ -134,7 +134,8 @@ fn each_call_ends_within_its_bound_under_each_lasting_cut() {
     for seed in 0..4 {
         for (cut_name, cut, _) in CUTS {
             for (name, bound, call) in CALLS {
-                let (mut world, group) = three(seed);
+                let (mut world, group) =
+                    three_with(seed, if name == "claim" { voters() } else { plain() });
                 cut(&mut world.network);
                 let began = world.now;
                 begin(&mut world, group, call);

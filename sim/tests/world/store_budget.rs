@@ -125,8 +125,9 @@ fn tasks_run_when_locks_have_taken_all_their_capacity() {
 #[test]
 #[ignore = "long"]
 fn released_locks_keep_out_neither_locks_nor_tasks() {
-    // Without voters, these stay stored for their maximum hold time.
-    let world = &mut running(crate::support::plain(), 1);
+    // While a voter is down, these stay stored for their maximum hold time.
+    let world = &mut running(crate::task_calls::voters(), 3);
+    world.crash(2);
     let is_granted =
         |order: &usize| Call::lock(world, 0, &format!("order {order}"), timed()).run(world).is_ok();
     assert_eq!((0..17_000).take_while(is_granted).count(), 16_000);

@@ -12,7 +12,7 @@ use crate::arbiter::{JOB, LEASE, has_worker, start, term_of_job, time_until, wor
 use crate::map_calls::Shared;
 use crate::steps::Steps;
 use crate::support::{listing, millis, seconds};
-use crate::task_calls::{self, Call, leased, running, timed, voters};
+use crate::task_calls::{self, Call, deciding, leased, running, timed, voters};
 
 fn postgres() -> Config {
     task_calls::postgres().peers_enabled(false)
@@ -232,7 +232,7 @@ fn a_shutdown_releases_a_job_with_a_long_lease() {
 #[test]
 fn a_shutdown_waits_for_the_voters_to_record_a_run_unless_they_have_left() {
     for have_left in [false, true] {
-        let world = &mut World::new(1, voters());
+        let world = &mut deciding(1, voters());
         world.start_many(4);
         world.run(seconds(20));
         let run = Call::task(world, 3, "report").held(world);
@@ -254,7 +254,7 @@ fn a_shutdown_waits_for_the_voters_to_record_a_run_unless_they_have_left() {
 
 /// Returns three voters with disks, and further members.
 fn voters_with_disks(members: usize) -> World {
-    let mut world = World::new(1, voters());
+    let mut world = deciding(1, voters());
     world.give_disks();
     world.start_many(members);
     world.run(seconds(20));
@@ -303,7 +303,7 @@ fn voters_that_stop_with_the_whole_cluster_record_the_end_of_its_work() {
 #[test]
 fn voters_that_stop_before_the_primary_of_a_map_let_it_release_the_map() {
     for (members, gap) in [(3, millis(0)), (3, millis(500)), (4, millis(500))] {
-        let mut world = World::new(1, voters());
+        let mut world = deciding(1, voters());
         world.give_disks();
         world.start_many(members);
         world.run(seconds(20));
@@ -332,7 +332,7 @@ fn a_voter_stays_only_if_the_majority_ends_and_only_as_long_as_for_work() {
 
 #[test]
 fn a_shutdown_warns_and_does_not_wait_if_the_voters_have_another_list() {
-    let world = &mut World::new(1, voters());
+    let world = &mut deciding(1, voters());
     world.start_many(5);
     world.run(seconds(20));
     let run = Call::task(world, 4, "report").held(world);

@@ -120,9 +120,25 @@ pub fn voters() -> Config {
     listing(0..3)
 }
 
+/// Returns a configuration for which the store of the machine decides.
+pub fn one_machine() -> Config {
+    plain().listen_ip("127.0.0.1")
+}
+
+/// Returns a world without nodes, in which the decider of this configuration can store something.
+pub fn deciding(seed: u64, config: Config) -> World {
+    let is_local = config.value("listen_ip").unwrap() == "127.0.0.1";
+    let mut world = World::new(seed, config);
+    if is_local {
+        world.use_one_machine();
+    } else {
+        world.give_user_directories();
+    }
+    world
+}
+
 pub fn running(config: Config, count: usize) -> World {
-    let mut world = World::new(1, config);
-    world.give_user_directories();
+    let mut world = deciding(1, config);
     world.start_many(count);
     world.run(seconds(20));
     world

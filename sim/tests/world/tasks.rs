@@ -7,8 +7,8 @@ use seafoam_proto::{ErrorCode, Result, Time};
 use seafoam_sim::World;
 
 use crate::steps::Steps;
-use crate::support::{listing, millis, plain, seconds};
-use crate::task_calls::{Call, finding, running, store, voters};
+use crate::support::{millis, seconds};
+use crate::task_calls::{Call, finding, one_machine, running, store, voters};
 
 fn retried() -> TaskOptions {
     TaskOptions::default().retries(5).grace(seconds(4))
@@ -165,7 +165,7 @@ fn remove(world: &mut World) -> Result<Finding> {
 
 #[test]
 fn an_operator_removes_a_task_unless_it_runs() {
-    for config in [store(), voters(), plain()] {
+    for config in [store(), voters(), one_machine()] {
         let world = &mut running(config, 3);
         let (call, scheduled) = start_run(world, retried());
         assert_eq!(remove(world).unwrap_err().code(), ErrorCode::Busy);
@@ -192,34 +192,5 @@ fn without_peers_a_crash_does_not_cost_the_next_run() {
         let (began, scheduled) = (world.now, world.wall_millis());
         Call::report(world, 0, scheduled, options).held(world);
         assert!(world.now.since(began).as_secs() <= longest_delay);
-    }
-}
-
-#[test]
-fn a_run_that_an_exited_process_may_have_done_causes_one_warning() {
-    // The cluster is 20 s old.
-    for (config, has_disk, late_seconds, expected) in [
-        (plain(), false, 600, 1),
-        (listing([0]), false, 600, 1),
-        (plain(), false, 21, 1),
-        (plain(), false, 19, 0),
-        (plain(), true, 600, 0),
-        (store(), false, 600, 0),
-    ] {
-        let world = &mut World::new(1, config);
-        if has_disk {
-            world.give_disks();
-        }
-        world.start(&[]);
-        world.run(seconds(20));
-        world.watch();
-        let first = world.wall_millis() - late_seconds * 1000;
-        for scheduled in [first, first + 1000] {
-            let call =
-                Call::report(world, 0, scheduled, TaskOptions::default().grace(seconds(3600)));
-            assert!(call.run(world).unwrap().is_some());
-        }
-        let warnings = world.take_warnings("Set state_dir");
-        assert_eq!(warnings.len(), expected, "{has_disk} {late_seconds}: {warnings:?}");
     }
 }

@@ -88,6 +88,7 @@ fn the_lease_decides_for_a_lone_leader_and_if_wills_are_off() {
 fn moves_soon_after_a_crash(config: Config, is_lock: bool, lease: Duration) -> bool {
     let mut world = World::new(1, config);
     world.share_machines(2);
+    world.give_user_directories();
     world.start_many(NODES);
     world.run(LONG);
     let call = |world: &mut World, node| match is_lock {

@@ -426,7 +426,9 @@ impl ClaimCall {
             );
             return Some(Err(Error::busy(text)));
         }
-        (self.count_abandoned(io, &tally) >= tally.veto).then_some(Ok(false))
+        // A voter without a disk withholds its vote for good too.
+        let withheld = self.count_abandoned(io, &tally) + tally.count(ClaimAnswer::NoDisk);
+        (withheld >= tally.veto).then_some(Ok(false))
     }
 
     /// Returns the number of keepers whose votes nobody will return.
