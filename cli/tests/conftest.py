@@ -10,6 +10,8 @@ from pathlib import Path
 import pytest
 from fleet import Agents
 
+from harness import store_directory
+
 
 def pytest_configure(config: pytest.Config) -> None:
     """Declare the marker of slow tests."""
@@ -22,6 +24,13 @@ def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item
         for item in items:
             if item.get_closest_marker("slow"):
                 item.add_marker(pytest.mark.skip(reason="slow; runs with SLOW_TESTS=1"))
+
+
+@pytest.fixture(autouse=True)
+def own_state(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Give each test its own store of the machine, and its own directories for voters."""
+    store_directory.cache_clear()
+    monkeypatch.setenv("XDG_STATE_HOME", store_directory())
 
 
 @pytest.fixture

@@ -24,9 +24,8 @@ impl NativeCaches {
         Pending::nothing(self.0.flush())
     }
 
-    /// The result is whether a member has joined.
     fn readable(&self) -> Pending {
-        Pending::of(self.0.readable())
+        Pending::nothing(self.0.readable())
     }
 
     fn take(&self) -> PyResult<Option<(String, Option<String>)>> {

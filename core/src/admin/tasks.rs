@@ -15,7 +15,7 @@ use crate::{LockRecord, Pending, Result, TaskRecord};
 /// Maximum time for which a scrape of the metrics waits for the arbiter.
 const SCRAPE_TIME: Duration = Duration::from_secs(3);
 
-/// An operator's request about tasks or locks.
+/// An operator's request about tasks, locks or claims.
 #[derive(Clone, Copy, Debug)]
 pub enum RecordRequest<'a> {
     /// `GET /tasks`
@@ -26,6 +26,10 @@ pub enum RecordRequest<'a> {
     Locks,
     /// `DELETE /locks`
     ReleaseLock(&'a str),
+    /// `GET /claims`
+    Claim(&'a str),
+    /// `DELETE /claims`
+    ReleaseClaim(&'a str),
 }
 
 impl RecordRequest<'_> {
@@ -50,6 +54,13 @@ impl RecordRequest<'_> {
                 });
                 object!({"lock": released.await?}).to_json()
             }
+            Self::Claim(name) | Self::ReleaseClaim(name) => {
+                let remaining = shared.call(Call::Lookup, |engine, now, ticket| {
+                    engine.inspect_claim(now, name, matches!(self, Self::ReleaseClaim(_)), ticket)
+                });
+                let millis = remaining.await?.map(|time| time.as_millis() as u64);
+                object!({"is_claimed": millis.is_some(), "remaining_millis": millis}).to_json()
+            }
         })
     }
 }
@@ -73,9 +84,10 @@ pub(super) struct Scrapes(Mutex<Option<(Instant, Arc<Records>)>>);
 
 impl Scrapes {
     /// Returns the records that this node stores. With an arbiter, only the leader has any, so that the load on
-    /// the store does not grow with the number of nodes.
+    /// the store does not grow with the number of nodes. On one machine, each node that uses the store has all.
     pub(super) async fn records(&self, cluster: &Cluster) -> Result<Arc<Records>> {
-        if cluster.settings()?.arbiter.is_none() || !cluster.is_leader() {
+        let leads_by_arbiter = cluster.settings()?.arbiter.is_some() && cluster.is_leader();
+        if !leads_by_arbiter && !cluster.shared.machine.has_joined() {
             return cluster.shared.with_engine(|engine, now| {
                 let (tasks, locks) = (engine.kept_tasks(now), Some(engine.kept_locks(now)));
                 Ok(Arc::new(Records { tasks, locks }))

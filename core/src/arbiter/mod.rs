@@ -50,9 +50,10 @@
 //! ```
 
 mod conformance;
-#[allow(dead_code, unused_imports)]
 pub(crate) mod directory;
+pub(crate) mod import;
 mod in_process;
+pub(crate) mod neighbours;
 pub(crate) mod open;
 #[cfg(feature = "postgres")]
 pub(crate) mod postgres;

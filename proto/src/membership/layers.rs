@@ -10,7 +10,6 @@ use super::Membership;
 use super::members::{Member, MemberId};
 use crate::api::node::NodeStatus;
 use crate::context::Context;
-use crate::secure::KeyList;
 use crate::time::Time;
 use crate::wire::{Evidence, Message, PacketWriter, Record, RecordIter, Status};
 
@@ -126,7 +125,7 @@ pub(crate) trait Layers {
         payload: &[u8],
     );
 
-    fn on_keys_changed(&mut self, keys: &KeyList);
+    fn on_keys_changed(&mut self, ctx: &mut Context);
 
     /// Adds the records that take precedence over member updates.
     fn write_first(

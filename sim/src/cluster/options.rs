@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use seafoam_proto::{Config, Error, ErrorCode, Result, Settings};
 
-use crate::world::World;
+use crate::world::{World, named};
 
 /// Maximum number of nodes in a cluster. Each pair of nodes takes about 1 kB of memory.
 pub const MOST_NODES: usize = 1000;
@@ -95,8 +95,8 @@ impl Options {
         self
     }
 
-    /// Gives every host a disk. A lighthouse stores its term there, as a real one does in its
-    /// `state_dir`.
+    /// Gives every node a `state_dir`. The first election then needs all lighthouses, and any node can become one.
+    /// Otherwise, only the lighthouses store anything, as real ones do in the user's directory.
     #[must_use]
     pub fn disks(mut self) -> Self {
         self.disks = true;
@@ -187,7 +187,8 @@ pub(super) fn settings(config: &Config, lighthouses: &[String]) -> Result<Settin
         }
         sealed |= key == "keys";
     }
-    let mut config = config.clone().without_env().multicast_enabled(false).listen_ip("10.0.0.0");
+    let mut config =
+        named(config.clone()).without_env().multicast_enabled(false).listen_ip("10.0.0.0");
     if !sealed {
         config = config.insecure(true);
     }

@@ -7,7 +7,6 @@ use seafoam_proto::Config;
 
 use super::cell::{Cell, Control, Decider, Setup};
 use super::judge::{Judge, Rule};
-use super::machine::Machine;
 use super::replica::Replica;
 use crate::network::Delay;
 use crate::random::Random;
@@ -28,7 +27,6 @@ pub(super) struct Site {
     pub(super) replicas: BTreeMap<usize, Replica>,
     /// The present occurrence of the task.
     pub(super) scheduled_millis: u64,
-    machine: Machine,
 }
 
 impl Site {
@@ -44,9 +42,12 @@ impl Site {
         world.network.delay = Delay::Uniform(setup.delay / 10, setup.delay);
         world.network.loss_permille = setup.loss_permille;
         world.store.has_whole_seconds = cell.decider == Decider::Kubernetes;
-        world.is_one_machine = cell.decider == Decider::Machine;
         world.share_machines(if setup.has_wills { usize::MAX } else { 0 });
-        if cell.decider == Decider::Voters {
+        if cell.decider == Decider::Machine {
+            world.use_one_machine();
+            // A member whose application never needs the store must not delay the others.
+            world.start(&[]);
+        } else if cell.decider == Decider::Voters {
             world.give_disks();
             world.start_many(VOTERS.len());
         }
@@ -57,7 +58,6 @@ impl Site {
             random,
             judge: Judge::new(&setup),
             replicas: BTreeMap::new(),
-            machine: Machine::default(),
         };
         if cell.decider == Decider::Rows {
             site.convert_store(true);
@@ -78,7 +78,7 @@ impl Site {
 
     pub(super) fn add_replicas(&mut self, count: usize) {
         for _ in 0..count {
-            let has_seeds = !self.setup.cell.has_store();
+            let has_seeds = !self.setup.cell.has_arbiter();
             let seeds: Vec<_> = self.world.running().filter(|_| has_seeds).collect();
             let node = self.world.add_host();
             if self.world.is_one_machine {
@@ -98,7 +98,6 @@ impl Site {
         self.note(format_args!("node {node} exits"));
         self.judge.stopped(self.world.now, node);
         self.replicas.remove(&node);
-        self.machine.kill(node);
         self.world.crash(node);
     }
 
@@ -151,14 +150,10 @@ impl Site {
     }
 
     fn run_replicas(&mut self) {
-        let uses_kernel = self.world.is_one_machine && !self.setup.cell.has_register();
         let mut finished = None;
         for (&node, replica) in &mut self.replicas {
             if self.world.is_held_up(node) {
                 continue;
-            }
-            if uses_kernel {
-                self.machine.run(&mut self.world, node);
             }
             replica.run(&mut self.world, &mut self.judge, self.scheduled_millis);
             // The process outlives its work, so that its exit cannot hide an early handover.
@@ -184,10 +179,7 @@ fn config(setup: &Setup) -> Config {
     let config = config.peers_enabled(setup.cell.has_peers);
     match setup.cell.decider {
         Decider::Machine => config.listen_ip("127.0.0.1"),
-        Decider::Voters => {
-            let voters = World::names(VOTERS);
-            config.lighthouses(voters).job_leases(setup.has_job_leases)
-        }
+        Decider::Voters => config.lighthouses(World::names(VOTERS)),
         Decider::Postgres | Decider::Rows => config.arbiter("postgres://database.invalid/shop"),
         Decider::Kubernetes => config.arbiter("kubernetes"),
     }

@@ -57,7 +57,7 @@ use peers::Peers;
 use voter::Voter;
 use voter_list::VoterList;
 
-pub(crate) use candidates::candidate_key;
+pub(crate) use candidates::{candidate_key, preference};
 pub(crate) use io::{Elected, ElectionConditions, ElectionEffects, ElectionIo};
 
 pub use list_file::{AcceptedList, ListFile};
@@ -85,14 +85,6 @@ impl Election {
         Some(Self { candidates: Candidates::new(voters.scope), voters, node })
     }
 
-    /// Applies the setting `job_leases`. Call this once, before any other input. The setting is part of the
-    /// configuration, so no voter accepts a leader with another value.
-    pub(crate) fn use_job_leases(&mut self, ctx: &Context) {
-        self.voters.has_job_leases = true;
-        self.voters.update_configuration(ctx);
-        self.node.peers = Peers::new(&ctx.settings, &self.voters);
-    }
-
     /// Takes what the disk holds of a changed list. Call this once, before
     /// [`restore_terms`](Self::restore_terms). The settings already have that list
     /// ([`ListFile::apply`]).
@@ -108,7 +100,7 @@ impl Election {
         self.node.peers.update_own_list(&ctx.settings, &self.voters);
     }
 
-    /// Takes what the disk of this voter holds. Call this once, before any other input.
+    /// Takes what the disk of this voter holds. Call this before it has voted.
     pub(crate) fn restore_terms(&mut self, ctx: &mut Context, now: Time, stored: StoredTerm) {
         if let Some(voter) = &mut self.node.voter {
             voter.restore(ctx, now, &self.voters, stored);

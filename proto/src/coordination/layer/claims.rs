@@ -34,7 +34,7 @@ impl Coordination {
         result
     }
 
-    /// Applies a change of the voters or seeds to the claims, and passes the results of registers to their calls.
+    /// Applies a change of the voters to the claims, and passes the results of registers to their calls.
     pub(super) fn advance_claims(&mut self, ctx: &mut Context, now: Time) {
         self.with_claims(ctx, now, |_, _| ());
     }
@@ -42,11 +42,7 @@ impl Coordination {
     /// Passes the version and the state of the voter list to the claims.
     pub(super) fn follow_voters(&mut self, ctx: &mut Context) {
         let is_stored = self.election.as_ref().is_none_or(|election| election.is_list_stored());
-        let is_unlisted = self
-            .election
-            .as_ref()
-            .is_some_and(|election| election.conflicts().is_unlisted_by_voter);
-        self.claims.follow_list(ctx, self.list_version(), is_stored, is_unlisted);
+        self.claims.follow_list(ctx, self.list_version(), is_stored);
     }
 
     fn list_version(&self) -> u32 {
@@ -66,6 +62,7 @@ impl Coordination {
             let text = "this node has left the cluster: start a new one to claim a name";
             return Err(Error::closed_because(text));
         }
+        self.check_decider(&membership.ctx, "a claim")?;
         let Some(arbiter) = &mut self.arbiter else {
             return self.with_claims(&mut membership.ctx, now, |claims, ctx| {
                 claims.call(ctx, now, name, Ticket(ticket), remember, timeout)
@@ -82,7 +79,7 @@ impl Coordination {
         self.claims.has_copied(self.list_version())
     }
 
-    /// Responds to a request for rows of claims, or takes the rows of a member that leaves.
+    /// Responds to a request for rows of claims, or takes the rows of a member of 0.6.0 that leaves.
     pub(crate) fn serve_claims(
         &mut self,
         membership: &mut Membership,
@@ -128,12 +125,9 @@ impl Coordination {
     }
 
     /// Returns whether this node may delay its exit for the runs and locks of other members.
-    /// It does so only with the defaults under which a shutdown waits until the end of work is
-    /// recorded, and within the same time limit.
+    /// It does so only within the time that a shutdown has for work.
     pub(crate) fn may_stay_for_holders(&self, now: Time) -> bool {
-        self.tasks.awaits_releases()
-            && self.holds.has_shutdown_time(now)
-            && self.claims.can_stay_for_holders()
+        self.holds.has_shutdown_time(now) && self.claims.can_stay_for_holders()
     }
 
     /// Returns whether a node that has left must not exit yet: it still writes to the store, or is a voter while the

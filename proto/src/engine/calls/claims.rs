@@ -1,5 +1,6 @@
 //! Claims, and their file.
 
+use std::sync::Arc;
 use std::time::Duration;
 
 use crate::api::error::Result;
@@ -14,7 +15,7 @@ impl Engine {
     ///
     /// # Errors
     /// `invalid_config` for the name or for `remember`; `busy` if too many calls are undecided;
-    /// `closed` if this node has left.
+    /// `not_valid` without a store or voters; `closed` if this node has left.
     pub fn claim(
         &mut self,
         now: Time,
@@ -35,15 +36,20 @@ impl Engine {
         Some((ticket.0, result))
     }
 
+    /// Sets why this voter does not have its disk yet: another process with its name still does. Until `None`, the
+    /// node does not vote, lead or decide claims. Before that, restore the claims and the terms.
+    pub fn set_disk_doubt(&mut self, now: Time, reason: Option<Arc<str>>) {
+        self.with_layers(|membership, layers| membership.set_disk_doubt(layers, now, reason));
+    }
+
     /// Returns whether this node is a voter that has copied the claims that it needs to vote.
     #[must_use]
     pub fn votes_on_claims(&self) -> bool {
         self.coordination.claims.votes()
     }
 
-    /// Takes the claims that the disk holds. Call this once, before any other input, if there is a
-    /// disk. The node then votes only for what [`poll_claim_write`](Self::poll_claim_write) has
-    /// stored.
+    /// Takes the claims that the disk holds. A voter votes on claims and registers only after this call, and
+    /// only for what [`poll_claim_write`](Self::poll_claim_write) has stored. Call it at most once.
     pub fn restore_claims(&mut self, now: Time, stored: &StoredClaims) {
         self.coordination.claims.table_mut().restore(now, stored);
     }
