@@ -36,8 +36,9 @@ fn candidates() -> impl Iterator<Item = PathBuf> {
 fn check_lasts(path: &Path) -> Result<(), String> {
     let defect = match medium(path)? {
         Medium::Disk => return create(path),
+        Medium::RootVolume if !super::container::is_inside() => return create(path),
         Medium::Memory => "is in memory",
-        Medium::Container => "is on the container's own file system",
+        Medium::Container | Medium::RootVolume => "is on the container's own file system",
         Medium::Network => "is on a network file system",
     };
     Err(format!("{} {defect}", path.display()))

@@ -18,6 +18,8 @@ pub enum Medium {
     Memory,
     /// The top layer of a container, which is deleted with it.
     Container,
+    /// The root file system, if it is btrfs or ZFS. In a container, those take the place of the top layer.
+    RootVolume,
     /// A server, or the host of a virtual machine. Other kernels may use the same files.
     Network,
 }

@@ -33,6 +33,7 @@ pub(super) fn medium(path: &Path) -> io::Result<Medium> {
 fn medium_of(found: &libc::statfs, path: &Path) -> Medium {
     const TMPFS_RAMFS: [u32; 2] = [0x0102_1994, 0x8584_58f6];
     const OVERLAY_AUFS: [u32; 2] = [0x794c_7630, 0x6175_6673];
+    const BTRFS_ZFS: [u32; 2] = [0x9123_683e, 0x2fc1_2fc1];
     const FUSE: u32 = 0x6573_5546;
     const NETWORK: [u32; 15] = [
         0x0000_6969, // NFS
@@ -55,6 +56,7 @@ fn medium_of(found: &libc::statfs, path: &Path) -> Medium {
     match found.f_type as u32 {
         kind if TMPFS_RAMFS.contains(&kind) => Medium::Memory,
         kind if OVERLAY_AUFS.contains(&kind) => Medium::Container,
+        kind if BTRFS_ZFS.contains(&kind) && is_on_root(path) => Medium::RootVolume,
         kind if NETWORK.contains(&kind) => Medium::Network,
         FUSE => match mounted_type(path).as_deref() {
             Some("fuse.fuse-overlayfs") => Medium::Container,
@@ -64,6 +66,13 @@ fn medium_of(found: &libc::statfs, path: &Path) -> Medium {
         },
         _ => Medium::Disk,
     }
+}
+
+/// Each subvolume of btrfs and each dataset of ZFS has its own device number, so a volume differs from the root.
+#[cfg(target_os = "linux")]
+fn is_on_root(path: &Path) -> bool {
+    let device = |path: &Path| fs::metadata(path).map(|found| found.dev()).ok();
+    device(path) == device(Path::new("/"))
 }
 
 /// Returns the name of the type of a file system, from proc_pid_mountinfo(5).
@@ -173,5 +182,28 @@ pub(super) fn is_abandoned(path: &Path) -> io::Result<bool> {
         Ok(()) => Ok(file.metadata()?.nlink() > 0 && path.try_exists()?),
         Err(TryLockError::WouldBlock) => Ok(false),
         Err(TryLockError::Error(error)) => Err(error),
+    }
+}
+
+#[cfg(test)]
+#[cfg(target_os = "linux")]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_type_and_the_mount_decide_the_medium() {
+        for (kind, path, medium) in [
+            (libc::EXT4_SUPER_MAGIC, "/", Medium::Disk),
+            (libc::BTRFS_SUPER_MAGIC, "/", Medium::RootVolume),
+            (libc::BTRFS_SUPER_MAGIC, "/proc", Medium::Disk),
+            (libc::NFS_SUPER_MAGIC, "/", Medium::Network),
+            (libc::FUSE_SUPER_MAGIC, "/proc", Medium::Network),
+        ] {
+            // SAFETY: this struct of numbers may be zero.
+            let mut found: libc::statfs = unsafe { std::mem::zeroed() };
+            found.f_type = kind as _;
+            assert_eq!(medium_of(&found, Path::new(path)), medium, "{kind:x} at {path}");
+        }
+        assert_eq!(mounted_type(Path::new("/proc")).as_deref(), Some("proc"));
     }
 }
