@@ -153,7 +153,7 @@ fn after_a_healed_partition_a_job_moves_when_its_work_has_stopped() {
         holding_a_job(|world| usize::from(world.leading().any(|(node, _)| node == 0)));
     let term = job_term(&mut world, holder).expect("a tenure");
     world.isolate(holder);
-    assert!(time_until(&mut world, holder, false) <= millis(6010), "two leases");
+    assert!(time_until(&mut world, holder, false) <= millis(2410), "0.8 leases");
     world.network.heal();
     world.run(seconds(10));
     assert_eq!([holder, 4].map(|node| job_term(&mut world, node)), [None, None]);
@@ -162,13 +162,13 @@ fn after_a_healed_partition_a_job_moves_when_its_work_has_stopped() {
 }
 
 #[test]
-fn a_job_whose_holder_also_leads_moves_one_lease_later() {
+fn the_job_of_an_isolated_leader_moves_within_a_lease() {
     let (mut world, holder) = holding_a_job(World::leader);
     world.isolate(holder);
     let kept = time_until(&mut world, holder, false);
     let moved = kept + time_until(&mut world, 4, true);
-    assert!((seconds(6)..=millis(9010)).contains(&kept), "{kept:?}");
-    assert!((kept + seconds(1)..seconds(12)).contains(&moved), "{moved:?}");
+    assert!((seconds(2)..=millis(2410)).contains(&kept), "{kept:?}");
+    assert!((kept + millis(600)..millis(3500)).contains(&moved), "{moved:?}");
 }
 
 #[test]
@@ -197,7 +197,7 @@ fn a_rolling_restart_leaves_no_key_idle_for_a_second() {
 fn keys_move_at_once_after_an_orderly_change_of_the_leader() {
     let mut workers = working(3);
     for change in ["resign", "transfer", "relist"] {
-        let (old, node, before) =
+        let (old, node, mut before) =
             (workers.world.leader(), follower(&workers), workers.last.clone());
         let name = name_of(node);
         let done = match change {
@@ -206,9 +206,15 @@ fn keys_move_at_once_after_an_orderly_change_of_the_leader() {
             _ => Some(workers.world.relist(old, &[0, 1, 2, 3])),
         };
         assert_eq!(done, Some(Ok(())));
-        // No node leads for a lease after a change of the list.
-        let pause = if change == "relist" { millis(3800) } else { millis(500) };
-        assert_eq!(idle(&mut workers, pause), Duration::ZERO, "{change}");
+        if change == "relist" {
+            // The voters are silent for a lease. Jobs need their votes, and keys do not.
+            for _ in 0..100 {
+                run(&mut workers, millis(50));
+                assert!(workers.idle().iter().all(|idle| JOBS.contains(&&**idle)));
+            }
+            before.extend(JOBS.map(|job| (job.into(), workers.last[job])));
+        }
+        assert_eq!(idle(&mut workers, millis(500)), Duration::ZERO, "{change}");
         assert_eq!(workers.last, before, "{change}");
         workers.leave(node);
         assert!(idle(&mut workers, seconds(1)) < millis(500), "{change}");

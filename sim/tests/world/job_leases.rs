@@ -98,7 +98,7 @@ fn the_first_job_begins_a_lease_after_the_start_only_if_the_voters_have_a_stored
             let first = time_to_holder(&mut world, JOB, 0);
             let expected = if has_term { seconds(3)..millis(4500) } else { FIRST_START };
             assert!(expected.contains(&first), "disks {has_disks}, term {has_term}: {first:?}");
-            world.run(seconds(1));
+            world.run(seconds(2));
             (0..NODES).for_each(|node| world.crash(node));
             (0..NODES).for_each(|node| world.restart(node, &[0]));
         }
@@ -199,7 +199,8 @@ fn a_holder_that_cannot_reach_the_leader_for_a_lease_keeps_its_job() {
 fn a_holder_keeps_its_job_while_no_member_may_lead() {
     let (mut world, follower) = led(2);
     give(&mut world, follower, JOB);
-    let settings = config().without_env().leader_eligible(false).resolve().unwrap();
+    let settings =
+        config().without_env().multicast_enabled(false).leader_eligible(false).resolve().unwrap();
     for node in 0..NODES {
         world.command(node, |engine, now| engine.apply_settings(now, &settings));
     }

@@ -132,13 +132,11 @@ fn a_lost_worker_is_first_unanswered_and_then_silent() {
         kind == IdleReason::Silent
             && message.starts_with(&format!("{lost} has been silent for 2."))
     );
-    assert_eq!(report.jobs[0].idle.as_ref().unwrap().reason, IdleReason::Silent);
+    // The leader has nominated a successor, which waits for the lease of the lost worker.
+    assert_eq!(report.jobs[0].idle.as_ref().unwrap().reason, IdleReason::Moving);
     let leader = cluster.leader().unwrap().to_owned();
     let gauges = cluster.work_gauges(&leader).unwrap();
-    assert!(
-        (250..450).contains(&gauges.slots_idle[0].1) && gauges.jobs_idle[0].1 == 1,
-        "{gauges:?}"
-    );
+    assert!((250..450).contains(&gauges.slots_idle[0].1), "{gauges:?}");
     cluster.advance(seconds(30));
     assert_eq!(survey(&mut cluster).idle_count(), 0);
     assert_eq!(cluster.work_gauges(&leader).unwrap().slots_idle, [("feeds".into(), 0)]);

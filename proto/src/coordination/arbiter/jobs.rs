@@ -9,6 +9,7 @@ use super::store::Snapshot;
 use crate::context::Context;
 use crate::coordination::store_policy::StorePolicy;
 use crate::coordination::work::assignment::{TERM_STEP, TOKENS_PER_TERM};
+use crate::limits::TERMS_PER_MILLI;
 use crate::time::Time;
 
 /// Upper bound for the error of a recent estimate of the store's clock.
@@ -47,6 +48,18 @@ impl JobView {
     pub(super) fn show(&mut self, sent: Time, record: Option<&LeaderRecord>) {
         self.as_of = sent;
         self.terms = record.and_then(|record| record.jobs);
+    }
+
+    /// Returns the token of a tenure under a lock with this token, or `None` if none can begin.
+    pub(crate) fn token(&self, lock_token: u64) -> Option<u64> {
+        let token = self.terms?.token(lock_token)?;
+        if !self.policy.is_local {
+            return Some(token);
+        }
+        // After a rollback, 0.6.0 gives tokens on this machine without the record. They follow the clock, as
+        // the lock's microseconds do, but rise faster, so the fixed offset would not exceed them.
+        let (millis, micros) = (lock_token / 1000, lock_token % 1000);
+        Some(token.max(millis.checked_mul(TERMS_PER_MILLI * TOKENS_PER_TERM)? + micros))
     }
 
     /// Returns whether this node asks the holder of `record`, which it cannot reach, to let locks decide jobs. A holder

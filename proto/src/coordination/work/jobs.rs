@@ -280,8 +280,7 @@ impl Job {
     ) {
         // A holder of 0.6.0 may have exchanged the lock for a plain permit. Only a later read rules that out.
         let Some(held) = self.lock.held.filter(|held| held.since <= view.as_of) else { return };
-        let token = view.terms.and_then(|terms| terms.token(held.token));
-        match token.filter(|_| io.now < self.until()) {
+        match view.token(held.token).filter(|_| io.now < self.until()) {
             Some(token) => {
                 self.tenure = Some((token, io.now));
                 self.report(out);
