@@ -40,7 +40,10 @@ def test_the_address_follows_the_route_to_the_store(
 ) -> None:
     if subprocess.run([*NAMESPACE, LINKS + IPV6], check=False).returncode:
         pytest.skip("needs ip, IPv6, and the right to create a network namespace")
-    log, script = tmp_path / "log", f'{LINKS}{network} exec "$0" agent --insecure {option}'
+    log, script = (
+        tmp_path / "log",
+        f'{LINKS}{network} exec "$0" agent --insecure --cluster-name=shop {option}',
+    )
     env = environment(SEAFOAM_ARBITER=f"postgres://shop@{store}/shop", container="podman")
     with Process([*NAMESPACE, script, PROGRAM], log=log, env=env) as agent:
         found = until("the start", lambda: re.findall(r"advertised as (\S+):9999", agent.output()))

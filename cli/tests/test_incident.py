@@ -98,7 +98,7 @@ def test_the_doctor_reports_a_full_table(made: Agents) -> None:
 
 
 def test_nodes_start_beside_the_one_that_the_variable_names(made: Agents, tmp_path: Path) -> None:
-    made.start("north")
+    made.start("north", f"--cluster-name={uuid.uuid4()}")
     env, own = made.environment("north"), f"unix:{tmp_path / 's'}"
     options = ("--listen-port=0", f"--cluster-name={uuid.uuid4()}", "--heartbeat-millis=10")
     lead = ("lead", *options, "--", "echo", "ran")

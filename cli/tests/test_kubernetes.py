@@ -66,7 +66,8 @@ def kubernetes() -> Iterator[Kubernetes]:
 
 def once(url: str, timeout: str = "20", **more: str) -> str:
     """Claim a name, and return "ran" or the error."""
-    env = environment(SEAFOAM_ARBITER=url, SEAFOAM_LISTEN_IP="127.0.0.1", **more)
+    own = {"SEAFOAM_CLUSTER_NAME": "seafoam", "SEAFOAM_LISTEN_IP": "127.0.0.1", **more}
+    env = environment(SEAFOAM_ARBITER=url, **own)
     _, output, errors = run("once", "job", f"--timeout={timeout}", "--", "echo", "ran", env=env)
     return (output + errors).strip()
 
@@ -258,7 +259,8 @@ def test_an_untrusted_certificate_is_reported_while_the_connection_works(
 def test_claims_are_decided_by_a_server_that_throttles(kubernetes: Kubernetes) -> None:
     kubernetes.kubectl("apply", "--filename=-", stdin=THROTTLE)
     try:
-        env = environment(SEAFOAM_ARBITER=kubernetes.url(), SEAFOAM_LISTEN_IP="127.0.0.1")
+        own = {"SEAFOAM_CLUSTER_NAME": "seafoam", "SEAFOAM_LISTEN_IP": "127.0.0.1"}
+        env = environment(SEAFOAM_ARBITER=kubernetes.url(), **own)
 
         def is_throttled() -> bool:
             metrics = kubernetes.kubectl("get", "--raw=/metrics")

@@ -175,8 +175,8 @@ def test_a_job_lease_causes_no_warning_about_its_permit() -> None:
 
 def test_a_job_runs_beside_the_leader_and_ends_before_a_short_permit(tmp_path: Path) -> None:
     voter = only_voter()
-    _, _, voters, _ = voter
-    words = ("lead", "--listen-port=0", voters, "--leader-lease-millis=60000", "--once")
+    _, _, voters, lease = voter
+    words = ("lead", "--listen-port=0", voters, lease, "--grace=1.2", "--once")
     command, log = ("--", "sh", "-c", "echo runs; exec sleep 60"), tmp_path / "job"
     with (
         running(*voter, *command, log=tmp_path / "leader") as leader,
@@ -185,7 +185,7 @@ def test_a_job_runs_beside_the_leader_and_ends_before_a_short_permit(tmp_path: P
         until("both run", lambda: all("runs\n" in it.read_text() for it in tmp_path.iterdir()))
         leader.kill()
         assert job.wait(30) == 124
-    assert "instead of 15000 ms" in log.read_text()
+    assert "instead of 1200 ms" in log.read_text()
     assert re.search(r"the lease ends in [1-9]\d* ms", log.read_text()), log.read_text()
     assert '"two words"' in errors_of(alone("--job=two words", "--", "true"), code=2)
 

@@ -60,19 +60,27 @@ def test_a_paused_leader_is_replaced(tmp_path: Path) -> None:
         assert made.overlaps() == []
 
 
-def test_keys_move_at_once_from_a_killed_worker_but_not_from_a_closed_node(tmp_path: Path) -> None:
+def test_keys_move_at_once_from_a_killed_worker(tmp_path: Path) -> None:
     with machine(tmp_path, **ENDLESS_LEASE) as made:
         # These names divide the keys so that each worker has some.
         leader = made.program("work", SEAFOAM_NAME="a")
         made.workers(1)
-        others = [made.program("work", "--close", SEAFOAM_NAME=name) for name in "bcd"]
+        others = [made.program("work", SEAFOAM_NAME=name) for name in "bcd"]
         made.workers(4)
         made.kill(others[0])
         made.workers(3)
         made.kill(leader)
         made.workers(2)
-        os.kill(others[1], signal.SIGTERM)
-        assert made.processes[others[1]].wait(30) == 0
+        assert made.overlaps() == []
+
+
+def test_the_keys_of_a_closed_node_do_not_move_before_its_work_has_ended(tmp_path: Path) -> None:
+    with machine(tmp_path) as made:
+        closing = made.program("work", "--close", SEAFOAM_NAME="a")
+        made.program("work", SEAFOAM_NAME="b")
+        made.workers(2)
+        made.terminate(closing)
+        assert made.processes[closing].returncode == 0
         made.workers(1)
         assert made.overlaps() == []
 

@@ -125,7 +125,7 @@ def test_idle_closed_and_unrelated_processes_are_no_obstacle(start):
 def test_a_key_that_is_installed_later_counts_too(start):
     old, new = seafoam.generate_key(), seafoam.generate_key()
     first = winner(start, SEAFOAM_KEYS=old)
-    assert "Error" not in first.ask(f"cluster.keyring.install({new!r})")
+    assert "Error" not in first.ask(f"cluster.keyring().install({new!r})")
     assert first.ask("cluster.claim('other')") == "True"
     assert OTHER_STORE in start("second", SEAFOAM_KEYS=new).ask(CLAIM)
 

@@ -67,7 +67,7 @@ def postgres(server: Postgres) -> Postgres:
 
 
 def node(url: str, **more: object) -> Cluster:
-    return Cluster(arbiter=url, peers_enabled=False, **more)
+    return Cluster(arbiter=url, cluster_name="shop", peers_enabled=False, **more)
 
 
 def logged(postgres: Postgres, text: str, server: str = "postgres") -> int:

@@ -121,8 +121,8 @@ def use_locks(cluster: Cluster) -> None:
 
 @pytest.mark.parametrize("form", ["records", "rows"])
 def test_a_busy_process_has_one_connection(postgres: Postgres, form: str) -> None:
-    assert run("store", form, env=environment(SEAFOAM_ARBITER=postgres.url()))[0] == 0
-    with Cluster(arbiter=postgres.url(), peers_enabled=False) as cluster:
+    assert run("store", form, "--cluster-name=shop", f"--arbiter={postgres.url()}")[0] == 0
+    with Cluster(arbiter=postgres.url(), cluster_name="shop", peers_enabled=False) as cluster:
 
         def has_one() -> bool:
             use_locks(cluster)
@@ -138,7 +138,7 @@ def test_a_connection_outlasts_a_stall_at_the_limit(postgres: Postgres, is_poole
     if is_pooled and not find("pgbouncer"):
         pytest.skip("PgBouncer is not installed")
     url = postgres.pooler("default_pool_size = 1\n") if is_pooled else postgres.url()
-    with Cluster(arbiter=url, peers_enabled=False) as cluster:
+    with Cluster(arbiter=url, cluster_name="shop", peers_enabled=False) as cluster:
         use_locks(cluster)
         until("it leads", cluster.is_leader)
         postgres.ask("ALTER DATABASE shop CONNECTION LIMIT 0")
@@ -157,11 +157,11 @@ def test_a_connection_outlasts_a_stall_at_the_limit(postgres: Postgres, is_poole
 @needs_pooler
 def test_further_calls_and_processes_add_no_statement_statistics(postgres: Postgres) -> None:
     postgres.ask("CREATE EXTENSION pg_stat_statements; SELECT pg_stat_statements_reset()")
-    assert run("store", "rows", env=environment(SEAFOAM_ARBITER=postgres.url()))[0] == 0
+    assert run("store", "rows", "--cluster-name=shop", f"--arbiter={postgres.url()}")[0] == 0
     pooled, counts = postgres.pooler(), []
     entries = "SELECT count(*) FROM pg_stat_statements WHERE userid = 'shop'::regrole"
     for _ in range(6):
-        with Cluster(arbiter=pooled, peers_enabled=False) as cluster:
+        with Cluster(arbiter=pooled, cluster_name="shop", peers_enabled=False) as cluster:
             use_locks(cluster)
         counts.append(postgres.ask(entries))
     # A rare statement can have its first use in any round.

@@ -144,7 +144,9 @@ def test_a_lock_without_a_timeout_reports_a_rejected_login(
 ) -> None:
     postgres.ask("ALTER DATABASE shop CONNECTION LIMIT 0")
     with (
-        blocking.Cluster(arbiter=postgres.url(user=user), peers_enabled=False) as cluster,
+        blocking.Cluster(
+            arbiter=postgres.url(user=user), cluster_name=CLUSTER, peers_enabled=False
+        ) as cluster,
         pytest.raises(TimeoutError, match=cause),
         cluster.lock("migrate"),
     ):

@@ -428,6 +428,7 @@ def test_a_mounted_password_changes_without_a_restart(
     made.start(
         "north",
         SEAFOAM_ARBITER=postgres.url(user="rotated"),
+        SEAFOAM_CLUSTER_NAME="shop",
         SEAFOAM_ARBITER_PASSWORD_FILE=str(tmp_path / "password"),
         SEAFOAM_LISTEN_IP="127.0.0.1",
         SEAFOAM_LEADER_LEASE_MILLIS="1000",

@@ -16,6 +16,7 @@ from program import PROGRAM, environment, errors_of, run, running, without_arbit
 from harness import until
 
 KEY = "ab" * 32
+NAMED = "--cluster-name=shop"
 
 
 @pytest.mark.parametrize("command", [["agent"], ["once", "name"]])
@@ -45,7 +46,7 @@ def test_a_command_in_a_container_runs_only_if_arbiter_is_set(
 
 def test_status_and_doctor_report_a_claim_that_a_container_has_prevented(made: Agents) -> None:
     env = without_arbiter(made.environment("north", container="podman"))
-    with running("agent", "--listen-port=0", log=made.folder / "north", env=env):
+    with running("agent", "--listen-port=0", NAMED, log=made.folder / "north", env=env):
         until("the endpoint", lambda: run("status", env=env)[0] == 0)
         assert IN_CONTAINER in errors_of(run("once", "name", "--", "true", env=env), code=124)
         for command in ("status", "doctor"):
@@ -68,7 +69,7 @@ def test_a_public_file_with_a_password_is_rejected(
     file = made.folder / "seafoam.toml"
     file.write_text(f'arbiter = "{arbiter.format(closed_port(made))}"\nlisten_ip = "127.0.0.1"')
     file.chmod(mode)
-    words, env = ("agent", f"--config={file}", "--listen-port=0"), made.environment("north")
+    words, env = ("agent", f"--config={file}", "--listen-port=0", NAMED), made.environment("north")
     if is_exposed:
         code, _, errors = run(*words, env=without_arbiter(env))
         assert (code, "chmod 600" in errors, "sesame" in errors) == (2, True, False)
@@ -95,14 +96,14 @@ def closed_port(made: Agents) -> str:
 def test_the_doctor_names_the_protection_that_a_url_cannot_get(made: Agents) -> None:
     url = f"postgres://shop:sesame@{closed_port(made)}/shop?gssencmode=require"
     options = ("--json", "--listen-ip=127.0.0.1", "--listen-port=0", f"--arbiter={url}")
-    code, out, _ = made.ask("doctor", *options)
+    code, out, _ = made.ask("doctor", NAMED, *options)
     assert (code, "gssencmode" in out, "sesame" in out) == (1, True, False), out
 
 
 def test_trouble_with_the_arbiter_fails_the_status_but_no_probe(made: Agents) -> None:
     words = ("agent", "--listen-ip=127.0.0.1", "--listen-port=0", "--admin-address=127.0.0.1:0")
     arbiter = f"--arbiter=postgres://shop@{closed_port(made)}/shop"
-    with running(*words, arbiter, log=made.folder / "north"):
+    with running(*words, arbiter, NAMED, log=made.folder / "north"):
         [address] = until(
             "the endpoint", lambda: re.findall(r"answers on (\S+);", made.log("north"))
         )
@@ -120,10 +121,10 @@ def test_trouble_with_the_arbiter_fails_the_status_but_no_probe(made: Agents) ->
 @pytest.mark.parametrize("command", [["lead"], ["once", "name"]])
 def test_commands_inherit_no_secrets(tmp_path: Path, command: list[str], arbiter: str) -> None:
     env = environment(SEAFOAM_KEYS=KEY, SEAFOAM_ARBITER=arbiter)
-    words = (*command, "--listen-port=0")
+    words = (*command, "--listen-port=0", f"--cluster-name={uuid.uuid4()}")
     child = ("sh", "-c", 'env; exec "$0" agent', str(PROGRAM))
-    code, out, errors = run(*words, f"--state-dir={tmp_path / 'first'}", "--", *child, env=env)
+    code, out, errors = run(*words, f"--store-dir={tmp_path / 'first'}", "--", *child, env=env)
     assert (code, KEY in out, "--pass-keys" in errors) == (2, False, True), errors
     assert "SEAFOAM_DEFAULTS=0.6" in out.split(), "a child of version 0.6.0 would lead alone"
-    options = (f"--state-dir={tmp_path / 'second'}", "--pass-keys")
+    options = (f"--store-dir={tmp_path / 'second'}", "--pass-keys")
     assert KEY in run(*words, *options, "--", "env", env=env)[1]

@@ -15,7 +15,7 @@ use super::directory::Directory;
 use super::{Record, RecordWrite, Store};
 use crate::runtime::{read_claims, read_keys, read_machine_term};
 use crate::system::executor::waiting_for_disk;
-use crate::system::wall_millis;
+use crate::system::{user_dir, wall_millis};
 use crate::{Error, Settings};
 
 const CLAIMS_FILE: &str = "claims";
@@ -75,6 +75,9 @@ pub(crate) async fn import(store: &dyn Store, settings: &Settings) -> Result<(),
 pub async fn import_state_dir(mut settings: Settings) -> crate::Result<PathBuf> {
     if let Some(path) = &settings.keys_file {
         settings.keys = read_keys(path)?;
+    }
+    if let Some(path) = &settings.state_dir {
+        user_dir::create(Path::new(path)).map_err(Error::not_valid)?;
     }
     let directory = Directory::open(&settings).map_err(Error::not_valid)?;
     import(&directory, &settings).await.map_err(Error::not_valid)?;
