@@ -1,8 +1,8 @@
 //! On loopback without a key, a node exchanges packets only with processes of its own user. The
 //! kernel reports who owns the socket at the other end.
 //!
-//! Nodes of different users tell each other only the hash of their cluster name
-//! (docs/internals/wire.md, "Other users"), so that both can report a split.
+//! Nodes of different users tell each other only the hash of their cluster name, so that both can
+//! report a split: the caller sends an introduction, and the other node responds with its beginning.
 
 use std::io;
 use std::net::SocketAddr;

@@ -490,7 +490,7 @@ impl Shared {
     }
 
     /// Returns whether the first search for other members has ended.
-    fn is_settled(&self) -> bool {
+    pub(crate) fn is_settled(&self) -> bool {
         let now = self.now();
         // Read before the members, because an exchange adds its members before it ends.
         let awaits_seeds = self.search.awaits_seeds() || self.seeds.first_contact.is_in_doubt();
