@@ -44,6 +44,7 @@ class Site:
         if name in self._members:
             self._members[name].process.terminate()
             self._members[name].process.wait(SECONDS)
+        self._log(name).write_text("")
         self._admin_ports[name] = free_port()
         own = {
             "listen_port": str(self.fleet.ports[name]),

@@ -144,6 +144,21 @@ fn a_lost_worker_is_first_unanswered_and_then_silent() {
 }
 
 #[test]
+fn the_job_of_a_silent_holder_is_idle_until_a_successor_is_nominated() {
+    let (mut cluster, _) = working();
+    let lost = cluster.job_holder("mailer").unwrap().to_owned();
+    let leader = cluster.leader().unwrap().to_owned();
+    cluster.vanish(&lost).unwrap();
+    let mut values = Vec::new();
+    for _ in 0..40 {
+        cluster.advance(seconds(1) / 10);
+        values.push(cluster.work_gauges(&leader).unwrap().jobs_idle[0].1);
+    }
+    values.dedup();
+    assert_eq!(values, [0, 1, 0]);
+}
+
+#[test]
 fn a_job_stays_visible_only_if_its_last_worker_has_died() {
     for ending in ["crash", "vanish", "restart", "leave", "withdraw"] {
         let (mut cluster, _) = start();
