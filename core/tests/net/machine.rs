@@ -185,7 +185,7 @@ fn a_store_that_is_deleted_in_use_gives_a_lock_no_second_holder() {
     let [holder, late] = [(); 2].map(|()| start(config(&name).store_dir(text.as_str())));
     let held = holder.try_lock("report", LockOptions::default()).wait().unwrap();
     eventually("the deletion", || std::fs::remove_dir_all(&path).is_ok());
-    let error = late.try_lock("report", LockOptions::default()).wait().err().expect("an error");
+    let error = late.try_lock("report", LockOptions::default()).wait().unwrap_err();
     assert_eq!(error.code(), ErrorCode::NotValid, "{error}");
     assert!(error.message().contains("uses another store"), "{error}");
     drop(held);

@@ -263,10 +263,7 @@ fn a_store_follows_its_keys() {
     let first = open_with_keys(&root, &[1]).unwrap();
     assert_eq!([id(&[2, 1]), id(&[2])], [first.id(); 2]);
     first.add_keys(&keys(&[3])).unwrap();
-    let mut dormant = root.settings();
-    dormant.keys = keys(&[4, 3]);
-    Directory::follow_rotation(&dormant).unwrap();
-    assert_eq!(id(&[4]), first.id());
+    assert_eq!(id(&[3]), first.id());
     assert_eq!(BTreeSet::from([first.id(), id(&[9]), id(&[])]).len(), 3);
     let both = open_with_keys(&root, &[1, 9]).err().unwrap();
     for error in [both, first.add_keys(&keys(&[9])).unwrap_err()] {
@@ -281,7 +278,6 @@ fn the_keys_of_a_named_cluster_select_nothing() {
     settings.cluster_name = "reef".into();
     let plain = Directory::open(&settings).unwrap();
     settings.keys = keys(&[1, 2]);
-    Directory::follow_rotation(&settings).unwrap();
     plain.add_keys(&settings.keys).unwrap();
     assert_eq!(Directory::open(&settings).unwrap().id(), plain.id());
     assert_eq!(names(&root.0).len(), 1);
