@@ -52,6 +52,15 @@ def test_the_guarantees_hold_and_the_application_is_unharmed(site: Site) -> None
     assert fastest_s > 6 * 0.03, "a login takes six round trips or more"
 
 
+@pytest.mark.parametrize("decider", ["machine"])
+def test_the_guarantees_hold_on_one_machine(site: Site) -> None:
+    for fault in (faults.kill, faults.pause, faults.deploy, faults.kill_all):
+        site.inject(fault)
+    summary = summarize(str(site.directory), site.history)
+    assert not summary.violations, describe([summary])
+    assert summary.counts["success"] > 0
+
+
 def await_violation(site: Site, check: str, text: str) -> None:
     def found() -> str:
         return "\n".join(summarize("control", site.history).violations.get(check, ()))
@@ -59,6 +68,7 @@ def await_violation(site: Site, check: str, text: str) -> None:
     until(f"{check} reports {text}", lambda: text in found())
 
 
+@pytest.mark.parametrize("decider", ["postgres", "machine"])
 @pytest.mark.slow
 def test_a_second_cluster_is_noticed(site: Site) -> None:
     site.start(SEAFOAM_CLUSTER_NAME="other")

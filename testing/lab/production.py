@@ -119,8 +119,8 @@ def _options() -> argparse.Namespace:
     parser.add_argument("--output", type=Path, default=TOP / "build" / "rig", help="for the logs")
     parser.add_argument("--map", action="store_true", help="call a shared map instead (needs Go)")
     options = parser.parse_args()
-    if options.without_peers and (options.map or "voters" in options.deciders):
-        parser.error("maps and voters need peers")
+    if options.without_peers and (options.map or {"voters", "machine"} & set(options.deciders)):
+        parser.error("maps, voters and one machine need peers")
     omitted = [resign, dropped_keys, crowd] if options.map else []
     if options.lease:
         omitted.append(crowd)  # with short leases, it overloads a small machine

@@ -882,6 +882,7 @@ _NIGHTLY = (
         "rig",
         _rig("rig with postgresql", f"{_SHORT_LEASE} --rigs 3 --faults 156"),
         _rig("rig with voters", f"{_SHORT_LEASE} --deciders voters --rigs 2 --faults 54"),
+        _rig("rig on one machine", f"{_SHORT_LEASE} --deciders machine --rigs 2 --faults 48"),
     ),
     *_part("map-rig", _map_rig("rig with a map", f"{_SHORT_LEASE} --rigs 3 --faults 120")),
     *_part(

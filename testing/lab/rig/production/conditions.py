@@ -6,9 +6,18 @@ from dataclasses import dataclass
 
 DATABASES = ("postgres", "pgbouncer")
 ARBITERS = (*DATABASES, "kubernetes")
-DECIDERS = (*ARBITERS, "voters")
+STORES = (*ARBITERS, "machine")
+NETWORKED = (*ARBITERS, "voters")
+"""The deciders whose replicas have a host each."""
+DECIDERS = (*NETWORKED, "machine")
 ROUND_TRIPS_MS = (70, 1, 5, 30, 2)
-DEFAULT_LEASES_S = {"postgres": 5.0, "pgbouncer": 5.0, "kubernetes": 10.0, "voters": 3.0}
+DEFAULT_LEASES_S = {
+    "postgres": 5.0,
+    "pgbouncer": 5.0,
+    "kubernetes": 10.0,
+    "voters": 3.0,
+    "machine": 3.0,
+}
 TASK_LEASE_BONUS_S = 85.0
 ROUND_TRIPS_PER_LEASE = 30
 
@@ -42,7 +51,8 @@ class Conditions:
     @property
     def task_lease_s(self) -> float:
         """The time for which a crashed run blocks its task."""
-        return self.lease_s + TASK_LEASE_BONUS_S * self.has_default_leases
+        has_bonus = self.has_default_leases and self.decider in NETWORKED
+        return self.lease_s + TASK_LEASE_BONUS_S * has_bonus
 
     @property
     def has_rows(self) -> bool:

@@ -13,7 +13,7 @@ import time
 from collections.abc import Callable, Iterator, Sequence
 
 from harness import until
-from rig.production.conditions import ARBITERS, DATABASES, DECIDERS, Conditions
+from rig.production.conditions import ARBITERS, DATABASES, DECIDERS, NETWORKED, STORES, Conditions
 from rig.production.history import CutOff, Excuse
 from rig.production.replicas import KEYS, WORKER, Replica
 from rig.production.site import HOSTS, STORE, VOTERS, Site
@@ -87,7 +87,7 @@ def resign(site: Site) -> None:
     time.sleep(site.lease_s)
 
 
-@fault(*ARBITERS)
+@fault(*STORES)
 def deploy(site: Site) -> None:
     """A new replica starts, and an old one leaves."""
     old = site.victim()
@@ -96,7 +96,7 @@ def deploy(site: Site) -> None:
     site.stop(old)
 
 
-@fault(*ARBITERS)
+@fault(*STORES)
 def blue_green(site: Site) -> None:
     """New replicas start, and all old ones leave together."""
     old = list(site.running)
@@ -110,7 +110,7 @@ def _resize(site: Site, count: int) -> None:
     site.start(count - len(site.running))
 
 
-@fault(*ARBITERS)
+@fault(*STORES)
 def scale(site: Site) -> None:
     """The service scales to between zero and ten replicas, and then to between one and three."""
     count = site.random.choice([0, 0, 1, 4, 10])
@@ -134,7 +134,7 @@ def crowd(site: Site) -> None:
         worker.await_exit()
 
 
-@fault(*ARBITERS)
+@fault(*STORES)
 def new_key(site: Site) -> None:
     """All replicas leave, and their successors have another key."""
     site.stop(*site.running)
@@ -178,6 +178,14 @@ def kill(site: Site) -> None:
     _kill(site, site.victim())
     site.linger()
     site.start()
+
+
+@fault("machine")
+def kill_all(site: Site) -> None:
+    """All replicas are killed, so that only the directory remembers their claims and tasks."""
+    for replica in list(site.running):
+        _kill(site, replica)
+    site.start(site.size)
 
 
 @fault(*ARBITERS)
@@ -240,14 +248,14 @@ def _drop(site: Site, links: Sequence[tuple[str, str]]) -> None:
         site.network.heal()
 
 
-@fault(*DECIDERS)
+@fault(*NETWORKED)
 def partition(site: Site) -> None:
     """One or two replicas are cut off from the others, and sometimes from the store too."""
     side = [site.victim().host, site.victim().host]
     _drop(site, _both_ways(side, _others(site, *side) + site.random.choice([[], [STORE]])))
 
 
-@fault(*DECIDERS)
+@fault(*NETWORKED)
 def one_way(site: Site) -> None:
     """A replica receives nothing, or nothing that it sends arrives."""
     host = site.victim().host
@@ -261,7 +269,7 @@ def _break_link(site: Site, one: str, other: str) -> None:
     _drop(site, site.random.sample(_both_ways([one], [other]), site.random.randint(1, 2)))
 
 
-@fault(*DECIDERS)
+@fault(*NETWORKED)
 def peer_link(site: Site) -> None:
     """The link between two replicas fails, in one direction or both."""
     _resize(site, site.size)
@@ -275,7 +283,7 @@ def store_link(site: Site) -> None:
     _break_link(site, site.victim().host, STORE)
 
 
-@fault(*DECIDERS)
+@fault(*NETWORKED)
 def packet_loss(site: Site) -> None:
     """A fifth of all packets is lost."""
     with site.history.during(Excuse.LOST_RESETS, KEEPALIVE_S):

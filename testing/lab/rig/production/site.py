@@ -51,6 +51,7 @@ class Site:
         self.conditions, self.directory, self.workload = conditions, directory, workload
         self.lease_s = conditions.lease_s
         self.has_voters = conditions.decider == "voters"
+        self.is_one_machine = conditions.decider == "machine"
         self.size = 5 if self.has_voters else 3
         self.history, self.network = History(conditions), netns.Network()
         self.random = random.Random(conditions.seed)
@@ -84,6 +85,10 @@ class Site:
             stack.enter_context(self.network.entered(STORE))
             if self.has_voters:
                 self._open_voters()
+            elif self.is_one_machine:
+                # In a container, only `none` selects the store of the machine.
+                self.variables["SEAFOAM_ARBITER"] = "none"
+                self.variables["SEAFOAM_STORE_DIR"] = str(self.directory / "store")
             else:
                 self._open_store()
             yield self
@@ -166,7 +171,7 @@ class Site:
     def spawn(self, host: str, workload: Workload, variables: dict[str, str]) -> Replica:
         """Start a process that the platform does not supervise."""
         log = self.directory / f"{host}{len(self.all)}.log"
-        with self.network.entered(host):
+        with self.network.entered(STORE if self.is_one_machine else host):
             replica = Replica(host, log, workload, variables, self.history)
         self._stack.callback(replica.kill)
         self.all.append(replica)
