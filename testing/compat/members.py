@@ -105,6 +105,8 @@ class Fleet:
             "multicast_enabled": "false",
             "leader_lease_millis": "3000",
             "lighthouses": self.listed(lighthouses),
+            # Voters of the last release elect a leader with today's only if they have this.
+            "job_leases": "true" if lighthouses else "",
             **settings,
         }
 

@@ -90,7 +90,8 @@ def test_a_job_ends_before_a_released_node_can_start_it(
     fleet.variables["LOAD"] = "jobs"
     fleet.start_python("b", "load.py", CURRENT_PACKAGES)
     fleet.wait("b has the job", lambda: fleet.last("b", ("steady",)))
-    fleet.start_python("c", "load.py", released_packages)
+    fleet.start_python("c", "load.py", released_packages).ask("leader")
+    fleet.watch(seconds=0.3)  # it has asked for the job, and takes its slot in the background
     first.kill()
     began = fleet.wait("c has the job", lambda: fleet.last("c", ("steady",))).words[1]
     fleet.watch(PATIENCE_SECONDS)

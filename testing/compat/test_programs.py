@@ -9,6 +9,7 @@ import json
 import re
 import shutil
 import subprocess
+import tempfile
 from pathlib import Path
 
 import pytest
@@ -44,8 +45,9 @@ RUNNERS = {
     "tests in go": "cd examples/go && go test -count=1 ./...",
 }
 
-# In a container, today's nodes need `arbiter = none` to lead alone, as the changelog says. These
-# files of the release remove all settings from the environment, and must keep that one.
+# The upgrade steps of the changelog: a cluster needs a name, and in a container `arbiter = none`.
+UPGRADE = {"SEAFOAM_CLUSTER_NAME": "seafoam", "SEAFOAM_ARBITER": "none"}
+# These files of the release remove all settings from the environment, and must keep those.
 ENVIRONMENTS = (
     "testing/lab/harness/process.py",
     "tools/checks/programs.py",
@@ -58,7 +60,8 @@ def run(tree: Path, line: str) -> None:
     """Run a line of shell at the top of the copy."""
     libraries = tree / "target" / CURRENT_BUILD.name
     env = clean_environment() | {
-        "SEAFOAM_ARBITER": "none",
+        **UPGRADE,
+        "XDG_STATE_HOME": tempfile.mkdtemp(dir=tree.parent),
         "BUILT": "1",
         "SLOW_TESTS": "1",
         "PROFILE": CURRENT_BUILD.name,
@@ -93,7 +96,7 @@ def tree(tmp_path_factory: pytest.TempPathFactory) -> Path:
         text, removal = (copy / name).read_text(), 'name.startswith("SEAFOAM_")'
         assert removal in text, name
         (copy / name).write_text(
-            text.replace(removal, f'({removal} and name != "SEAFOAM_ARBITER")')
+            text.replace(removal, f'({removal} and name not in {list(UPGRADE)})')
         )
     libraries = copy / "target" / CURRENT_BUILD.name
     libraries.mkdir(parents=True)
