@@ -5,6 +5,7 @@ import { cpSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'node:test'
 
+import '../helpers.mjs' // gives the programs a temporary store
 import { projectWith, root, succeed, usePackages } from '../packages.mjs'
 
 const TOOLS = ['@keyv/test-suite@2.1.2', 'vitest@4.1.12', '@types/node@20']
