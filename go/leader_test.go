@@ -14,7 +14,7 @@ func TestALeaseHasAllFields(t *testing.T) {
 	events := must1(cluster.Subscribe(seafoam.OnlyKinds(seafoam.KindLeader), seafoam.Initial()))(t)
 	elected := await(t, events, func(event *seafoam.LeaderEvent) bool { return event.Leader != nil })
 	lease := must1(cluster.Lease())(t)
-	if lease.Term != elected.Term || lease.RemainingMillis >= 3000 || lease.TermQuality != seafoam.TermClockFloor {
+	if lease.Term != elected.Term || lease.RemainingMillis >= 3000 || lease.TermQuality != seafoam.TermDurable {
 		t.Errorf("the lease is %+v after %+v", lease, elected)
 	}
 	if !local(t, cluster).IsLighthouse {

@@ -41,7 +41,7 @@ func TestEachIterationHoldsATenureAndResigns(t *testing.T) {
 	for tenure, err := range cluster.Leadership(soon(t)) {
 		must(t, err)
 		terms = append(terms, tenure.Term)
-		if !cluster.IsLeader() || !tenure.IsHeld() || tenure.TermQuality != seafoam.TermClockFloor {
+		if !cluster.IsLeader() || !tenure.IsHeld() || tenure.TermQuality != seafoam.TermDurable {
 			t.Errorf("it does not lead in its turn: %+v", tenure)
 		}
 		if len(terms) == 2 {

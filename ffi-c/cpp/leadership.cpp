@@ -54,7 +54,7 @@ static void a_transfer_ends_a_tenure() {
   const auto lease = leader.lease();
   REQUIRE(lease);
   CHECK(lease->term == term && lease->remaining_millis <= 2950);
-  CHECK(lease->term_quality == seafoam::TermQuality::clock_floor);
+  CHECK(lease->term_quality == seafoam::TermQuality::durable);
   CHECK(nodes[0].leader().value().rank() == seafoam::NodeRank::leader);
   Tenure tenure = leader.leadership().next(check::deadline).value();
   CHECK(tenure.term() == term && tenure.is_held() && !tenure.wait_lost(Millis(0)));

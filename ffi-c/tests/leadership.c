@@ -63,7 +63,7 @@ static void a_lease_fills_all_its_results(void) {
   CHECK(leader_of(events, 0, &term) == 0);
   WORKS(seafoam_cluster_lease(cluster, &held, &leased, &remaining, &quality, &error));
   CHECK(held && leased == term && remaining > 0 && remaining <= 2950);
-  CHECK(quality == SEAFOAM_TERM_CLOCK_FLOOR);
+  CHECK(quality == SEAFOAM_TERM_DURABLE);
   WORKS(seafoam_cluster_leader(cluster, &known, &error));
   CHECK(seafoam_node_rank(known) == SEAFOAM_RANK_LEADER);
   seafoam_node_free(known);
@@ -110,7 +110,7 @@ static void a_tenure_can_be_awaited_and_resigned(void) {
   seafoam_quality quality = -1;
   REQUIRE(cluster != NULL);
   WORKS(seafoam_cluster_leadership(cluster, 0, DEADLINE, &term, &remaining, &quality, &error));
-  CHECK(term > 0 && remaining > 0 && quality == SEAFOAM_TERM_CLOCK_FLOOR);
+  CHECK(term > 0 && remaining > 0 && quality == SEAFOAM_TERM_DURABLE);
   FAILS(SEAFOAM_TIMEOUT, "still leads", seafoam_cluster_leadership_lost(cluster, term, 0, &error));
   uint64_t next = 7;
   FAILS(SEAFOAM_TIMEOUT, "does not lead yet",
@@ -143,7 +143,7 @@ struct tenures {
 static void on_elected(void* user_data, uint64_t term, uint64_t remaining_millis,
                        seafoam_quality quality) {
   struct tenures* tenures = user_data;
-  CHECK(term > tenures->term && remaining_millis > 0 && quality == SEAFOAM_TERM_CLOCK_FLOOR);
+  CHECK(term > tenures->term && remaining_millis > 0 && quality == SEAFOAM_TERM_DURABLE);
   tenures->term = term;
   latch_up(&tenures->elected);
 }

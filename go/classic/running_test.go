@@ -251,8 +251,10 @@ func TestALighthouseHasItsRank(t *testing.T) {
 }
 
 func TestTheLeaderHasItsRank(t *testing.T) {
+	store := t.TempDir() // first, so that the node has stopped before its removal
 	fresh(t)
 	t.Setenv(engine.EnvName, "voter")
+	t.Setenv(engine.EnvStoreDir, store)
 	t.Setenv(engine.EnvLighthouses, "voter=127.0.0.1")
 	t.Setenv(engine.EnvLeaderLeaseMillis, "3000")
 	self, _ := begin(t)

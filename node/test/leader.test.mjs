@@ -14,7 +14,7 @@ test('a lease has the term of the event, a remaining time and a quality', async 
     lease = one.lease()
     return event.leader !== null && lease !== null && lease.term <= event.term
   })
-  assert.deepEqual([lease.term, lease.termQuality], [term, 'clock_floor'])
+  assert.deepEqual([lease.term, lease.termQuality], [term, 'durable'])
   assert.ok(lease.remainingMillis > 0 && lease.remainingMillis < 1000)
   assert.equal(one.localNode().isLighthouse, true)
 })

@@ -49,7 +49,7 @@ test('the loop runs once for each tenure, and resigns after each iteration', asy
     assert.equal(one.isLeader(), true)
     assert.equal(tenure.isHeld(), true)
     assert.equal(tenure.lease().term, tenure.term)
-    assert.equal(tenure.termQuality, 'clock_floor')
+    assert.equal(tenure.termQuality, 'durable')
     assert.equal(tenure.signal.aborted, false)
     if (terms.length === 2) {
       await one.resign()

@@ -10,6 +10,11 @@ from seafoam import _shared, blocking
 from slow import pytest_collection_modifyitems, pytest_configure  # noqa: F401 - hooks
 from support import own
 
+from harness import store_directory
+
+# For the programs of tests without a `seed`.
+os.environ["XDG_STATE_HOME"] = store_directory()
+
 
 @pytest.fixture(scope="module")
 def seed(tmp_path_factory: pytest.TempPathFactory) -> Iterator[blocking.Cluster]:

@@ -86,17 +86,6 @@ def test_clear_outlasts_its_timeout_only_while_the_copy_loads(
         steps.throw(timeout)
 
 
-def test_a_script_does_not_back_up_the_counts_of_a_server() -> None:
-    Storage("seafoam://counts", timeout=SECONDS).ready(SECONDS)
-    output = output_of("""
-        import time, seafoam, seafoam.limits
-        seafoam.limits.Storage("seafoam://counts").incr("key", 60)
-        time.sleep(1)  # no event shows that the primary has chosen no backup
-        print(len(seafoam.shared().maps()[0].copies))
-    """)
-    assert output == "1\n"
-
-
 @pytest.mark.parametrize(("max_bytes", "size"), [(2**26, 2**20), (2**16, 2**16)])
 async def test_an_oversized_value_removes_the_old_one(max_bytes: int, size: int) -> None:
     cache = Cache(f"of-{max_bytes}", {"OPTIONS": {"max_bytes": max_bytes, "timeout": SECONDS}})

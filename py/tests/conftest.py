@@ -10,6 +10,11 @@ from seafoam import blocking
 from slow import pytest_collection_modifyitems, pytest_configure  # noqa: F401 - hooks
 from support import own
 
+from harness import store_directory
+
+# For the nodes of fixtures that outlast a test, which start before `no_environment`.
+os.environ["XDG_STATE_HOME"] = store_directory()
+
 # These modules need fork, or a loop or a layout of interpreters that Windows does not have.
 NOT_ON_WINDOWS = ("test_process.py", "test_pythons.py", "test_uvloop.py")
 

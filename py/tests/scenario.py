@@ -24,6 +24,8 @@ import seafoam
 from seafoam import blocking
 from support import TREE, until
 
+from harness import store_directory
+
 SCHEDULED = time.time()
 """The time of all occurrences of tasks."""
 
@@ -444,6 +446,7 @@ class Run:
             "listen_port": "0",
             "multicast_enabled": "false",
             "arbiter": "none",
+            "store_dir": store_directory(),
             "initial_hosts": ",".join(self.addresses[seed] for seed in step.get("join", [])),
             **self.scenario.get("config", {}),
             **self.scenario["nodes"][node],

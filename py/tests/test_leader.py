@@ -23,7 +23,7 @@ def test_a_lease_and_the_events_have_all_fields() -> None:
         assert lease is not None
         assert lease.term == elected.term
         assert 0 < lease.remaining_millis < 1000
-        assert lease.term_quality is TermQuality.CLOCK_FLOOR
+        assert lease.term_quality is TermQuality.DURABLE
         assert leader is not None
         assert leader.rank is NodeRank.LEADER
         assert leader.is_lighthouse

@@ -219,7 +219,7 @@ def test_a_function_that_hangs_loses_its_job() -> None:
 
 
 def test_wrong_arguments_and_configurations_are_rejected_immediately() -> None:
-    with blocking.Cluster(**own(fallback=True)) as cluster:
+    with blocking.Cluster(**own()) as cluster:
         now = time.time()
         wrong: dict[str, Any] = {
             "time zone": lambda: cluster.run_task("a", datetime.now(), id),
@@ -230,13 +230,17 @@ def test_wrong_arguments_and_configurations_are_rejected_immediately() -> None:
             "retries": lambda: cluster.run_task("a", now, id, retries=-1),
             "wait, skip or allow": lambda: cluster.run_task("a", now, id, overlap="x"),  # type: ignore[arg-type]
             "at_most": lambda: cluster.try_lock("a", at_least=2, at_most=1),
-            "never lead": lambda: cluster.run_as_leader(id, job="mailer"),
         }
         for text, call in wrong.items():
             with fails(match=text):
                 call()
         with pytest.raises(TypeError, match="coroutine"):
             cluster.run_task("a", now, asyncio.sleep)  # type: ignore[arg-type]
+    with blocking.Cluster(**own(fallback=True)) as cluster:
+        with fails(match="never lead"):
+            cluster.run_as_leader(id, job="mailer")
+        with fails(match="not_valid: a task needs an arbiter or voters"):
+            cluster.run_task("a", now, id)
 
 
 @pytest.mark.parametrize(

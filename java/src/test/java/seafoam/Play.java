@@ -322,7 +322,7 @@ final class Play {
             .listenPort(0)
             .multicastEnabled(false)
             .arbiter("none")
-            .storeDir(disks.resolve("store"))
+            .storeDir(Support.STORE)
             .initialHosts(listed(step.join()).stream().map(addresses::get).toList());
     Stream.of(story.config(), story.nodes().get(step.node()), step.config())
         .flatMap(Stream::ofNullable)

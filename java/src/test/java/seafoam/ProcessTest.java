@@ -196,7 +196,7 @@ class ProcessTest extends Support {
     environment.put("SEAFOAM_LISTEN_PORT", "0");
     environment.put("SEAFOAM_MULTICAST_ENABLED", "false");
     environment.put("SEAFOAM_ARBITER", "none");
-    environment.put("SEAFOAM_STORE_DIR", store.toString());
+    environment.put("SEAFOAM_STORE_DIR", STORE.toString());
     if (host != null) {
       environment.put("SEAFOAM_CLUSTER_NAME", host.get("cluster_name"));
       environment.put("SEAFOAM_INITIAL_HOSTS", host.localNode().address());

@@ -5,7 +5,11 @@ import static org.junit.jupiter.api.Assertions.assertNotNull;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import java.io.File;
+import java.io.IOException;
+import java.io.UncheckedIOException;
 import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
@@ -18,20 +22,38 @@ import java.util.function.BooleanSupplier;
 import java.util.function.Predicate;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.function.Executable;
-import org.junit.jupiter.api.io.TempDir;
 
 /** Starts the nodes of a test in a cluster of their own, and stops them afterwards. */
 abstract class Support {
   static final Path TOP = Path.of(System.getProperty("seafoam.top"));
   static final Duration PATIENCE = Duration.ofSeconds(20);
 
-  @TempDir Path store;
+  /** It lasts until the exit, because a node whose work still runs writes after its test. */
+  static final Path STORE = createStore();
 
   private final String clusterName = UUID.randomUUID().toString();
   private final List<Cluster> started = new CopyOnWriteArrayList<>();
 
   static {
     Seafoam.setLogger(unused -> {});
+  }
+
+  private static Path createStore() {
+    try {
+      var directory = Files.createTempDirectory("seafoam-store-");
+      Runtime.getRuntime().addShutdownHook(new Thread(() -> delete(directory.toFile())));
+      return directory;
+    } catch (IOException failed) {
+      throw new UncheckedIOException(failed);
+    }
+  }
+
+  private static void delete(File file) {
+    var children = file.listFiles();
+    if (children != null) {
+      List.of(children).forEach(Support::delete);
+    }
+    file.delete();
   }
 
   @AfterEach
@@ -45,7 +67,7 @@ abstract class Support {
         .clusterName(clusterName)
         .name(name)
         .arbiter("none") // in a container, groups and exclusive calls need the setting
-        .storeDir(store)
+        .storeDir(STORE)
         .listenPort(0)
         .multicastEnabled(false);
   }
