@@ -15,6 +15,7 @@ use windows_sys::Win32::Networking::WinSock::{AF_INET, AF_INET6};
 use windows_sys::Win32::Security::{
     EqualSid, GetTokenInformation, TOKEN_QUERY, TOKEN_USER, TokenUser,
 };
+use windows_sys::Win32::System::LibraryLoader::{GetModuleHandleA, GetProcAddress};
 use windows_sys::Win32::System::Threading::{
     OpenProcess, OpenProcessToken, PROCESS_QUERY_LIMITED_INFORMATION,
 };
@@ -32,8 +33,20 @@ impl Source {
     /// Returns the id of the process.
     pub(super) fn find(&self, query: &SocketQuery) -> io::Result<Option<u32>> {
         let rows = if query.is_tcp { tcp_rows()? } else { udp_rows()? };
-        // A connection that has been closed belongs to process 0.
-        Ok(query.select(rows.into_iter().filter(|row| row.owner != 0)))
+        Ok(match query.select(rows.into_iter()) {
+            // Wine names no process until a socket has carried data, so it cannot keep users apart.
+            Some(0) if is_wine() => Some(std::process::id()),
+            // On Windows, process 0 has the connections that have been closed.
+            process => process.filter(|process| *process != 0),
+        })
+    }
+}
+
+fn is_wine() -> bool {
+    // SAFETY: both names end with NUL, and every process has this library.
+    unsafe {
+        let library = GetModuleHandleA(c"ntdll.dll".as_ptr().cast());
+        GetProcAddress(library, c"wine_get_version".as_ptr().cast()).is_some()
     }
 }
 
