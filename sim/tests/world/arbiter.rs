@@ -114,8 +114,10 @@ fn after_a_crash_the_work_of_the_leader_moves_within_a_lease_and_other_work_cont
         want(&mut world, other, "other");
         let kept = term_of_job(&world, other, "other").unwrap();
         world.vanish(old);
-        let took = time_until(&mut world, |world| term_of_job(world, other, "own").is_some());
-        assert!(took < LEASE + millis(200) && leader(&world).is_some(), "seed {seed}: {took:?}");
+        let took = time_until(&mut world, |world| {
+            term_of_job(world, other, "own").is_some() && has_leader(world)
+        });
+        assert!(took < LEASE + millis(200), "seed {seed}: {took:?}");
         assert_eq!(term_of_job(&world, other, "other"), Some(kept), "seed {seed}");
     }
 }
@@ -273,7 +275,7 @@ fn a_migration_from_voters_never_has_two_leaders() {
         world.want_job(node, JOB);
     }
     world.run(LEASE * 3);
-    assert!(leader(&world) < Some(3) && worker(&world).is_some());
+    assert!(leader(&world) < Some(3) && worker(&world).is_none(), "the store grants no lock yet");
     assert_eq!(trouble(&world, 3), Some("The arbiter decides nothing while there are voters"));
     (0..3).for_each(|node| leave(&mut world, node));
     let took = time_until(&mut world, |world| leader(world) >= Some(3) && worker(world).is_some());
