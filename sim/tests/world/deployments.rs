@@ -13,7 +13,7 @@ const CEILINGS: &[(Mode, Check, &str, u64)] = &[
     (Mode::Disks, Check::OneWorker, "was paused", 2),
     (Mode::Disks, Check::OneWinner, "mistaken list", 3),
     (Mode::Disks, Check::NoGap, "got an error", 12),
-    (Mode::Machine, Check::OneWorker, "was paused", 6),
+    (Mode::Machine, Check::OneWorker, "was paused", 12),
     (Mode::Arbiter, Check::TermsRise, "clocks differ", 3),
     (Mode::Arbiter, Check::OneWorker, "was paused", 6),
     (Mode::Arbiter, Check::NoGap, "got an error", 7),

@@ -127,7 +127,7 @@ pub fn one_machine() -> Config {
 
 /// Returns a world without nodes, in which the decider of this configuration can store something.
 pub fn deciding(seed: u64, config: Config) -> World {
-    let is_local = config.value("listen_ip").unwrap() == "127.0.0.1";
+    let is_local = *config.value("listen_ip").unwrap() == b"127.0.0.1";
     let mut world = World::new(seed, config);
     if is_local {
         world.use_one_machine();
