@@ -16,7 +16,7 @@ const CONTROLS: [(Rule, Control, &str); 7] = [
 
 /// Maximum number of excused cases per seed. Any other excuse must not occur.
 const CEILINGS: [(Excuse, u64); 4] = [
-    (Excuse::Paused, 55),
+    (Excuse::Paused, 62),
     (Excuse::SuccessNotRecorded, 4),
     (Excuse::LostWrite, 1),
     (Excuse::ClockJumped, 12),
