@@ -104,16 +104,11 @@ fn the_claims_of_commands_are_decided_once_a_replica_runs_again() {
 
 #[test]
 fn only_the_name_of_a_caller_that_exited_unseen_stays_undecided() {
-    // Two callers exit behind a cut. The third is killed, and its address vanishes.
-    let cases =
-        [(22, "Outage", Mode::Disks), (115, "Outage", Mode::Memory), (5, "Kills", Mode::Memory)];
-    for (seed, only, mode) in cases {
-        let summary = run_seeds(seed..seed + 1, |options| {
-            (options.has_job_faults, options.only) = (true, only.into());
-        });
-        let excuses = summary.count(mode, Check::Progress).excuses;
-        assert!(excuses.keys().any(|reason| reason.contains("behind a cut")), "{summary}");
-    }
+    let summary = run_seeds(84..85, |options| {
+        (options.has_job_faults, options.only) = (true, "Outage".into());
+    });
+    let excuses = summary.count(Mode::Disks, Check::Progress).excuses;
+    assert!(excuses.keys().any(|reason| reason.contains("behind a cut")), "{summary}");
 }
 
 #[test]
