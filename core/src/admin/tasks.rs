@@ -84,10 +84,14 @@ pub(super) struct Scrapes(Mutex<Option<(Instant, Arc<Records>)>>);
 
 impl Scrapes {
     /// Returns the records that this node stores. With an arbiter, only the leader has any, so that the load on
-    /// the store does not grow with the number of nodes. On one machine, each node that uses the store has all.
+    /// the store does not grow with the number of nodes. On one machine, each node of a cluster that can have any has all.
     pub(super) async fn records(&self, cluster: &Cluster) -> Result<Arc<Records>> {
-        let leads_by_arbiter = cluster.settings()?.arbiter.is_some() && cluster.is_leader();
-        if !leads_by_arbiter && !cluster.shared.machine.has_joined() {
+        let settings = cluster.settings()?;
+        let reads_store = match cluster.shared.machine.store.get() {
+            Some(_) => settings.check_identity("a task").is_ok(),
+            None => settings.arbiter.is_some() && cluster.is_leader(),
+        };
+        if !reads_store {
             return cluster.shared.with_engine(|engine, now| {
                 let (tasks, locks) = (engine.kept_tasks(now), Some(engine.kept_locks(now)));
                 Ok(Arc::new(Records { tasks, locks }))

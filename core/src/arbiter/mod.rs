@@ -51,7 +51,6 @@
 
 mod conformance;
 pub(crate) mod directory;
-pub(crate) mod import;
 mod in_process;
 pub(crate) mod neighbours;
 pub(crate) mod open;

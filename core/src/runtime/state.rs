@@ -220,8 +220,11 @@ impl StateDir {
     /// read the new one, because it can have the names of locks.
     pub(super) fn replace(&self, name: &str, text: &str) -> io::Result<()> {
         let fresh = self.path.join(format!("{name}.new"));
-        let _ = std::fs::remove_file(&fresh); // a killed process may have left it
-        let mut file = create_file(&fresh)?;
+        let mut file = match create_file(&fresh) {
+            // A killed process has left it.
+            Err(error) if error.kind() == io::ErrorKind::AlreadyExists => File::create(&fresh),
+            created => created,
+        }?;
         file.write_all(text.as_bytes())?;
         // Before the rename, or a crash could leave an incomplete file under the final name.
         file.sync_all()?;

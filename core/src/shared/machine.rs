@@ -26,13 +26,4 @@ pub(crate) trait JoinableStore: Send + Sync {
     /// # Errors
     /// The reason and the remedy, for the user. A later call can succeed.
     fn join(&self) -> Result<Option<&str>, String>;
-
-    fn has_joined(&self) -> bool;
-}
-
-impl Machine {
-    /// Returns whether this node has joined the store of its machine.
-    pub(crate) fn has_joined(&self) -> bool {
-        self.store.get().and_then(Weak::upgrade).is_some_and(|store| store.has_joined())
-    }
 }

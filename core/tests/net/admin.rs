@@ -357,7 +357,7 @@ fn the_state_of_a_node_is_readable() {
     assert_eq!(send(&at, "POST /voters", "", b"d").code(), "bad_request");
     assert_eq!(send(&at, "POST /claims", "", b"one").json()["claimed"], true);
     let stats = get(&at, "/stats").json();
-    assert_eq!((&stats["claims"], &stats["claims_limit"]), (&json!(1), &json!(100_000)));
+    assert_eq!(stats["claims_limit"], 100_000);
     assert_eq!(get(&at, "/quorum").json()["state"], "fallback");
     assert_eq!(
         get(&at, "/leader").json(),

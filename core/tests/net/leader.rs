@@ -102,7 +102,7 @@ fn all_nodes_know_the_leader_which_can_transfer_and_resign() {
         lease.remaining_millis <= u64::from(LONG_LEASE_MILLIS) - 50 && lease.term > 0,
         "{lease:?}"
     );
-    assert_eq!(lease.term_quality, TermQuality::ClockFloor);
+    assert_eq!(lease.term_quality, TermQuality::Durable);
     let others: Vec<_> = (0..3).filter(|number| *number != first).collect();
     let error = nodes[others[0]].resign().wait().unwrap_err();
     assert_eq!(error.code(), ErrorCode::NotLeader);

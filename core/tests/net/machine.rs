@@ -37,12 +37,6 @@ fn the_lead_moves_by_resignation_transfer_and_close() {
     let waiting = b.elected(0);
     wait_for(&seen, "the leader", |it| matches!(it, Event::Leader { term, .. } if *term == first));
     knows_leader(&b, "a");
-    let refused = a.transfer_leadership("idle").wait().map_err(|error| error.code());
-    assert_eq!(
-        (refused, a.is_leader(), b.is_leader()),
-        (Err(ErrorCode::InvalidConfig), true, false)
-    );
-
     a.resign().wait().unwrap();
     let second = waiting.wait_for(LONG).unwrap().unwrap().term;
     knows_leader(&a, "b");
@@ -52,6 +46,8 @@ fn the_lead_moves_by_resignation_transfer_and_close() {
     let fourth = elected(&b, second);
     assert!([first, second, third, fourth].is_sorted_by(|one, next| one + 2048 <= *next));
     knows_leader(&idle, "b");
+    b.transfer_leadership("idle").wait().unwrap();
+    assert!(!b.is_leader());
 }
 
 #[test]

@@ -12,7 +12,8 @@ use crate::net_support::{
 };
 
 fn fast<const N: usize>(name: &str, seeds: [&str; N]) -> Config {
-    config(name).heartbeat_millis(20_u32).initial_hosts(seeds)
+    // A seed can hide voters, beside which an arbiter must not decide.
+    config(name).arbiter("in-process").heartbeat_millis(20_u32).initial_hosts(seeds)
 }
 
 fn claim(cluster: &Cluster, timeout: Duration) -> seafoam::Result<bool> {

@@ -120,7 +120,7 @@ stats! {
     will_deposited: gauge, "1 while another member on this host keeps the last will of this node, otherwise 0.";
     wills_executed: counter, "Last wills that this node sent, because a process on its host had ended.";
     wills_refused: counter, "Last wills ignored: malformed, not authentic, or too many.";
-    claims: gauge, "Claims that this node stores. With an arbiter, an estimate of the claims that it stores.";
+    claims: gauge, "Claims that this node stores. With an arbiter or on one machine, an estimate of the claims in the store.";
     claims_limit: gauge, "Number of stored claims from which this node rejects new ones.";
     arbiter_requests: counter, "Requests of this node to the arbiter.";
     arbiter_failures: counter, "Requests to the arbiter that failed or timed out.";

@@ -22,7 +22,11 @@ fn defaults_follow_other_settings_and_explicit_settings_win() {
         ("name=a lighthouses=a=a:1", "wait_for_name", "false"),
         ("", "forget_dead_after_seconds", "0"),
         ("initial_hosts=a", "forget_dead_after_seconds", "86400"),
-        ("initial_hosts=a arbiter=kubernetes keys_file=k", "forget_dead_after_seconds", "600"),
+        (
+            "cluster_name=a initial_hosts=a arbiter=kubernetes keys_file=k",
+            "forget_dead_after_seconds",
+            "600",
+        ),
         ("arbiter=none", "arbiter", ""),
         ("arbiter=none", "listen_ip", "127.0.0.1"),
     ] {

@@ -1,5 +1,6 @@
 //! A node without an arbiter or voters that only its own machine can reach. A directory is its store.
 
+pub(super) mod import;
 mod seeds;
 mod store;
 
@@ -7,7 +8,6 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
 use super::{arbiter, spawn};
-use crate::arbiter::import;
 use crate::log::logged;
 use crate::shared::Shared;
 use crate::shared::machine::JoinableStore;

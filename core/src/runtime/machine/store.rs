@@ -7,9 +7,9 @@ use std::sync::{Arc, OnceLock};
 use seafoam_proto::unstable::LEADER_RECORD;
 use tokio::sync::OnceCell;
 
+use super::import::import;
 use crate::Settings;
 use crate::arbiter::directory::{Directory, Presence};
-use crate::arbiter::import::import;
 use crate::arbiter::neighbours::Neighbours;
 use crate::arbiter::{RecordWrite, Snapshot, Store, StoreFuture};
 use crate::shared::Shared;
@@ -36,7 +36,7 @@ struct Access {
 /// What a node has for as long as it may write.
 struct Membership {
     neighbours: Neighbours,
-    presence: Option<Presence>,
+    _presence: Option<Presence>,
 }
 
 impl MachineStore {
@@ -114,7 +114,7 @@ impl Access {
         }
         let _opening = self.opening.lock();
         if self.membership.get().is_none() {
-            let membership = Membership { neighbours: self.open()?, presence: self.register()? };
+            let membership = Membership { neighbours: self.open()?, _presence: self.register()? };
             self.membership.get_or_init(|| membership);
         }
         Ok(())
@@ -154,7 +154,7 @@ impl Drop for Access {
     fn drop(&mut self) {
         if self.shared.leaving.is_exiting.load(Ordering::Acquire) {
             // The work ends with the process, and the kernel then shows that to the others.
-            std::mem::forget(self.membership.take().and_then(|membership| membership.presence));
+            std::mem::forget(self.membership.take());
         }
     }
 }
@@ -163,10 +163,6 @@ impl JoinableStore for MachineStore {
     fn join(&self) -> Result<Option<&str>, String> {
         self.0.join()?;
         Ok(self.0.directory()?.why_temporary())
-    }
-
-    fn has_joined(&self) -> bool {
-        self.0.membership.get().is_some()
     }
 }
 
@@ -187,7 +183,7 @@ impl Store for MachineStore {
         write: &'a RecordWrite,
     ) -> StoreFuture<'a, Option<String>> {
         Box::pin(async move {
-            if !self.has_joined() {
+            if self.0.membership.get().is_none() {
                 self.on_disk(Access::join).await?;
             }
             let directory = self.readable().await?;

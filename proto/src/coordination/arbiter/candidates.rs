@@ -60,8 +60,6 @@ pub(crate) struct StoreCandidates<'a> {
     pub(super) foreign_leader: Option<u32>,
     /// Short id of the holder of the record.
     pub(super) holder: Option<u32>,
-    /// Whether only the members that wait for the lead are certain to take the record.
-    pub(super) has_dormant_members: bool,
 }
 
 impl<'a> StoreCandidates<'a> {
@@ -105,9 +103,6 @@ impl<'a> StoreCandidates<'a> {
     pub(crate) fn successor(self, node: &str) -> Result<u32> {
         let (id, member) = find_successor(self.ctx, node)?;
         let is_candidate = self.iter().any(|(other, _)| other == id);
-        if is_candidate && self.has_dormant_members && !member.candidacy.seeks && id != SELF {
-            return Err(cannot_lead(node, ", or its application does not wait for the lead"));
-        }
         is_candidate.then_some(member.short_id).ok_or_else(|| cannot_lead(node, ""))
     }
 }

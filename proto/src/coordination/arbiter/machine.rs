@@ -18,7 +18,7 @@ pub(crate) struct Machine {
     is_used: bool,
     /// Whether a request of an operator is open.
     pub(super) is_inspected: bool,
-    /// Whether the application has asked for the lead, a job or exclusive keys.
+    /// Whether the application has asked for the lead, a job or exclusive keys, or was given the lead.
     pub(super) needs_leader: bool,
     /// When this node reads the record `leader`, even if it is dormant.
     reads_at: Option<Time>,

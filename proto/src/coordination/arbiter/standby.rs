@@ -57,7 +57,6 @@ impl Arbiter {
             wills: &self.wills,
             foreign_leader: self.identity.foreign_leader(),
             holder,
-            has_dormant_members: self.machine.is_some(),
         }
     }
 

@@ -11,9 +11,10 @@ use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 use seafoam_proto::hash;
 use seafoam_proto::unstable::{Merged, RecordImport};
 
-use super::directory::Directory;
-use super::{Record, RecordWrite, Store};
-use crate::runtime::{read_claims, read_keys, read_machine_term};
+use crate::arbiter::directory::Directory;
+use crate::arbiter::{Record, RecordWrite, Store};
+use crate::runtime::state::read_machine_term;
+use crate::runtime::{claims, keys};
 use crate::system::executor::waiting_for_disk;
 use crate::system::{user_dir, wall_millis};
 use crate::{Error, Settings};
@@ -36,7 +37,7 @@ struct Source {
 
 /// Returns whether the node has a file that no other process would import. It must then open the store at its start,
 /// because the others can decide before its own application does.
-pub(crate) fn is_needed(settings: &Settings) -> bool {
+pub(super) fn is_needed(settings: &Settings) -> bool {
     own_files(settings).any(|path| path.exists())
 }
 
@@ -44,7 +45,7 @@ pub(crate) fn is_needed(settings: &Settings) -> bool {
 ///
 /// # Errors
 /// A file cannot be read, or the store has failed. Nothing may be decided until a later call has succeeded.
-pub(crate) async fn import(store: &dyn Store, settings: &Settings) -> Result<(), String> {
+pub(super) async fn import(store: &dyn Store, settings: &Settings) -> Result<(), String> {
     let (own, once) = (own_files(settings).collect(), once_dir(&settings.cluster_name));
     let sources = waiting_for_disk(move || find_sources(own, once.as_deref())).await;
     let sources =
@@ -74,7 +75,7 @@ pub(crate) async fn import(store: &dyn Store, settings: &Settings) -> Result<(),
 /// `not_valid` if the store cannot be used, or the import has failed.
 pub async fn import_state_dir(mut settings: Settings) -> crate::Result<PathBuf> {
     if let Some(path) = &settings.keys_file {
-        settings.keys = read_keys(path)?;
+        settings.keys = keys::read(path)?;
     }
     if let Some(path) = &settings.state_dir {
         user_dir::create(Path::new(path)).map_err(Error::not_valid)?;
@@ -146,7 +147,7 @@ async fn import_file(store: &dyn Store, path: PathBuf, cluster: String) -> Resul
                 .collect());
         }
         let (claims, registers) =
-            read_claims(&path, &cluster).map_err(|error| io::Error::other(error.message()))?;
+            claims::read(&path, &cluster).map_err(|error| io::Error::other(error.message()))?;
         // The clock is read afterwards, so that no row expires early.
         Ok(RecordImport::of_rows(&claims.rows, &registers, wall_millis()))
     };
