@@ -26,18 +26,18 @@ func RememberFor(span time.Duration) ClaimOption {
 // callers for as long as the cluster remembers the claim, by default 35 days. Two calls in one
 // process count as two callers, so at most one of them wins.
 //
-// The arbiter or a majority of the voters decides which caller wins. In a cluster that has neither,
-// the healthy members decide, so each side of a network partition can have its own winner.
+// A store or a majority of the voters decides which caller wins, and remembers that across
+// restarts.
 //
 // The name stays claimed if the winner crashes. A call that its caller has stopped waiting for can
 // still win the name, and in that case no caller gets the result true.
 //
 // Note: [RememberFor] sets another time. Without a deadline in ctx, Claim waits for up to 30 s.
 //
-// Errors: ErrTimeout; ErrInvalidConfig for a name or a time that is not accepted; ErrBusy if too
-// many claims are remembered or undecided; ErrNotValid if the node runs in a container and needs
-// the setting arbiter there; ErrClosed, the context's error. In these cases the call has not won,
-// and can be retried.
+// Errors: ErrTimeout; ErrInvalidConfig for a name or a time that is not accepted, or if
+// cluster_name is required; ErrBusy if too many claims are remembered or undecided; ErrNotValid if
+// no store or voters can decide and remember; the message names the setting that is missing;
+// ErrClosed, the context's error. In these cases the call has not won, and can be retried.
 func (c *Cluster) Claim(ctx context.Context, name string, options ...ClaimOption) (bool, error) {
 	var chosen claimOptions
 	for _, option := range options {

@@ -240,7 +240,7 @@ var configKeys = []ConfigKey{
 	{"keys", "SEAFOAM_KEYS", "", "comma-separated 32-byte keys in base64 or hexadecimal", false, true, "Keys that encrypt the traffic, 32 bytes each in base64 or hexadecimal. The node encrypts with the first one and decrypts with all. Never shown."},
 	{"keys_file", "SEAFOAM_KEYS_FILE", "", "a path", false, false, "File with one key per line, instead of `keys`. Other users must not be able to read it (mode 0600). If root owns it, its group may."},
 	{"work_timeout_millis", "SEAFOAM_WORK_TIMEOUT_MILLIS", "20000", "a whole number from 0 to 86400000", false, false, "Time in which the application must stop its work, in milliseconds. `leave` then continues, and exclusive keys move regardless. The lead, jobs, tasks and locks stay held until their work has ended. An application that reads no events for this long loses its shared and exclusive keys, and one that does not start a job for this long loses that job. 0 means no limit."},
-	{"insecure", "SEAFOAM_INSECURE", "false", "true or false", false, false, "Allow listening on non-loopback addresses without a key."},
+	{"insecure", "SEAFOAM_INSECURE", "false", "true or false", false, false, "Admit anybody without a key: allow listening beyond loopback, and on loopback admit the other users of the machine, also to the admin endpoint."},
 	{"tags", "SEAFOAM_TAGS", "", "key=value pairs with commas between, 512 bytes at most", true, false, "Key and value pairs that all members see."},
 	{"meta", "SEAFOAM_META", "", "a text of 0 to 512 bytes", false, false, "Metadata of this node at its start, which all members see: bytes in code, text elsewhere. `set_meta` changes it later."},
 	{"program", "SEAFOAM_PROGRAM", "", "a text of 1 to 128 bytes", false, false, "Name and version of this application, as the admin endpoint and the command show it. Default: the name of the executable."},
@@ -517,7 +517,7 @@ func WithWorkTimeoutMillis(value int) Option {
 	return With("work_timeout_millis", strconv.Itoa(value))
 }
 
-// WithInsecure sets insecure. Allow listening on non-loopback addresses without a key.
+// WithInsecure sets insecure. Admit anybody without a key: allow listening beyond loopback, and on loopback admit the other users of the machine, also to the admin endpoint.
 //
 // Takes true or false; false by default.
 func WithInsecure(value bool) Option {

@@ -54,8 +54,9 @@ func OnlySends() GroupOption {
 //
 // Note: The options are [SharesState] and [OnlySends]. Both together give ErrInvalidConfig.
 //
-// Errors: ErrInvalidConfig for a name that is not accepted; ErrConflict if this node is already in
-// the group; ErrBusy if this node is in too many groups; ErrClosed.
+// Errors: ErrInvalidConfig for a name that is not accepted, or if cluster_name is required;
+// ErrNotValid if the node runs in a container and needs the setting arbiter there; ErrConflict if
+// this node is already in the group; ErrBusy if this node is in too many groups; ErrClosed.
 func (c *Cluster) Group(name string, options ...GroupOption) (*Group, error) {
 	var chosen groupOptions
 	for _, option := range options {
@@ -324,9 +325,10 @@ func (g *Group) Share(keys []string, weight uint8) error {
 // Note: [Group.Serve] confirms when its function Work has returned.
 //
 // Errors: ErrNotValid if this node listens on loopback without an arbiter or voters, but has a seed
-// (an address in initial_hosts) on another machine; ErrNotAvailable if no node can lead for another
-// reason, or if each datacenter has a leader of its own; ErrConflict if this application has called
-// [Group.Share] in the group; those of [Group.Share].
+// (an address in initial_hosts) on another machine, or cannot use the store of its machine;
+// ErrNotAvailable if no node can lead for another reason, or if each datacenter has a leader of its
+// own; ErrConflict if this application has called [Group.Share] in the group; those of
+// [Group.Share].
 func (g *Group) ShareExclusively(keys []string, weight uint8) error {
 	g.work.addGroup(g)
 	return g.shareWith(seafoamGroupShareExclusively, keys, weight)

@@ -44,8 +44,9 @@ func (j *Job) Name() string { return j.name }
 //		sendMails(tenure.Context(), tenure.Term)
 //	}
 //
-// Errors: ErrNotValid, immediately, if the cluster can never elect a leader; ErrBusy if this node
-// has too many jobs, or if 1024 calls are waiting for this job.
+// Errors: ErrNotValid, immediately, if the cluster can never elect a leader; ErrInvalidConfig if
+// cluster_name is required; ErrBusy if this node has too many jobs, or if 1024 calls are waiting
+// for this job.
 func (j *Job) Leadership(ctx context.Context) iter.Seq2[*Tenure, error] { return tenures(ctx, j) }
 
 // IsLeader reports whether this node leads the job at this instant.

@@ -91,10 +91,10 @@ func (l *Lock) unlock() error {
 // matches [ErrLockLost], and also the error of the function.
 //
 // Errors: ErrNotLeader if the lock was lost before the block ended; ErrTimeout if the lock was not
-// acquired in time; ErrInvalidConfig for an argument that is not accepted; ErrBusy if too many
-// calls are in progress; ErrNotValid if a later version of seafoam has stored the lock in a form
-// that this one cannot read, or if the node runs in a container and needs the setting arbiter
-// there; the context's error.
+// acquired in time; ErrInvalidConfig for an argument that is not accepted, or if cluster_name is
+// required; ErrBusy if too many calls are in progress; ErrNotValid if no store or voters can
+// decide, or if a later version of seafoam has stored the lock in a form that this one cannot read;
+// the context's error.
 func (c *Cluster) Lock(ctx context.Context, name string, options LockOptions, function func(context.Context, *Lock) error) error {
 	lock, err := c.requestLock(ctx, "lock", seafoamClusterLockAsync, name, options, -1)
 	if err != nil {
@@ -126,10 +126,10 @@ func (c *Cluster) Lock(ctx context.Context, name string, options LockOptions, fu
 // Note: A deadline of ctx replaces the default timeout. Call [Lock.Release] when the work has ended.
 //
 // Errors: ErrTimeout if the cluster could not decide in time (by default 5 s) whether this call
-// gets the lock; ErrInvalidConfig for an argument that is not accepted; ErrBusy if there are too
-// many locks, or too many calls in progress; ErrNotValid if a later version of seafoam has stored
-// the lock in a form that this one cannot read, or if the node runs in a container and needs the
-// setting arbiter there; ErrClosed, the context's error. In these cases the lock was not acquired.
+// gets the lock; ErrInvalidConfig for an argument that is not accepted, or if cluster_name is
+// required; ErrBusy if there are too many locks, or too many calls in progress; ErrNotValid if no
+// store or voters can decide, or if a later version of seafoam has stored the lock in a form that
+// this one cannot read; ErrClosed, the context's error. In these cases the lock was not acquired.
 func (c *Cluster) TryLock(ctx context.Context, name string, options LockOptions) (*Lock, error) {
 	return c.requestLock(ctx, "try_lock", seafoamClusterTryLockWithLeaseAsync, name, options, lockTimeout)
 }

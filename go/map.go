@@ -39,10 +39,10 @@ type Map struct {
 // The name has 1 to 64 characters, which can be letters, digits and "._:/@-". A node can open up to
 // 64 maps, and can open the same map more than once. A map stays open until the cluster closes.
 //
-// Errors: ErrInvalidConfig for a name or option that is not accepted; ErrConflict if this node has
-// already opened the map with different options (only the timeout may differ); ErrNotValid if the
-// cluster can span hosts but has no arbiter or voters; ErrNotAvailable if peers_enabled is false;
-// ErrBusy if too many maps are open; ErrClosed.
+// Errors: ErrInvalidConfig for a name or option that is not accepted, or if cluster_name is
+// required; ErrConflict if this node has already opened the map with different options (only the
+// timeout may differ); ErrNotValid if no store or voters can decide; ErrNotAvailable if
+// peers_enabled is false; ErrBusy if too many maps are open; ErrClosed.
 func (c *Cluster) Map(name string, options MapOptions) (*Map, error) {
 	if err := cmp.Or(notNegative("Lease", options.Lease), notNegative("Timeout", options.Timeout)); err != nil {
 		return nil, err

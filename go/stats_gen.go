@@ -178,7 +178,7 @@ type Stats struct {
 	WillsExecuted uint64
 	// Last wills ignored: malformed, not authentic, or too many. A counter.
 	WillsRefused uint64
-	// Claims that this node stores. With an arbiter, an estimate of the claims that it stores. A gauge.
+	// Claims that this node stores. With an arbiter or on one machine, an estimate of the claims in the store. A gauge.
 	Claims uint64
 	// Number of stored claims from which this node rejects new ones. A gauge.
 	ClaimsLimit uint64
@@ -284,7 +284,7 @@ var statsRows = []statsRow{
 	{StatsRow{"will_deposited", "1 while another member on this host keeps the last will of this node, otherwise 0.", false}, func(s *Stats) *uint64 { return &s.WillDeposited }},
 	{StatsRow{"wills_executed", "Last wills that this node sent, because a process on its host had ended.", true}, func(s *Stats) *uint64 { return &s.WillsExecuted }},
 	{StatsRow{"wills_refused", "Last wills ignored: malformed, not authentic, or too many.", true}, func(s *Stats) *uint64 { return &s.WillsRefused }},
-	{StatsRow{"claims", "Claims that this node stores. With an arbiter, an estimate of the claims that it stores.", false}, func(s *Stats) *uint64 { return &s.Claims }},
+	{StatsRow{"claims", "Claims that this node stores. With an arbiter or on one machine, an estimate of the claims in the store.", false}, func(s *Stats) *uint64 { return &s.Claims }},
 	{StatsRow{"claims_limit", "Number of stored claims from which this node rejects new ones.", false}, func(s *Stats) *uint64 { return &s.ClaimsLimit }},
 	{StatsRow{"arbiter_requests", "Requests of this node to the arbiter.", true}, func(s *Stats) *uint64 { return &s.ArbiterRequests }},
 	{StatsRow{"arbiter_failures", "Requests to the arbiter that failed or timed out.", true}, func(s *Stats) *uint64 { return &s.ArbiterFailures }},

@@ -69,9 +69,9 @@ func notNegative(name string, span time.Duration) error {
 //
 // Errors: ErrNotLeader if the function was stopped in this process; ErrTimeout if the cluster could
 // not decide within the grace period which process runs the task; ErrInvalidConfig for an argument
-// that is not accepted; ErrBusy if there are too many tasks, or too many calls in progress;
-// ErrNotValid if a later version of seafoam has stored the task in a form that this one cannot
-// read, or if the node runs in a container and needs the setting arbiter there; ErrClosed, the
+// that is not accepted, or if cluster_name is required; ErrBusy if there are too many tasks, or too
+// many calls in progress; ErrNotValid if no store or voters can decide and remember, or if a later
+// version of seafoam has stored the task in a form that this one cannot read; ErrClosed, the
 // context's error.
 func (c *Cluster) RunTask(ctx context.Context, name string, scheduled time.Time, options TaskOptions, function func(context.Context, *Run) error) (bool, error) {
 	if err := errors.Join(checkText("Overlap", string(options.Overlap)), notNegative("Grace", options.Grace), notNegative("Lease", options.Lease)); err != nil {

@@ -81,7 +81,7 @@ enum {
   SEAFOAM_TIMEOUT = 10,
   /** A bounded queue is full. Try again later. */
   SEAFOAM_BUSY = 11,
-  /** Another node has this name, or the call contradicts an earlier one. */
+  /** Another node has this name, a process of another user has this cluster's name, or the call contradicts an earlier one. */
   SEAFOAM_CONFLICT = 12,
   /** The cluster was closed before the call. */
   SEAFOAM_CLOSED = 13,
@@ -277,7 +277,7 @@ typedef int32_t seafoam_join_reason;
 enum {
   /** No node listens on that address and port. */
   SEAFOAM_JOIN_REFUSED = 1,
-  /** Another service responds, or a node with another `cluster_name` or other keys. */
+  /** Another service responds, or a node with another `cluster_name`, other keys or another user. */
   SEAFOAM_JOIN_FOREIGN = 2,
   /** The host name could not be resolved. */
   SEAFOAM_JOIN_UNRESOLVED = 3,
@@ -629,7 +629,7 @@ enum {
 #define SEAFOAM_DEFAULT_WORK_TIMEOUT_MILLIS "20000"
 
 /**
- * Allow listening on non-loopback addresses without a key.
+ * Admit anybody without a key: allow listening beyond loopback, and on loopback admit the other users of the machine, also to the admin endpoint.
  * Takes true or false; fixed at start.
  */
 #define SEAFOAM_KEY_INSECURE "insecure"
@@ -2461,9 +2461,10 @@ seafoam_code seafoam_cluster_set_log_level(const seafoam_cluster *cluster,
  * Ownership: free `*group` with `seafoam_group_free`, and `*events` with `seafoam_events_free`.
  * Threads: any.
  *
- * Errors: `SEAFOAM_INVALID_CONFIG` for a name that is not accepted; `SEAFOAM_CONFLICT` if this
- * node is already in the group; `SEAFOAM_BUSY` if this node is in too many groups;
- * `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
+ * Errors: `SEAFOAM_INVALID_CONFIG` for a name that is not accepted, or if `cluster_name` is
+ * required; `SEAFOAM_NOT_VALID` if the node runs in a container and needs the setting `arbiter`
+ * there; `SEAFOAM_CONFLICT` if this node is already in the group; `SEAFOAM_BUSY` if this node is
+ * in too many groups; `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
  */
 seafoam_code seafoam_cluster_group(const seafoam_cluster *cluster,
                                    const char *name,
@@ -2853,10 +2854,10 @@ seafoam_code seafoam_group_share(const seafoam_group *group,
  * Threads: any.
  *
  * Errors: `SEAFOAM_NOT_VALID` if this node listens on loopback without an arbiter or voters, but
- * has a seed (an address in `initial_hosts`) on another machine; `SEAFOAM_NOT_AVAILABLE` if no
- * node can lead for another reason, or if each datacenter has a leader of its own;
- * `SEAFOAM_CONFLICT` if this application has called `seafoam_group_share` in the group; those of
- * `seafoam_group_share`.
+ * has a seed (an address in `initial_hosts`) on another machine, or cannot use the store of its
+ * machine; `SEAFOAM_NOT_AVAILABLE` if no node can lead for another reason, or if each datacenter
+ * has a leader of its own; `SEAFOAM_CONFLICT` if this application has called `seafoam_group_share`
+ * in the group; those of `seafoam_group_share`.
  */
 seafoam_code seafoam_group_share_exclusively(const seafoam_group *group,
                                              const char *const *keys,
@@ -4286,9 +4287,8 @@ void seafoam_callback_remove(seafoam_callback *callback);
  * `remember_millis` sets how long the claim is remembered, from 1 s to 3650 days. Two calls in one
  * process count as two callers, so at most one of them wins.
  *
- * The arbiter or a majority of the voters decides which caller wins. In a cluster that has
- * neither, the healthy members decide, so each side of a network partition can have its own
- * winner.
+ * A store or a majority of the voters decides which caller wins, and remembers that across
+ * restarts.
  *
  * The name stays claimed if the winner crashes. A call that its caller has stopped waiting for can
  * still win the name, and in that case no caller gets the result true.
@@ -4299,10 +4299,11 @@ void seafoam_callback_remove(seafoam_callback *callback);
  *
  * Threads: any. If another thread calls `seafoam_cluster_close`, the wait ends.
  *
- * Errors: `SEAFOAM_TIMEOUT`; `SEAFOAM_INVALID_CONFIG` for a name or a time that is not accepted;
- * `SEAFOAM_BUSY` if too many claims are remembered or undecided; `SEAFOAM_NOT_VALID` if the node
- * runs in a container and needs the setting `arbiter` there; `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
- * In these cases the call has not won, and can be retried.
+ * Errors: `SEAFOAM_TIMEOUT`; `SEAFOAM_INVALID_CONFIG` for a name or a time that is not accepted,
+ * or if `cluster_name` is required; `SEAFOAM_BUSY` if too many claims are remembered or undecided;
+ * `SEAFOAM_NOT_VALID` if no store or voters can decide and remember; the message names the setting
+ * that is missing; `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`. In these cases the call has not won, and
+ * can be retried.
  */
 seafoam_code seafoam_cluster_claim(const seafoam_cluster *cluster,
                                    const char *name,
@@ -4507,9 +4508,9 @@ seafoam_code seafoam_cluster_job_lease(const seafoam_cluster *cluster,
  *
  * Errors: `SEAFOAM_NOT_LEADER` if the lock was lost before the block ended; `SEAFOAM_TIMEOUT` if
  * the lock was not acquired in time; `SEAFOAM_INVALID_CONFIG` for an argument that is not
- * accepted; `SEAFOAM_BUSY` if too many calls are in progress; `SEAFOAM_NOT_VALID` if a later
- * version of seafoam has stored the lock in a form that this one cannot read, or if the node runs
- * in a container and needs the setting `arbiter` there; `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
+ * accepted, or if `cluster_name` is required; `SEAFOAM_BUSY` if too many calls are in progress;
+ * `SEAFOAM_NOT_VALID` if no store or voters can decide, or if a later version of seafoam has
+ * stored the lock in a form that this one cannot read; `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
  */
 seafoam_code seafoam_cluster_lock(const seafoam_cluster *cluster,
                                   const char *name,
@@ -4539,11 +4540,11 @@ seafoam_code seafoam_cluster_lock(const seafoam_cluster *cluster,
  * Threads: any. If another thread calls `seafoam_cluster_close`, the wait ends.
  *
  * Errors: `SEAFOAM_TIMEOUT` if the cluster could not decide in time (by default 5 s) whether this
- * call gets the lock; `SEAFOAM_INVALID_CONFIG` for an argument that is not accepted;
- * `SEAFOAM_BUSY` if there are too many locks, or too many calls in progress; `SEAFOAM_NOT_VALID`
- * if a later version of seafoam has stored the lock in a form that this one cannot read, or if the
- * node runs in a container and needs the setting `arbiter` there; `SEAFOAM_CLOSED`,
- * `SEAFOAM_FORKED`. In these cases the lock was not acquired.
+ * call gets the lock; `SEAFOAM_INVALID_CONFIG` for an argument that is not accepted, or if
+ * `cluster_name` is required; `SEAFOAM_BUSY` if there are too many locks, or too many calls in
+ * progress; `SEAFOAM_NOT_VALID` if no store or voters can decide, or if a later version of seafoam
+ * has stored the lock in a form that this one cannot read; `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`. In
+ * these cases the lock was not acquired.
  */
 seafoam_code seafoam_cluster_try_lock(const seafoam_cluster *cluster,
                                       const char *name,
@@ -4629,10 +4630,10 @@ seafoam_code seafoam_run_holder(const seafoam_run *run, char **holder, seafoam_e
  *
  * Errors: `SEAFOAM_NOT_LEADER` if the function was stopped in this process; `SEAFOAM_TIMEOUT` if
  * the cluster could not decide within the grace period which process runs the task;
- * `SEAFOAM_INVALID_CONFIG` for an argument that is not accepted; `SEAFOAM_BUSY` if there are too
- * many tasks, or too many calls in progress; `SEAFOAM_NOT_VALID` if a later version of seafoam has
- * stored the task in a form that this one cannot read, or if the node runs in a container and
- * needs the setting `arbiter` there; `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
+ * `SEAFOAM_INVALID_CONFIG` for an argument that is not accepted, or if `cluster_name` is required;
+ * `SEAFOAM_BUSY` if there are too many tasks, or too many calls in progress; `SEAFOAM_NOT_VALID`
+ * if no store or voters can decide and remember, or if a later version of seafoam has stored the
+ * task in a form that this one cannot read; `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
  */
 seafoam_code seafoam_cluster_run_task(const seafoam_cluster *cluster,
                                       const char *name,
@@ -5034,9 +5035,9 @@ seafoam_code seafoam_cluster_on_leadership(const seafoam_cluster *cluster,
  * Ownership: free `*map` with `seafoam_map_free`.
  * Threads: any.
  *
- * Errors: `SEAFOAM_INVALID_CONFIG` for a name or option that is not accepted; `SEAFOAM_CONFLICT`
- * if this node has already opened the map with different options (only the timeout may differ);
- * `SEAFOAM_NOT_VALID` if the cluster can span hosts but has no arbiter or voters;
+ * Errors: `SEAFOAM_INVALID_CONFIG` for a name or option that is not accepted, or if `cluster_name`
+ * is required; `SEAFOAM_CONFLICT` if this node has already opened the map with different options
+ * (only the timeout may differ); `SEAFOAM_NOT_VALID` if no store or voters can decide;
  * `SEAFOAM_NOT_AVAILABLE` if `peers_enabled` is false; `SEAFOAM_BUSY` if too many maps are open;
  * `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
  */

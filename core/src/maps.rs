@@ -47,10 +47,10 @@ impl Cluster {
     /// closes.
     ///
     /// # Errors
-    /// `invalid_config` for a name or option that is not accepted, or if `cluster_name` is required;
-    /// `conflict` if this node has already opened the map with different options (only the timeout
-    /// may differ); `not_valid` if no store or voters can decide; `not_available` if `peers_enabled`
-    /// is false; `busy` if too many maps are open; `closed`, `forked`.
+    /// `invalid_config` for a name or option that is not accepted, or if `cluster_name` is
+    /// required; `conflict` if this node has already opened the map with different options (only
+    /// the timeout may differ); `not_valid` if no store or voters can decide; `not_available` if
+    /// `peers_enabled` is false; `busy` if too many maps are open; `closed`, `forked`.
     pub fn map(&self, name: &str) -> Result<Map> {
         self.map_with(name, MapOptions::default())
     }

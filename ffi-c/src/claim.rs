@@ -13,9 +13,8 @@ use crate::abi::Out;
 /// `remember_millis` sets how long the claim is remembered, from 1 s to 3650 days. Two calls in one
 /// process count as two callers, so at most one of them wins.
 ///
-/// The arbiter or a majority of the voters decides which caller wins. In a cluster that has
-/// neither, the healthy members decide, so each side of a network partition can have its own
-/// winner.
+/// A store or a majority of the voters decides which caller wins, and remembers that across
+/// restarts.
 ///
 /// The name stays claimed if the winner crashes. A call that its caller has stopped waiting for can
 /// still win the name, and in that case no caller gets the result true.
@@ -26,10 +25,11 @@ use crate::abi::Out;
 ///
 /// Threads: any. If another thread calls `seafoam_cluster_close`, the wait ends.
 ///
-/// Errors: `SEAFOAM_TIMEOUT`; `SEAFOAM_INVALID_CONFIG` for a name or a time that is not accepted;
-/// `SEAFOAM_BUSY` if too many claims are remembered or undecided; `SEAFOAM_NOT_VALID` if the node
-/// runs in a container and needs the setting `arbiter` there; `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
-/// In these cases the call has not won, and can be retried.
+/// Errors: `SEAFOAM_TIMEOUT`; `SEAFOAM_INVALID_CONFIG` for a name or a time that is not accepted,
+/// or if `cluster_name` is required; `SEAFOAM_BUSY` if too many claims are remembered or undecided;
+/// `SEAFOAM_NOT_VALID` if no store or voters can decide and remember; the message names the setting
+/// that is missing; `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`. In these cases the call has not won, and
+/// can be retried.
 pub(crate) fn seafoam_cluster_claim(
     cluster: &Cluster,
     name: &str,

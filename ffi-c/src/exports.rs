@@ -1973,9 +1973,10 @@ pub unsafe extern "C" fn seafoam_cluster_set_log_level(
 /// Ownership: free `*group` with `seafoam_group_free`, and `*events` with `seafoam_events_free`.
 /// Threads: any.
 ///
-/// Errors: `SEAFOAM_INVALID_CONFIG` for a name that is not accepted; `SEAFOAM_CONFLICT` if this
-/// node is already in the group; `SEAFOAM_BUSY` if this node is in too many groups;
-/// `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
+/// Errors: `SEAFOAM_INVALID_CONFIG` for a name that is not accepted, or if `cluster_name` is
+/// required; `SEAFOAM_NOT_VALID` if the node runs in a container and needs the setting `arbiter`
+/// there; `SEAFOAM_CONFLICT` if this node is already in the group; `SEAFOAM_BUSY` if this node is
+/// in too many groups; `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn seafoam_cluster_group(
     cluster: *const seafoam_cluster,
@@ -2497,10 +2498,10 @@ pub unsafe extern "C" fn seafoam_group_share(
 /// Threads: any.
 ///
 /// Errors: `SEAFOAM_NOT_VALID` if this node listens on loopback without an arbiter or voters, but
-/// has a seed (an address in `initial_hosts`) on another machine; `SEAFOAM_NOT_AVAILABLE` if no
-/// node can lead for another reason, or if each datacenter has a leader of its own;
-/// `SEAFOAM_CONFLICT` if this application has called `seafoam_group_share` in the group; those of
-/// `seafoam_group_share`.
+/// has a seed (an address in `initial_hosts`) on another machine, or cannot use the store of its
+/// machine; `SEAFOAM_NOT_AVAILABLE` if no node can lead for another reason, or if each datacenter
+/// has a leader of its own; `SEAFOAM_CONFLICT` if this application has called `seafoam_group_share`
+/// in the group; those of `seafoam_group_share`.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn seafoam_group_share_exclusively(
     group: *const seafoam_group,
@@ -5448,9 +5449,8 @@ pub unsafe extern "C" fn seafoam_callback_remove(
 /// `remember_millis` sets how long the claim is remembered, from 1 s to 3650 days. Two calls in one
 /// process count as two callers, so at most one of them wins.
 ///
-/// The arbiter or a majority of the voters decides which caller wins. In a cluster that has
-/// neither, the healthy members decide, so each side of a network partition can have its own
-/// winner.
+/// A store or a majority of the voters decides which caller wins, and remembers that across
+/// restarts.
 ///
 /// The name stays claimed if the winner crashes. A call that its caller has stopped waiting for can
 /// still win the name, and in that case no caller gets the result true.
@@ -5461,10 +5461,11 @@ pub unsafe extern "C" fn seafoam_callback_remove(
 ///
 /// Threads: any. If another thread calls `seafoam_cluster_close`, the wait ends.
 ///
-/// Errors: `SEAFOAM_TIMEOUT`; `SEAFOAM_INVALID_CONFIG` for a name or a time that is not accepted;
-/// `SEAFOAM_BUSY` if too many claims are remembered or undecided; `SEAFOAM_NOT_VALID` if the node
-/// runs in a container and needs the setting `arbiter` there; `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
-/// In these cases the call has not won, and can be retried.
+/// Errors: `SEAFOAM_TIMEOUT`; `SEAFOAM_INVALID_CONFIG` for a name or a time that is not accepted,
+/// or if `cluster_name` is required; `SEAFOAM_BUSY` if too many claims are remembered or undecided;
+/// `SEAFOAM_NOT_VALID` if no store or voters can decide and remember; the message names the setting
+/// that is missing; `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`. In these cases the call has not won, and
+/// can be retried.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn seafoam_cluster_claim(
     cluster: *const seafoam_cluster,
@@ -5754,9 +5755,9 @@ pub unsafe extern "C" fn seafoam_cluster_job_lease(
 ///
 /// Errors: `SEAFOAM_NOT_LEADER` if the lock was lost before the block ended; `SEAFOAM_TIMEOUT` if
 /// the lock was not acquired in time; `SEAFOAM_INVALID_CONFIG` for an argument that is not
-/// accepted; `SEAFOAM_BUSY` if too many calls are in progress; `SEAFOAM_NOT_VALID` if a later
-/// version of seafoam has stored the lock in a form that this one cannot read, or if the node runs
-/// in a container and needs the setting `arbiter` there; `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
+/// accepted, or if `cluster_name` is required; `SEAFOAM_BUSY` if too many calls are in progress;
+/// `SEAFOAM_NOT_VALID` if no store or voters can decide, or if a later version of seafoam has
+/// stored the lock in a form that this one cannot read; `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn seafoam_cluster_lock(
     cluster: *const seafoam_cluster,
@@ -5793,11 +5794,11 @@ pub unsafe extern "C" fn seafoam_cluster_lock(
 /// Threads: any. If another thread calls `seafoam_cluster_close`, the wait ends.
 ///
 /// Errors: `SEAFOAM_TIMEOUT` if the cluster could not decide in time (by default 5 s) whether this
-/// call gets the lock; `SEAFOAM_INVALID_CONFIG` for an argument that is not accepted;
-/// `SEAFOAM_BUSY` if there are too many locks, or too many calls in progress; `SEAFOAM_NOT_VALID`
-/// if a later version of seafoam has stored the lock in a form that this one cannot read, or if the
-/// node runs in a container and needs the setting `arbiter` there; `SEAFOAM_CLOSED`,
-/// `SEAFOAM_FORKED`. In these cases the lock was not acquired.
+/// call gets the lock; `SEAFOAM_INVALID_CONFIG` for an argument that is not accepted, or if
+/// `cluster_name` is required; `SEAFOAM_BUSY` if there are too many locks, or too many calls in
+/// progress; `SEAFOAM_NOT_VALID` if no store or voters can decide, or if a later version of seafoam
+/// has stored the lock in a form that this one cannot read; `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`. In
+/// these cases the lock was not acquired.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn seafoam_cluster_try_lock(
     cluster: *const seafoam_cluster,
@@ -5920,10 +5921,10 @@ pub unsafe extern "C" fn seafoam_run_holder(
 ///
 /// Errors: `SEAFOAM_NOT_LEADER` if the function was stopped in this process; `SEAFOAM_TIMEOUT` if
 /// the cluster could not decide within the grace period which process runs the task;
-/// `SEAFOAM_INVALID_CONFIG` for an argument that is not accepted; `SEAFOAM_BUSY` if there are too
-/// many tasks, or too many calls in progress; `SEAFOAM_NOT_VALID` if a later version of seafoam has
-/// stored the task in a form that this one cannot read, or if the node runs in a container and
-/// needs the setting `arbiter` there; `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
+/// `SEAFOAM_INVALID_CONFIG` for an argument that is not accepted, or if `cluster_name` is required;
+/// `SEAFOAM_BUSY` if there are too many tasks, or too many calls in progress; `SEAFOAM_NOT_VALID`
+/// if no store or voters can decide and remember, or if a later version of seafoam has stored the
+/// task in a form that this one cannot read; `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn seafoam_cluster_run_task(
     cluster: *const seafoam_cluster,
@@ -6562,9 +6563,9 @@ pub unsafe extern "C" fn seafoam_cluster_on_leadership(
 /// Ownership: free `*map` with `seafoam_map_free`.
 /// Threads: any.
 ///
-/// Errors: `SEAFOAM_INVALID_CONFIG` for a name or option that is not accepted; `SEAFOAM_CONFLICT`
-/// if this node has already opened the map with different options (only the timeout may differ);
-/// `SEAFOAM_NOT_VALID` if the cluster can span hosts but has no arbiter or voters;
+/// Errors: `SEAFOAM_INVALID_CONFIG` for a name or option that is not accepted, or if `cluster_name`
+/// is required; `SEAFOAM_CONFLICT` if this node has already opened the map with different options
+/// (only the timeout may differ); `SEAFOAM_NOT_VALID` if no store or voters can decide;
 /// `SEAFOAM_NOT_AVAILABLE` if `peers_enabled` is false; `SEAFOAM_BUSY` if too many maps are open;
 /// `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
 #[unsafe(no_mangle)]

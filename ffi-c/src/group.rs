@@ -36,9 +36,10 @@ pub struct seafoam_group(pub(crate) Group);
 /// Ownership: free `*group` with `seafoam_group_free`, and `*events` with `seafoam_events_free`.
 /// Threads: any.
 ///
-/// Errors: `SEAFOAM_INVALID_CONFIG` for a name that is not accepted; `SEAFOAM_CONFLICT` if this
-/// node is already in the group; `SEAFOAM_BUSY` if this node is in too many groups;
-/// `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
+/// Errors: `SEAFOAM_INVALID_CONFIG` for a name that is not accepted, or if `cluster_name` is
+/// required; `SEAFOAM_NOT_VALID` if the node runs in a container and needs the setting `arbiter`
+/// there; `SEAFOAM_CONFLICT` if this node is already in the group; `SEAFOAM_BUSY` if this node is
+/// in too many groups; `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
 pub(crate) fn seafoam_cluster_group(
     cluster: &Cluster,
     name: &str,
@@ -431,10 +432,10 @@ pub(crate) fn seafoam_group_share(
 /// Threads: any.
 ///
 /// Errors: `SEAFOAM_NOT_VALID` if this node listens on loopback without an arbiter or voters, but
-/// has a seed (an address in `initial_hosts`) on another machine; `SEAFOAM_NOT_AVAILABLE` if no
-/// node can lead for another reason, or if each datacenter has a leader of its own;
-/// `SEAFOAM_CONFLICT` if this application has called `seafoam_group_share` in the group; those of
-/// `seafoam_group_share`.
+/// has a seed (an address in `initial_hosts`) on another machine, or cannot use the store of its
+/// machine; `SEAFOAM_NOT_AVAILABLE` if no node can lead for another reason, or if each datacenter
+/// has a leader of its own; `SEAFOAM_CONFLICT` if this application has called `seafoam_group_share`
+/// in the group; those of `seafoam_group_share`.
 pub(crate) fn seafoam_group_share_exclusively(
     group: &Group,
     keys: &Texts<'_, { limits::GROUP_KEYS }>,

@@ -70,9 +70,9 @@ pub(crate) fn lock_options(
 ///
 /// Errors: `SEAFOAM_NOT_LEADER` if the lock was lost before the block ended; `SEAFOAM_TIMEOUT` if
 /// the lock was not acquired in time; `SEAFOAM_INVALID_CONFIG` for an argument that is not
-/// accepted; `SEAFOAM_BUSY` if too many calls are in progress; `SEAFOAM_NOT_VALID` if a later
-/// version of seafoam has stored the lock in a form that this one cannot read, or if the node runs
-/// in a container and needs the setting `arbiter` there; `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
+/// accepted, or if `cluster_name` is required; `SEAFOAM_BUSY` if too many calls are in progress;
+/// `SEAFOAM_NOT_VALID` if no store or voters can decide, or if a later version of seafoam has
+/// stored the lock in a form that this one cannot read; `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
 pub(crate) fn seafoam_cluster_lock(
     cluster: &Cluster,
     name: &str,
@@ -106,11 +106,11 @@ pub(crate) fn seafoam_cluster_lock(
 /// Threads: any. If another thread calls `seafoam_cluster_close`, the wait ends.
 ///
 /// Errors: `SEAFOAM_TIMEOUT` if the cluster could not decide in time (by default 5 s) whether this
-/// call gets the lock; `SEAFOAM_INVALID_CONFIG` for an argument that is not accepted;
-/// `SEAFOAM_BUSY` if there are too many locks, or too many calls in progress; `SEAFOAM_NOT_VALID`
-/// if a later version of seafoam has stored the lock in a form that this one cannot read, or if the
-/// node runs in a container and needs the setting `arbiter` there; `SEAFOAM_CLOSED`,
-/// `SEAFOAM_FORKED`. In these cases the lock was not acquired.
+/// call gets the lock; `SEAFOAM_INVALID_CONFIG` for an argument that is not accepted, or if
+/// `cluster_name` is required; `SEAFOAM_BUSY` if there are too many locks, or too many calls in
+/// progress; `SEAFOAM_NOT_VALID` if no store or voters can decide, or if a later version of seafoam
+/// has stored the lock in a form that this one cannot read; `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`. In
+/// these cases the lock was not acquired.
 pub(crate) fn seafoam_cluster_try_lock(
     cluster: &Cluster,
     name: &str,

@@ -44,9 +44,9 @@ fn put_counter(
 /// Ownership: free `*map` with `seafoam_map_free`.
 /// Threads: any.
 ///
-/// Errors: `SEAFOAM_INVALID_CONFIG` for a name or option that is not accepted; `SEAFOAM_CONFLICT`
-/// if this node has already opened the map with different options (only the timeout may differ);
-/// `SEAFOAM_NOT_VALID` if the cluster can span hosts but has no arbiter or voters;
+/// Errors: `SEAFOAM_INVALID_CONFIG` for a name or option that is not accepted, or if `cluster_name`
+/// is required; `SEAFOAM_CONFLICT` if this node has already opened the map with different options
+/// (only the timeout may differ); `SEAFOAM_NOT_VALID` if no store or voters can decide;
 /// `SEAFOAM_NOT_AVAILABLE` if `peers_enabled` is false; `SEAFOAM_BUSY` if too many maps are open;
 /// `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
 pub(crate) fn seafoam_cluster_map(

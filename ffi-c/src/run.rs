@@ -120,10 +120,10 @@ impl<T: Send + 'static> Operation for Next<T> {
 ///
 /// Errors: `SEAFOAM_NOT_LEADER` if the function was stopped in this process; `SEAFOAM_TIMEOUT` if
 /// the cluster could not decide within the grace period which process runs the task;
-/// `SEAFOAM_INVALID_CONFIG` for an argument that is not accepted; `SEAFOAM_BUSY` if there are too
-/// many tasks, or too many calls in progress; `SEAFOAM_NOT_VALID` if a later version of seafoam has
-/// stored the task in a form that this one cannot read, or if the node runs in a container and
-/// needs the setting `arbiter` there; `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
+/// `SEAFOAM_INVALID_CONFIG` for an argument that is not accepted, or if `cluster_name` is required;
+/// `SEAFOAM_BUSY` if there are too many tasks, or too many calls in progress; `SEAFOAM_NOT_VALID`
+/// if no store or voters can decide and remember, or if a later version of seafoam has stored the
+/// task in a form that this one cannot read; `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
 pub(crate) fn seafoam_cluster_run_task(
     cluster: &seafoam_cluster,
     name: &str,

@@ -525,16 +525,16 @@ public:
   /// `remember` sets how long the claim is remembered, from 1 s to 3650 days. Two calls in one
   /// process count as two callers, so at most one of them wins.
   ///
-  /// The arbiter or a majority of the voters decides which caller wins. In a cluster that has
-  /// neither, the healthy members decide, so each side of a network partition can have its own
-  /// winner.
+  /// A store or a majority of the voters decides which caller wins, and remembers that across
+  /// restarts.
   ///
   /// The name stays claimed if the winner crashes. A call that its caller has stopped waiting for
   /// can still win the name, and in that case no caller gets the result true.
   ///
-  /// Throws `timeout`; `invalid_config` for a name or a time that is not accepted; `busy` if too
-  /// many claims are remembered or undecided; `not_valid` if the node runs in a container and needs
-  /// the setting `arbiter` there. In these cases the call has not won, and can be retried.
+  /// Throws `timeout`; `invalid_config` for a name or a time that is not accepted, or if
+  /// `cluster_name` is required; `busy` if too many claims are remembered or undecided; `not_valid`
+  /// if no store or voters can decide and remember; the message names the setting that is missing.
+  /// In these cases the call has not won, and can be retried.
   bool claim(std::string_view name, std::optional<Millis> remember = std::nullopt,
              Millis timeout = Millis(30000)) const {
     const detail::Text text("name", name);
@@ -715,8 +715,9 @@ public:
   /// With `shares_state`, this application exchanges its state with other members when it joins,
   /// after a network partition, and once a minute; for that, it must reply to each `state` event.
   ///
-  /// Throws `invalid_config` for a name that is not accepted; `conflict` if this node is already in
-  /// the group; `busy` if this node is in too many groups.
+  /// Throws `invalid_config` for a name that is not accepted, or if `cluster_name` is required;
+  /// `not_valid` if the node runs in a container and needs the setting `arbiter` there; `conflict`
+  /// if this node is already in the group; `busy` if this node is in too many groups.
   Group group(std::string_view name, bool shares_state = false) const {
     return Group::join(raw(), name, shares_state);
   }
@@ -751,9 +752,10 @@ public:
   ///
   /// Throws `not_leader` if the function was stopped in this process; `timeout` if the cluster
   /// could not decide within the grace period which process runs the task; `invalid_config` for an
-  /// argument that is not accepted; `busy` if there are too many tasks, or too many calls in
-  /// progress; `not_valid` if a later version of seafoam has stored the task in a form that this
-  /// one cannot read, or if the node runs in a container and needs the setting `arbiter` there.
+  /// argument that is not accepted, or if `cluster_name` is required; `busy` if there are too many
+  /// tasks, or too many calls in progress; `not_valid` if no store or voters can decide and
+  /// remember, or if a later version of seafoam has stored the task in a form that this one cannot
+  /// read.
   bool run_task(std::string_view name,
                 std::optional<std::chrono::system_clock::time_point> scheduled,
                 const RunFunction& function, const TaskOptions& options = {}) const {
@@ -792,10 +794,10 @@ public:
   /// Note: The result converts to true if the lock was acquired.
   ///
   /// Throws `timeout` if the cluster could not decide in time (by default 5 s) whether this call
-  /// gets the lock; `invalid_config` for an argument that is not accepted; `busy` if there are too
-  /// many locks, or too many calls in progress; `not_valid` if a later version of seafoam has
-  /// stored the lock in a form that this one cannot read, or if the node runs in a container and
-  /// needs the setting `arbiter` there. In these cases the lock was not acquired.
+  /// gets the lock; `invalid_config` for an argument that is not accepted, or if `cluster_name` is
+  /// required; `busy` if there are too many locks, or too many calls in progress; `not_valid` if no
+  /// store or voters can decide, or if a later version of seafoam has stored the lock in a form
+  /// that this one cannot read. In these cases the lock was not acquired.
   Lock try_lock(std::string_view name, const LockOptions& options = {}) const {
     return detail::acquire(seafoam_cluster_try_lock_with_lease, raw(), name, options,
                            detail::millis(options.timeout));
@@ -862,10 +864,10 @@ public:
   /// to 64 maps, and can open the same map more than once. A map stays open until the cluster
   /// closes.
   ///
-  /// Throws `invalid_config` for a name or option that is not accepted; `conflict` if this node has
-  /// already opened the map with different options (only the timeout may differ); `not_valid` if
-  /// the cluster can span hosts but has no arbiter or voters; `not_available` if `peers_enabled` is
-  /// false; `busy` if too many maps are open.
+  /// Throws `invalid_config` for a name or option that is not accepted, or if `cluster_name` is
+  /// required; `conflict` if this node has already opened the map with different options (only the
+  /// timeout may differ); `not_valid` if no store or voters can decide; `not_available` if
+  /// `peers_enabled` is false; `busy` if too many maps are open.
   Map map(std::string_view name, const MapOptions& options = {}) const {
     const detail::Text text("name", name);
     const auto lease_millis = detail::positive_or_zero("lease", options.lease);

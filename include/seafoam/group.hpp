@@ -400,9 +400,10 @@ public:
   /// event. Do not free or drop the group object until the work has stopped.
   ///
   /// Throws `not_valid` if this node listens on loopback without an arbiter or voters, but has a
-  /// seed (an address in `initial_hosts`) on another machine; `not_available` if no node can lead
-  /// for another reason, or if each datacenter has a leader of its own; `conflict` if this
-  /// application has called `share` in the group; those of `share`.
+  /// seed (an address in `initial_hosts`) on another machine, or cannot use the store of its
+  /// machine; `not_available` if no node can lead for another reason, or if each datacenter has a
+  /// leader of its own; `conflict` if this application has called `share` in the group; those of
+  /// `share`.
   void share_exclusively(const std::vector<std::string>& keys, std::uint8_t weight = 1) const {
     share_with(seafoam_group_share_exclusively, keys, weight);
   }

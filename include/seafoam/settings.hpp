@@ -272,7 +272,8 @@ public:
     return self().set("work_timeout_millis", std::to_string(value));
   }
 
-  /// Allow listening on non-loopback addresses without a key.
+  /// Admit anybody without a key: allow listening beyond loopback, and on loopback admit the other
+  /// users of the machine, also to the admin endpoint.
   /// Takes true or false; default `false`; fixed at start.
   Self& insecure(detail::Flag value) {
     return self().set("insecure", value.text());

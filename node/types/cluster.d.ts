@@ -565,10 +565,10 @@ export declare class Cluster {
    *
    * @throws {SeafoamError} `not_leader` if the function was stopped in this process; `timeout` if
    * the cluster could not decide within the grace period which process runs the task;
-   * `invalid_config` for an argument that is not accepted; `busy` if there are too many tasks, or
-   * too many calls in progress; `not_valid` if a later version of seafoam has stored the task in a
-   * form that this one cannot read, or if the node runs in a container and needs the setting
-   * `arbiter` there.
+   * `invalid_config` for an argument that is not accepted, or if `clusterName` is required; `busy`
+   * if there are too many tasks, or too many calls in progress; `not_valid` if no store or voters
+   * can decide and remember, or if a later version of seafoam has stored the task in a form that
+   * this one cannot read.
    */
   runTask(
     name: string,
@@ -590,10 +590,10 @@ export declare class Cluster {
    * its process exits, and expires after that time.
    *
    * @throws {SeafoamError} `timeout` if the cluster could not decide in time (by default 5 s)
-   * whether this call gets the lock; `invalid_config` for an argument that is not accepted; `busy`
-   * if there are too many locks, or too many calls in progress; `not_valid` if a later version of
-   * seafoam has stored the lock in a form that this one cannot read, or if the node runs in a
-   * container and needs the setting `arbiter` there. In these cases the lock was not acquired.
+   * whether this call gets the lock; `invalid_config` for an argument that is not accepted, or if
+   * `clusterName` is required; `busy` if there are too many locks, or too many calls in progress;
+   * `not_valid` if no store or voters can decide, or if a later version of seafoam has stored the
+   * lock in a form that this one cannot read. In these cases the lock was not acquired.
    */
   tryLock(name: string, options?: LockOptions): Promise<Lock>
   /**
@@ -611,10 +611,10 @@ export declare class Cluster {
    * Note: It resolves with the result of `work`, which must stop when `lock.signal` is aborted.
    *
    * @throws {SeafoamError} `not_leader` if the lock was lost before the block ended; `timeout` if
-   * the lock was not acquired in time; `invalid_config` for an argument that is not accepted;
-   * `busy` if too many calls are in progress; `not_valid` if a later version of seafoam has stored
-   * the lock in a form that this one cannot read, or if the node runs in a container and needs the
-   * setting `arbiter` there.
+   * the lock was not acquired in time; `invalid_config` for an argument that is not accepted, or if
+   * `clusterName` is required; `busy` if too many calls are in progress; `not_valid` if no store or
+   * voters can decide, or if a later version of seafoam has stored the lock in a form that this one
+   * cannot read.
    */
   lock<T>(name: string, work: (lock: HeldLock) => T | PromiseLike<T>, options?: LockOptions): Promise<T>
   /**
@@ -657,17 +657,16 @@ export declare class Cluster {
    * `rememberMillis` sets how long the claim is remembered, from 1 s to 3650 days. Two calls in one
    * process count as two callers, so at most one of them wins.
    *
-   * The arbiter or a majority of the voters decides which caller wins. In a cluster that has
-   * neither, the healthy members decide, so each side of a network partition can have its own
-   * winner.
+   * A store or a majority of the voters decides which caller wins, and remembers that across
+   * restarts.
    *
    * The name stays claimed if the winner crashes. A call that its caller has stopped waiting for
    * can still win the name, and in that case no caller gets the result true.
    *
-   * @throws {SeafoamError} `timeout`; `invalid_config` for a name or a time that is not accepted;
-   * `busy` if too many claims are remembered or undecided; `not_valid` if the node runs in a
-   * container and needs the setting `arbiter` there. In these cases the call has not won, and can
-   * be retried.
+   * @throws {SeafoamError} `timeout`; `invalid_config` for a name or a time that is not accepted,
+   * or if `clusterName` is required; `busy` if too many claims are remembered or undecided;
+   * `not_valid` if no store or voters can decide and remember; the message names the setting that
+   * is missing. In these cases the call has not won, and can be retried.
    */
   claim(name: string, options?: ClaimOptions): Promise<boolean>
 
@@ -682,8 +681,9 @@ export declare class Cluster {
    * `reads` is false, the application only sends: the other members send it nothing and do not wait
    * for it, and it is never chosen as the owner of a key.
    *
-   * @throws {SeafoamError} `invalid_config` for a name that is not accepted; `conflict` if this
-   * node is already in the group; `busy` if this node is in too many groups.
+   * @throws {SeafoamError} `invalid_config` for a name that is not accepted, or if `clusterName` is
+   * required; `not_valid` if the node runs in a container and needs the setting `arbiter` there;
+   * `conflict` if this node is already in the group; `busy` if this node is in too many groups.
    */
   group(name: string, options?: GroupOptions): Group
 
@@ -706,10 +706,10 @@ export declare class Cluster {
    * to 64 maps, and can open the same map more than once. A map stays open until the cluster
    * closes.
    *
-   * @throws {SeafoamError} `invalid_config` for a name or option that is not accepted; `conflict`
-   * if this node has already opened the map with different options (only the timeout may differ);
-   * `not_valid` if the cluster can span hosts but has no arbiter or voters; `not_available` if
-   * `peersEnabled` is false; `busy` if too many maps are open.
+   * @throws {SeafoamError} `invalid_config` for a name or option that is not accepted, or if
+   * `clusterName` is required; `conflict` if this node has already opened the map with different
+   * options (only the timeout may differ); `not_valid` if no store or voters can decide;
+   * `not_available` if `peersEnabled` is false; `busy` if too many maps are open.
    */
   map(name: string, options?: MapOptions): SharedMap
 

@@ -79,7 +79,7 @@ export interface Settings {
   keysFile: string
   /** Time in which the application must stop its work, in milliseconds. `leave` then continues, and exclusive keys move regardless. The lead, jobs, tasks and locks stay held until their work has ended. An application that reads no events for this long loses its shared and exclusive keys, and one that does not start a job for this long loses that job. 0 means no limit. Environment: `SEAFOAM_WORK_TIMEOUT_MILLIS`. Default: `20000`. Takes a whole number from 0 to 86400000. */
   workTimeoutMillis: number
-  /** Allow listening on non-loopback addresses without a key. Environment: `SEAFOAM_INSECURE`. Default: `false`. Takes true or false. */
+  /** Admit anybody without a key: allow listening beyond loopback, and on loopback admit the other users of the machine, also to the admin endpoint. Environment: `SEAFOAM_INSECURE`. Default: `false`. Takes true or false. */
   insecure: boolean
   /** Key and value pairs that all members see. Environment: `SEAFOAM_TAGS`. Takes key=value pairs with commas between, 512 bytes at most. */
   tags: Record<string, string>

@@ -370,9 +370,10 @@ export interface Group {
    * Note: `serve` confirms when its function `work` is done.
    *
    * @throws {SeafoamError} `not_valid` if this node listens on loopback without an arbiter or
-   * voters, but has a seed (an address in `initialHosts`) on another machine; `not_available` if no
-   * node can lead for another reason, or if each datacenter has a leader of its own; `conflict` if
-   * this application has called `share` in the group; those of `share`.
+   * voters, but has a seed (an address in `initialHosts`) on another machine, or cannot use the
+   * store of its machine; `not_available` if no node can lead for another reason, or if each
+   * datacenter has a leader of its own; `conflict` if this application has called `share` in the
+   * group; those of `share`.
    */
   shareExclusively(keys: Iterable<string>, weight?: number): void
   /**

@@ -177,7 +177,7 @@ export interface Stats {
   readonly willsExecuted: number
   /** Last wills ignored: malformed, not authentic, or too many. A counter. */
   readonly willsRefused: number
-  /** Claims that this node stores. With an arbiter, an estimate of the claims that it stores. A gauge. */
+  /** Claims that this node stores. With an arbiter or on one machine, an estimate of the claims in the store. A gauge. */
   readonly claims: number
   /** Number of stored claims from which this node rejects new ones. A gauge. */
   readonly claimsLimit: number

@@ -46,8 +46,8 @@ impl Cluster {
     /// # Errors
     /// `timeout`; `invalid_config` for a name or a time that is not accepted, or if `cluster_name`
     /// is required; `busy` if too many claims are remembered or undecided; `not_valid` if no store
-    /// or voters can decide and remember; `closed`, `forked`. In these cases the call has not won,
-    /// and can be retried.
+    /// or voters can decide and remember; the message names the setting that is missing; `closed`,
+    /// `forked`. In these cases the call has not won, and can be retried.
     pub fn claim(&self, name: &str) -> Pending<bool> {
         self.claim_with(name, None, None)
     }

@@ -114,9 +114,9 @@ impl Cluster {
     ///
     /// # Errors
     /// `invalid_config` for a name that is not accepted, or if `cluster_name` is required;
-    /// `not_valid` if the node runs in a container and needs the setting `arbiter` there; `conflict`
-    /// if this node is already in the group; `busy` if this node is in too many groups; `closed`,
-    /// `forked`.
+    /// `not_valid` if the node runs in a container and needs the setting `arbiter` there;
+    /// `conflict` if this node is already in the group; `busy` if this node is in too many groups;
+    /// `closed`, `forked`.
     pub fn group(&self, name: &str) -> Result<Group> {
         self.group_with(name, GroupOptions::default())
     }
@@ -523,9 +523,10 @@ impl Group {
     ///
     /// # Errors
     /// `not_valid` if this node listens on loopback without an arbiter or voters, but has a seed
-    /// (an address in `initial_hosts`) on another machine; `not_available` if no node can lead for
-    /// another reason, or if each datacenter has a leader of its own; `conflict` if this
-    /// application has called [`share`](Self::share) in the group; those of [`share`](Self::share).
+    /// (an address in `initial_hosts`) on another machine, or cannot use the store of its machine;
+    /// `not_available` if no node can lead for another reason, or if each datacenter has a leader
+    /// of its own; `conflict` if this application has called [`share`](Self::share) in the group;
+    /// those of [`share`](Self::share).
     pub fn share_exclusively<Key: AsRef<str>>(
         &self,
         keys: impl IntoIterator<Item = Key>,

@@ -169,9 +169,10 @@ class GroupCalls:
         Note: `serve` confirms when its function `work` has returned.
 
         Raises `not_valid` if this node listens on loopback without an arbiter or voters, but has a
-        seed (an address in `initial_hosts`) on another machine; `not_available` if no node can lead
-        for another reason, or if each datacenter has a leader of its own; `conflict` if this
-        application has called `share` in the group; those of `share`.
+        seed (an address in `initial_hosts`) on another machine, or cannot use the store of its
+        machine; `not_available` if no node can lead for another reason, or if each datacenter has a
+        leader of its own; `conflict` if this application has called `share` in the group; those of
+        `share`.
         """
         self._native.share_exclusively(list(keys), weight)
 

@@ -245,7 +245,8 @@ class Options(TypedDict, total=False):
     Environment: SEAFOAM_WORK_TIMEOUT_MILLIS. Default: 20000.
     """
     insecure: bool | str | None
-    """Allow listening on non-loopback addresses without a key.
+    """Admit anybody without a key: allow listening beyond loopback, and on loopback admit the other
+    users of the machine, also to the admin endpoint.
 
     Environment: SEAFOAM_INSECURE. Default: false.
     """

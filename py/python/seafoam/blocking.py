@@ -285,9 +285,10 @@ class Cluster(OwnLogger, LiveSetters):
 
         Raises `not_leader` if the function was stopped in this process; `timeout` if the cluster
         could not decide within the grace period which process runs the task; `invalid_config` for
-        an argument that is not accepted; `busy` if there are too many tasks, or too many calls in
-        progress; `not_valid` if a later version of seafoam has stored the task in a form that this
-        one cannot read, or if the node runs in a container and needs the setting `arbiter` there.
+        an argument that is not accepted, or if `cluster_name` is required; `busy` if there are too
+        many tasks, or too many calls in progress; `not_valid` if no store or voters can decide and
+        remember, or if a later version of seafoam has stored the task in a form that this one
+        cannot read.
         """
         options = (to_seconds("grace", grace), retries, overlap, to_seconds("lease", lease))
         _runs_blocking.plain(function)
@@ -318,10 +319,10 @@ class Cluster(OwnLogger, LiveSetters):
         must check `lock.held()`, or call `lock.wait_lost`. After a loss, its end raises LockLost.
 
         Raises `not_leader` if the lock was lost before the block ended; `timeout` if the lock was
-        not acquired in time; `invalid_config` for an argument that is not accepted; `busy` if too
-        many calls are in progress; `not_valid` if a later version of seafoam has stored the lock in
-        a form that this one cannot read, or if the node runs in a container and needs the setting
-        `arbiter` there.
+        not acquired in time; `invalid_config` for an argument that is not accepted, or if
+        `cluster_name` is required; `busy` if too many calls are in progress; `not_valid` if no
+        store or voters can decide, or if a later version of seafoam has stored the lock in a form
+        that this one cannot read.
         """
         times = HoldTimes(
             to_seconds("at_least", at_least),
@@ -634,8 +635,9 @@ class Cluster(OwnLogger, LiveSetters):
         Note: With `shares_state`, `Group.serve` replies, and needs the functions `state` and
         `merge`.
 
-        Raises `invalid_config` for a name that is not accepted; `conflict` if this node is already
-        in the group; `busy` if this node is in too many groups.
+        Raises `invalid_config` for a name that is not accepted, or if `cluster_name` is required;
+        `not_valid` if the node runs in a container and needs the setting `arbiter` there;
+        `conflict` if this node is already in the group; `busy` if this node is in too many groups.
         """
         return Group(name, self._group(name, shares_state, reads), self._work, ErrorLog(self))
 
@@ -655,9 +657,9 @@ class Cluster(OwnLogger, LiveSetters):
         up to 64 maps, and can open the same map more than once. A map stays open until the cluster
         closes.
 
-        Raises `invalid_config` for a name or option that is not accepted; `conflict` if this node
-        has already opened the map with different options (only the timeout may differ); `not_valid`
-        if the cluster can span hosts but has no arbiter or voters; `not_available` if
+        Raises `invalid_config` for a name or option that is not accepted, or if `cluster_name` is
+        required; `conflict` if this node has already opened the map with different options (only
+        the timeout may differ); `not_valid` if no store or voters can decide; `not_available` if
         `peers_enabled` is false; `busy` if too many maps are open.
         """
         lease, timeout = to_seconds("lease", lease), to_seconds("timeout", timeout)
@@ -677,18 +679,18 @@ class Cluster(OwnLogger, LiveSetters):
         wins, `remember` sets how long the claim is remembered, from 1 s to 3650 days. Two calls in
         one process count as two callers, so at most one of them wins.
 
-        The arbiter or a majority of the voters decides which caller wins. In a cluster that has
-        neither, the healthy members decide, so each side of a network partition can have its own
-        winner.
+        A store or a majority of the voters decides which caller wins, and remembers that across
+        restarts.
 
         The name stays claimed if the winner crashes. A call that its caller has stopped waiting for
         can still win the name, and in that case no caller gets the result true.
 
         `timeout` is in seconds; None waits without a limit.
 
-        Raises `timeout`; `invalid_config` for a name or a time that is not accepted; `busy` if too
-        many claims are remembered or undecided; `not_valid` if the node runs in a container and
-        needs the setting `arbiter` there. In these cases the call has not won, and can be retried.
+        Raises `timeout`; `invalid_config` for a name or a time that is not accepted, or if
+        `cluster_name` is required; `busy` if too many claims are remembered or undecided;
+        `not_valid` if no store or voters can decide and remember; the message names the setting
+        that is missing. In these cases the call has not won, and can be retried.
         """
         remember = to_seconds("remember", remember)
         timeout = to_seconds("timeout", timeout)
@@ -729,10 +731,10 @@ class Cluster(OwnLogger, LiveSetters):
         times in seconds.
 
         Raises `timeout` if the cluster could not decide in time (by default 5 s) whether this call
-        gets the lock; `invalid_config` for an argument that is not accepted; `busy` if there are
-        too many locks, or too many calls in progress; `not_valid` if a later version of seafoam has
-        stored the lock in a form that this one cannot read, or if the node runs in a container and
-        needs the setting `arbiter` there. In these cases the lock was not acquired.
+        gets the lock; `invalid_config` for an argument that is not accepted, or if `cluster_name`
+        is required; `busy` if there are too many locks, or too many calls in progress; `not_valid`
+        if no store or voters can decide, or if a later version of seafoam has stored the lock in a
+        form that this one cannot read. In these cases the lock was not acquired.
         """
         times = HoldTimes(
             to_seconds("at_least", at_least),

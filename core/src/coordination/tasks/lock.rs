@@ -122,9 +122,9 @@ impl Cluster {
     /// # Errors
     /// `not_leader` if the lock was lost before the block ended; `timeout` if the lock was not
     /// acquired in time; `invalid_config` for an argument that is not accepted, or if
-    /// `cluster_name` is required; `busy` if too many calls are in progress; `not_valid` if no store
-    /// or voters can decide, or if a later version of seafoam has stored the lock in a form that
-    /// this one cannot read; `closed`, `forked`.
+    /// `cluster_name` is required; `busy` if too many calls are in progress; `not_valid` if no
+    /// store or voters can decide, or if a later version of seafoam has stored the lock in a form
+    /// that this one cannot read; `closed`, `forked`.
     pub async fn lock<T, E: From<Error>>(
         &self,
         name: &str,
@@ -160,7 +160,8 @@ impl Cluster {
     /// the lock; `invalid_config` for an argument that is not accepted, or if `cluster_name` is
     /// required; `busy` if there are too many locks, or too many calls in progress; `not_valid` if
     /// no store or voters can decide, or if a later version of seafoam has stored the lock in a
-    /// form that this one cannot read; `closed`, `forked`. In these cases the lock was not acquired.
+    /// form that this one cannot read; `closed`, `forked`. In these cases the lock was not
+    /// acquired.
     pub fn try_lock(&self, name: &str, options: LockOptions) -> Pending<TryLock> {
         let runner = match self.lock_runner(name, options) {
             Ok(runner) => runner,

@@ -381,7 +381,8 @@ abstract sealed class ConfigKeys permits Config {
   }
 
   /**
-   * Allow listening on non-loopback addresses without a key. Takes true or false. Default:
+   * Admit anybody without a key: allow listening beyond loopback, and on loopback admit the other
+   * users of the machine, also to the admin endpoint. Takes true or false. Default:
    * <code>false</code>. Variable: <code>SEAFOAM_INSECURE</code>.
    */
   public Config insecure(boolean value) {

@@ -37,7 +37,10 @@ public enum ErrorCode {
   /** A bounded queue is full. Try again later. */
   BUSY(11, "busy"),
 
-  /** Another node has this name, or the call contradicts an earlier one. */
+  /**
+   * Another node has this name, a process of another user has this cluster's name, or the call
+   * contradicts an earlier one.
+   */
   CONFLICT(12, "conflict"),
 
   /** The cluster was closed before the call. */

@@ -7,7 +7,10 @@ public enum JoinReason {
   /** No node listens on that address and port. */
   REFUSED(1, "refused"),
 
-  /** Another service responds, or a node with another <code>cluster_name</code> or other keys. */
+  /**
+   * Another service responds, or a node with another <code>cluster_name</code>, other keys or
+   * another user.
+   */
   FOREIGN(2, "foreign"),
 
   /** The host name could not be resolved. */

@@ -483,8 +483,8 @@ public final class Stats {
   }
 
   /**
-   * Claims that this node stores. With an arbiter, an estimate of the claims that it stores. A
-   * gauge.
+   * Claims that this node stores. With an arbiter or on one machine, an estimate of the claims in
+   * the store. A gauge.
    */
   public long claims() {
     return values.get("claims");

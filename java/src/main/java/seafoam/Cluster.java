@@ -446,11 +446,11 @@ public final class Cluster extends LockCalls implements Leadership, AutoCloseabl
    * open up to 64 maps, and can open the same map more than once. A map stays open until the
    * cluster closes.
    *
-   * @throws SeafoamException {@code INVALID_CONFIG} for a name or option that is not accepted;
-   *     {@code CONFLICT} if this node has already opened the map with different options (only the
-   *     timeout may differ); {@code NOT_VALID} if the cluster can span hosts but has no arbiter or
-   *     voters; {@code NOT_AVAILABLE} if {@code peers_enabled} is false; {@code BUSY} if too many
-   *     maps are open.
+   * @throws SeafoamException {@code INVALID_CONFIG} for a name or option that is not accepted, or
+   *     if {@code cluster_name} is required; {@code CONFLICT} if this node has already opened the
+   *     map with different options (only the timeout may differ); {@code NOT_VALID} if no store or
+   *     voters can decide; {@code NOT_AVAILABLE} if {@code peers_enabled} is false; {@code BUSY} if
+   *     too many maps are open.
    */
   public SharedMap map(String name, MapOptions options) {
     handle.acquire(); // the new handle must be listed before the cluster frees all of them
@@ -571,9 +571,10 @@ public final class Cluster extends LockCalls implements Leadership, AutoCloseabl
    * <p>The name has 1 to 64 characters, which can be letters, digits and {@code ._:/@-}. A node can
    * be in up to 1024 groups.
    *
-   * @throws SeafoamException {@code INVALID_CONFIG} for a name that is not accepted; {@code
-   *     CONFLICT} if this node is already in the group; {@code BUSY} if this node is in too many
-   *     groups.
+   * @throws SeafoamException {@code INVALID_CONFIG} for a name that is not accepted, or if {@code
+   *     cluster_name} is required; {@code NOT_VALID} if the node runs in a container and needs the
+   *     setting {@code arbiter} there; {@code CONFLICT} if this node is already in the group;
+   *     {@code BUSY} if this node is in too many groups.
    */
   public Group group(String name) {
     return joinGroup(name, false);
@@ -796,17 +797,17 @@ public final class Cluster extends LockCalls implements Leadership, AutoCloseabl
    * callers for as long as the cluster remembers the claim, by default 35 days. Two calls in one
    * process count as two callers, so at most one of them wins.
    *
-   * <p>The arbiter or a majority of the voters decides which caller wins. In a cluster that has
-   * neither, the healthy members decide, so each side of a network partition can have its own
-   * winner.
+   * <p>A store or a majority of the voters decides which caller wins, and remembers that across
+   * restarts.
    *
    * <p>The name stays claimed if the winner crashes. A call that its caller has stopped waiting for
    * can still win the name, and in that case no caller gets the result true.
    *
    * @throws SeafoamException {@code TIMEOUT}; {@code INVALID_CONFIG} for a name or a time that is
-   *     not accepted; {@code BUSY} if too many claims are remembered or undecided; {@code
-   *     NOT_VALID} if the node runs in a container and needs the setting {@code arbiter} there. In
-   *     these cases the call has not won, and can be retried.
+   *     not accepted, or if {@code cluster_name} is required; {@code BUSY} if too many claims are
+   *     remembered or undecided; {@code NOT_VALID} if no store or voters can decide and remember;
+   *     the message names the setting that is missing. In these cases the call has not won, and can
+   *     be retried.
    */
   public boolean claim(String name, Duration timeout) throws InterruptedException {
     return claiming(name, () -> 0, timeout).get();

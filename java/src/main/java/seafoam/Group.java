@@ -760,10 +760,10 @@ public final class Group implements AutoCloseable {
    * <p>Note: The weight is 1. {@link #serve} confirms when {@link Handlers#onWork} has returned.
    *
    * @throws SeafoamException {@code NOT_VALID} if this node listens on loopback without an arbiter
-   *     or voters, but has a seed (an address in {@code initial_hosts}) on another machine; {@code
-   *     NOT_AVAILABLE} if no node can lead for another reason, or if each datacenter has a leader
-   *     of its own; {@code CONFLICT} if this application has called {@link #share} in the group;
-   *     those of {@link #share}.
+   *     or voters, but has a seed (an address in {@code initial_hosts}) on another machine, or
+   *     cannot use the store of its machine; {@code NOT_AVAILABLE} if no node can lead for another
+   *     reason, or if each datacenter has a leader of its own; {@code CONFLICT} if this application
+   *     has called {@link #share} in the group; those of {@link #share}.
    */
   public void shareExclusively(Collection<String> keys) {
     shareExclusively(keys, 1);

@@ -26,9 +26,9 @@ abstract sealed class LockCalls extends TaskCalls permits Cluster {
    *
    * @throws SeafoamException {@code NOT_LEADER} if the lock was lost before the block ended; {@code
    *     TIMEOUT} if the lock was not acquired in time; {@code INVALID_CONFIG} for an argument that
-   *     is not accepted; {@code BUSY} if too many calls are in progress; {@code NOT_VALID} if a
-   *     later version of seafoam has stored the lock in a form that this one cannot read, or if the
-   *     node runs in a container and needs the setting {@code arbiter} there.
+   *     is not accepted, or if {@code cluster_name} is required; {@code BUSY} if too many calls are
+   *     in progress; {@code NOT_VALID} if no store or voters can decide, or if a later version of
+   *     seafoam has stored the lock in a form that this one cannot read.
    */
   public <E extends Exception> void lock(
       String name, Duration timeout, LockOptions options, ClusterLock.Block<E> block)
@@ -84,10 +84,10 @@ abstract sealed class LockCalls extends TaskCalls permits Cluster {
    *
    * @throws SeafoamException {@code TIMEOUT} if the cluster could not decide in time (by default 5
    *     s) whether this call gets the lock; {@code INVALID_CONFIG} for an argument that is not
-   *     accepted; {@code BUSY} if there are too many locks, or too many calls in progress; {@code
-   *     NOT_VALID} if a later version of seafoam has stored the lock in a form that this one cannot
-   *     read, or if the node runs in a container and needs the setting {@code arbiter} there. In
-   *     these cases the lock was not acquired.
+   *     accepted, or if {@code cluster_name} is required; {@code BUSY} if there are too many locks,
+   *     or too many calls in progress; {@code NOT_VALID} if no store or voters can decide, or if a
+   *     later version of seafoam has stored the lock in a form that this one cannot read. In these
+   *     cases the lock was not acquired.
    */
   public ClusterLock tryLock(String name, Duration atLeast, Duration atMost) {
     return trying(name, () -> LockOptions.of(atLeast, atMost)).getUninterruptibly();

@@ -43,10 +43,10 @@ abstract sealed class TaskCalls extends ClusterCalls permits LockCalls {
    *
    * @throws SeafoamException {@code NOT_LEADER} if the function was stopped in this process; {@code
    *     TIMEOUT} if the cluster could not decide within the grace period which process runs the
-   *     task; {@code INVALID_CONFIG} for an argument that is not accepted; {@code BUSY} if there
-   *     are too many tasks, or too many calls in progress; {@code NOT_VALID} if a later version of
-   *     seafoam has stored the task in a form that this one cannot read, or if the node runs in a
-   *     container and needs the setting {@code arbiter} there.
+   *     task; {@code INVALID_CONFIG} for an argument that is not accepted, or if {@code
+   *     cluster_name} is required; {@code BUSY} if there are too many tasks, or too many calls in
+   *     progress; {@code NOT_VALID} if no store or voters can decide and remember, or if a later
+   *     version of seafoam has stored the task in a form that this one cannot read.
    */
   public boolean runTask(String name, Instant scheduled, TaskOptions options, Handler<Run> function)
       throws InterruptedException, ExecutionException {

@@ -151,7 +151,7 @@ final class Manifest {
           new ClusterMetrics.Statistic("will_deposited", false, "1 while another member on this host keeps the last will of this node, otherwise 0."),
           new ClusterMetrics.Statistic("wills_executed", true, "Last wills that this node sent, because a process on its host had ended."),
           new ClusterMetrics.Statistic("wills_refused", true, "Last wills ignored: malformed, not authentic, or too many."),
-          new ClusterMetrics.Statistic("claims", false, "Claims that this node stores. With an arbiter, an estimate of the claims that it stores."),
+          new ClusterMetrics.Statistic("claims", false, "Claims that this node stores. With an arbiter or on one machine, an estimate of the claims in the store."),
           new ClusterMetrics.Statistic("claims_limit", false, "Number of stored claims from which this node rejects new ones."),
           new ClusterMetrics.Statistic("arbiter_requests", true, "Requests of this node to the arbiter."),
           new ClusterMetrics.Statistic("arbiter_failures", true, "Requests to the arbiter that failed or timed out."),
