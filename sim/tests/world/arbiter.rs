@@ -145,9 +145,10 @@ fn the_load_on_the_store_does_not_grow_with_the_cluster() {
         world.run(seconds(10));
         let before = world.store().requests;
         world.run(LEASE * 6);
-        // Per lease, the leader writes 5 times. The job's holder reads that record 5 times, and renews its lock 4 times.
+        // Per lease, the leader writes 5 times. The job's holder reads that record 5 times, and renews its lock 4 times
+        // with a read and a write each. A standby reads once.
         let requests = world.store().requests - before;
-        assert!(requests <= 6 * 16, "{count} nodes: {requests} in six leases");
+        assert!(requests <= 6 * 20, "{count} nodes: {requests} in six leases");
         let connected =
             world.running().filter(|it| world.engine(*it).unwrap().keeps_store_connection());
         let others = connected.filter(|it| Some(*it) != worker(&world)).count();
