@@ -134,6 +134,8 @@ fn without_peers_the_lead_goes_to_an_application_that_waits_for_it() {
 #[test]
 fn many_jobs_keep_running_far_from_the_store() {
     let mut world = running(1, 4);
+    // At this distance, a node with 60 jobs has no time for conflicts with another holder in their records.
+    (0..4).for_each(|node| world.withdraw_from_job(node, JOB));
     let jobs: Vec<_> = (0..60).map(|number| format!("tenant-{number}")).collect();
     for node in 0..4 {
         world.store().distances.insert(node, millis(300));
