@@ -143,7 +143,7 @@ struct tenures {
 static void on_elected(void* user_data, uint64_t term, uint64_t remaining_millis,
                        seafoam_quality quality) {
   struct tenures* tenures = user_data;
-  CHECK(term > tenures->term && remaining_millis > 0 && quality == SEAFOAM_TERM_DURABLE);
+  CHECK(term > tenures->term && remaining_millis > 0 && quality == SEAFOAM_TERM_CLOCK_FLOOR);
   tenures->term = term;
   latch_up(&tenures->elected);
 }
