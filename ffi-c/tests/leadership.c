@@ -136,14 +136,15 @@ struct tenures {
   seafoam_callback* callback;
   seafoam_cluster* cluster;
   _Atomic uint64_t term;
+  seafoam_quality quality;
 };
 
-#define TENURES {LATCH, LATCH, LATCH, NULL, NULL, 0}
+#define TENURES {LATCH, LATCH, LATCH, NULL, NULL, 0, SEAFOAM_TERM_DURABLE}
 
 static void on_elected(void* user_data, uint64_t term, uint64_t remaining_millis,
                        seafoam_quality quality) {
   struct tenures* tenures = user_data;
-  CHECK(term > tenures->term && remaining_millis > 0 && quality == SEAFOAM_TERM_CLOCK_FLOOR);
+  CHECK(term > tenures->term && remaining_millis > 0 && quality == tenures->quality);
   tenures->term = term;
   latch_up(&tenures->elected);
 }
@@ -227,6 +228,7 @@ static void refused_calls_drop_the_user_data(void) {
 
 static void the_callbacks_of_a_job_run_until_the_close(void) {
   struct tenures tenures = TENURES;
+  tenures.quality = SEAFOAM_TERM_CLOCK_FLOOR; /* as for every job */
   seafoam_cluster* cluster = start_alone("job");
   REQUIRE(cluster != NULL);
   MUST_WORK(seafoam_cluster_job_on_leadership(cluster, "mailer", on_elected, on_lost, &tenures,

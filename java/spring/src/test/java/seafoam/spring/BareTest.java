@@ -4,13 +4,17 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import java.io.File;
 import java.nio.charset.StandardCharsets;
+import java.nio.file.Path;
 import java.util.Arrays;
 import java.util.stream.Collectors;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
 import org.springframework.boot.SpringApplication;
 import org.springframework.boot.autoconfigure.EnableAutoConfiguration;
 
 class BareTest {
+  @TempDir Path store;
+
   @EnableAutoConfiguration
   static class Application {
     public static void main(String[] arguments) {
@@ -23,6 +27,7 @@ class BareTest {
 
   static class Stubborn {
     public static void main(String[] arguments) throws Exception {
+      System.setProperty("seafoam.cluster-name", "bare-" + ProcessHandle.current().pid());
       System.setProperty("seafoam.work-timeout-millis", "500");
       var context = SpringApplication.run(Application.class, arguments);
       Support.cluster(context).tryLock("never released");
@@ -41,7 +46,7 @@ class BareTest {
     assertThat(run(Stubborn.class)).containsPattern(" WARN .* seafoam +: .*is still running");
   }
 
-  private static String run(Class<?> main) throws Exception {
+  private String run(Class<?> main) throws Exception {
     var path =
         Arrays.stream(System.getProperty("java.class.path").split(File.pathSeparator))
             .filter(
@@ -58,6 +63,7 @@ class BareTest {
                 path,
                 main.getName(),
                 "--seafoam.arbiter=none",
+                "--seafoam.store-dir=" + store,
                 "--seafoam.listen-port=0",
                 "--seafoam.multicast-enabled=false")
             .redirectErrorStream(true)
