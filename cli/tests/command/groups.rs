@@ -9,6 +9,7 @@ pub const LONG: Duration = Duration::from_secs(60);
 
 pub fn start(name: &str, seeds: &[String]) -> Cluster {
     let config = Config::new().without_env().cluster_name("groups").name(name);
+    let config = config.arbiter("none"); // the tests may run inside a container
     let config = config.listen_port(0_u16).multicast_enabled(false).initial_hosts(seeds.to_vec());
     Cluster::start(config.admin_address("127.0.0.1:0")).wait().expect("it starts")
 }

@@ -12,7 +12,7 @@ use seafoam_os::{create_private_folder, sync_folder};
 /// Why the user has no directory that lasts, as a clause with the path.
 pub(crate) fn lasting() -> Result<PathBuf, String> {
     let mut why = None;
-    for path in candidates() {
+    for path in disk::state_homes().map(|home| home.join("seafoam")) {
         // With sudo, the environment can name the home of another user. No other defect leads to the next place: the
         // user's processes would then change their directory when the defect ends.
         match check_owner(&path) {
@@ -21,16 +21,6 @@ pub(crate) fn lasting() -> Result<PathBuf, String> {
         }
     }
     Err(why.unwrap_or_else(|| "the user has no home directory".to_owned()))
-}
-
-/// Returns the directory that the environment names for the user, whether or not it exists, lasts or is the user's own.
-#[allow(dead_code)]
-pub(crate) fn path() -> Option<PathBuf> {
-    candidates().next()
-}
-
-fn candidates() -> impl Iterator<Item = PathBuf> {
-    disk::state_homes().map(|home| home.join("seafoam"))
 }
 
 fn check_lasts(path: &Path) -> Result<(), String> {

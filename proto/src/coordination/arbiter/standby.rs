@@ -18,9 +18,8 @@ use crate::limits::TERMS_PER_MILLI;
 use crate::time::Time;
 use crate::wire::Status;
 
-/// Time by which the turns of two candidates differ on one machine, where a candidate needs no connection to take the
-/// record, and a dormant one lets its turn pass.
-const MACHINE_STEP: Duration = Duration::from_millis(15);
+/// Time by which the turns of two candidates differ if the earlier one may be dormant, and so let its turn pass.
+const DORMANT_STEP: Duration = Duration::from_millis(15);
 
 /// Leaves the record to its holder after a restart of the store, for as long as that can continue its tenure. A successor
 /// would state no terms for a lease, which stops the jobs in the store.
@@ -126,8 +125,12 @@ impl Arbiter {
     /// Returns when this node reads the record unless an announcement arrives first, and how long it then
     /// waits before it takes it.
     fn turn(&self, ctx: &Context, rank: u32) -> (Time, Duration) {
+        let is_transfer = self.record.as_ref().is_some_and(|record| record.is_transfer);
+        // Candidates that wait for the lead come first, and are not dormant.
+        let is_sought = || self.candidates(ctx).iter().any(|(_, member)| member.candidacy.seeks);
+        let may_be_dormant = self.machine.is_some() && !is_transfer && !is_sought();
+        let step = if may_be_dormant { DORMANT_STEP } else { self.timing.step() };
         let lease = self.announcements.lease();
-        let step = if self.machine.is_some() { MACHINE_STEP } else { self.timing.step() };
         let Some((latest, at)) = self.announcements.latest() else {
             return (Time::ZERO, Duration::ZERO);
         };
@@ -135,7 +138,6 @@ impl Arbiter {
         let is_alive = holder.and_then(|id| ctx.members.status_of(id)) == Some(Status::Alive);
         let is_own_release = self.record.as_ref().is_some_and(|record| record.name == ctx.name())
             && self.holder.has_written();
-        let is_transfer = self.record.as_ref().is_some_and(|record| record.is_transfer);
         let awaits_visitor = (is_transfer && !ctx.is_healthy(latest.leader))
             || (is_own_release && self.policy.lacks_peers);
         let (first, pause) = match self.wills.get(latest.leader) {
