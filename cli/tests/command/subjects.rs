@@ -26,6 +26,7 @@ impl Running {
             .envs(keys.map(variable))
             .env("SEAFOAM_LISTEN_PORT", node.local_node().expect("it is open").port.to_string())
             .env("SEAFOAM_TAGS", "role=db")
+            .env("SEAFOAM_ARBITER", "none")
             .env("SEAFOAM_LOG_LEVEL", "off")
             .stdout(Stdio::piped())
             .stderr(Stdio::piped())
