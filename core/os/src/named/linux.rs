@@ -13,39 +13,42 @@ pub(super) struct AbstractNames;
 
 impl Namespace for AbstractNames {
     fn take(&self, name: &str, backlog: i32) -> io::Result<NamedSocket> {
-        let (socket, address) = create(name)?;
+        let socket = create()?;
         // A child that is forked from here on cannot keep the name. This entry must be dropped before the socket.
         let closed_in_child = inherited(&socket);
-        socket.bind(&address)?;
+        socket.bind(&address(name)?)?;
         socket.listen(backlog)?;
         Ok(NamedSocket { _holder: Box::new((closed_in_child, socket)) })
     }
 
-    fn is_listening(&self, name: &str) -> io::Result<bool> {
-        match connect(name) {
-            Err(error) if error.kind() == ErrorKind::ConnectionRefused => Ok(false),
-            Err(error) if error.kind() != ErrorKind::WouldBlock => Err(error),
-            // `WouldBlock` means a full backlog, so a socket listens.
-            Ok(_) | Err(_) => Ok(true),
+    fn first_taken(&self, names: &mut dyn Iterator<Item = String>) -> io::Result<Option<usize>> {
+        // A Unix socket can connect again after a refusal, and creating one costs more than the attempt.
+        let socket = create()?;
+        for (position, name) in names.enumerate() {
+            match socket.connect(&address(&name)?) {
+                Err(error) if error.kind() == ErrorKind::ConnectionRefused => {}
+                Err(error) if error.kind() != ErrorKind::WouldBlock => return Err(error),
+                // `WouldBlock` means a full backlog, so a socket listens.
+                Ok(()) | Err(_) => return Ok(Some(position)),
+            }
         }
+        Ok(None)
     }
 
     fn owner(&self, name: &str) -> Option<PeerProcess> {
-        match connect(name) {
+        match create().and_then(|socket| socket.connect(&address(name)?).map(|()| socket)) {
             Err(error) if error.kind() == ErrorKind::ConnectionRefused => None,
             socket => Some(socket.ok().and_then(|socket| peer_of(&socket)).unwrap_or_default()),
         }
     }
 }
 
-fn create(name: &str) -> io::Result<(Socket, SockAddr)> {
-    let socket = Socket::new(Domain::UNIX, Type::STREAM.nonblocking(), None)?;
-    Ok((socket, SockAddr::unix(format!("\0{name}"))?))
+fn create() -> io::Result<Socket> {
+    Socket::new(Domain::UNIX, Type::STREAM.nonblocking(), None)
 }
 
-fn connect(name: &str) -> io::Result<Socket> {
-    let (socket, address) = create(name)?;
-    socket.connect(&address).map(|()| socket)
+fn address(name: &str) -> io::Result<SockAddr> {
+    SockAddr::unix(format!("\0{name}"))
 }
 
 fn peer_of(socket: &Socket) -> Option<PeerProcess> {

@@ -34,7 +34,7 @@ static NAMESPACE: LazyLock<Box<dyn Namespace>> =
 /// The functions of [`NamedSocket`].
 trait Namespace: Send + Sync {
     fn take(&self, name: &str, backlog: i32) -> io::Result<NamedSocket>;
-    fn is_listening(&self, name: &str) -> io::Result<bool>;
+    fn first_taken(&self, names: &mut dyn Iterator<Item = String>) -> io::Result<Option<usize>>;
     fn owner(&self, name: &str) -> Option<PeerProcess>;
 
     fn uses_files(&self) -> bool {
@@ -86,7 +86,15 @@ impl NamedSocket {
     /// # Errors
     /// The error of the system.
     pub fn is_listening(name: &str) -> io::Result<bool> {
-        NAMESPACE.is_listening(name)
+        Ok(Self::first_taken([name.to_owned()])?.is_some())
+    }
+
+    /// Returns the position of the first name that a process holds. This is faster than testing each name.
+    ///
+    /// # Errors
+    /// The error of the system.
+    pub fn first_taken(names: impl IntoIterator<Item = String>) -> io::Result<Option<usize>> {
+        NAMESPACE.first_taken(&mut names.into_iter())
     }
 
     /// Returns the process that holds a name, or `None` if the name is known to be free.

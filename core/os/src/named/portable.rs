@@ -35,8 +35,13 @@ impl Namespace for LockFiles {
         Ok(NamedSocket { _holder: Box::new(lock) })
     }
 
-    fn is_listening(&self, name: &str) -> io::Result<bool> {
-        Ok(self.at(name, open_if_locked)?.is_some())
+    fn first_taken(&self, names: &mut dyn Iterator<Item = String>) -> io::Result<Option<usize>> {
+        for (position, name) in names.enumerate() {
+            if self.at(&name, open_if_locked)?.is_some() {
+                return Ok(Some(position));
+            }
+        }
+        Ok(None)
     }
 
     fn owner(&self, name: &str) -> Option<PeerProcess> {

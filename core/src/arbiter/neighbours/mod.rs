@@ -128,7 +128,7 @@ impl Neighbours {
     }
 
     /// Checks that no process of 0.6.0 can decide beside this node. Call it before each write to the store.
-    /// It normally takes about ten system calls for each key.
+    /// It normally takes about 15 system calls for each key.
     ///
     /// # Errors
     /// Those of [`join`](Self::join). The node must not write until a later check succeeds.
@@ -257,11 +257,11 @@ impl Names {
     }
 
     fn reject_other_stores(&self, audience: Audience) -> io::Result<()> {
-        for slot in SLOTS {
-            // A node takes its mark last, so one that is suspended before it has named its store is no obstacle.
-            if NamedSocket::is_listening(&self.mark(slot, audience))?
-                && !NamedSocket::is_listening(&self.store(slot))?
-            {
+        let mut rest = SLOTS;
+        // A node takes its mark last, so one that is suspended before it has named its store is no obstacle.
+        while let Some(slot) = first_occupied(rest.clone(), |slot| self.mark(slot, audience))? {
+            rest.start = slot + 1;
+            if !NamedSocket::is_listening(&self.store(slot))? {
                 return Err(self.other_store(NamedSocket::owner(&self.slot(slot))));
             }
         }
@@ -321,12 +321,8 @@ fn first_vacant<T>(
 }
 
 fn first_occupied(slots: Range<u16>, name: impl Fn(u16) -> String) -> io::Result<Option<u16>> {
-    for slot in slots {
-        if NamedSocket::is_listening(&name(slot))? {
-            return Ok(Some(slot));
-        }
-    }
-    Ok(None)
+    let position = NamedSocket::first_taken(slots.clone().map(name))?;
+    Ok(position.map(|position| slots.start + position as u16))
 }
 
 fn unless_taken<T>(result: io::Result<T>) -> io::Result<Option<T>> {
