@@ -157,7 +157,7 @@ def test_an_upgraded_voter_waits_for_a_holder_that_it_never_meets(
     tmp_path: Path, has_disks: bool
 ) -> None:
     with site_of(tmp_path, "a", has_disks) as site:
-        # An earlier attempt leaves a stored term, which the last release updates only in a `state_dir`.
+        # An earlier attempt leaves a term, which the last release updates only in a `state_dir`.
         site.start("a", Version.CURRENT)
         site.await_work()
         site.start("a", Version.PLAIN, has_job=False)

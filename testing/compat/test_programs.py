@@ -37,7 +37,9 @@ RUNNERS = {
         for language in ("rust", "c", "cpp", "python", "node", "go", "java")
     },
     "event loops in c": "make -C examples/c loops",
-    "examples in python": "pytest py/tests/test_examples.py",
+    "examples in python": "pytest py/tests/test_examples.py -k 'not its_logger'",
+    # This one names its clusters itself, and would log that it overrides the variable.
+    "loggers": "env -u SEAFOAM_CLUSTER_NAME pytest py/tests/test_examples.py -k its_logger",
     "recipes in python": "pytest py/frameworks/test_recipes.py",
     "tests in python": "pytest examples/python",
     "examples in node": "node --test node/test/example.test.mjs node/test/recipes.test.mjs",
@@ -96,7 +98,7 @@ def tree(tmp_path_factory: pytest.TempPathFactory) -> Path:
         text, removal = (copy / name).read_text(), 'name.startswith("SEAFOAM_")'
         assert removal in text, name
         (copy / name).write_text(
-            text.replace(removal, f'({removal} and name not in {list(UPGRADE)})')
+            text.replace(removal, f"({removal} and name not in {list(UPGRADE)})")
         )
     libraries = copy / "target" / CURRENT_BUILD.name
     libraries.mkdir(parents=True)
