@@ -60,17 +60,16 @@ def test_a_paused_leader_is_replaced(tmp_path: Path) -> None:
         assert made.overlaps() == []
 
 
-def test_keys_move_at_once_from_a_killed_worker(tmp_path: Path) -> None:
+@pytest.mark.parametrize("victim", "ab", ids=["leader", "other"])
+def test_keys_move_at_once_from_a_killed_worker(tmp_path: Path, victim: str) -> None:
     with machine(tmp_path, **ENDLESS_LEASE) as made:
         # These names divide the keys so that each worker has some.
-        leader = made.program("work", SEAFOAM_NAME="a")
+        workers = {"a": made.program("work", SEAFOAM_NAME="a")}
         made.workers(1)
-        others = [made.program("work", SEAFOAM_NAME=name) for name in "bcd"]
+        workers |= {name: made.program("work", SEAFOAM_NAME=name) for name in "bcd"}
         made.workers(4)
-        made.kill(others[0])
+        made.kill(workers[victim])
         made.workers(3)
-        made.kill(leader)
-        made.workers(2)
         assert made.overlaps() == []
 
 

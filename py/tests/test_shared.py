@@ -149,7 +149,7 @@ def test_a_sender_without_a_seed_has_warned_when_its_call_returns() -> None:
 @pytest.mark.parametrize(
     ("setup", "reason"),
     [
-        ("config['arbiter'] = sys.argv[1]", "the arbiter has failed"),
+        ("config['arbiter'] = sys.argv[1]", "the store has failed"),
         ("server = lead(keys=[seafoam.generate_key()])", "which the arbiter lists"),
         ("server = lead()", None),
         ("pass", None),

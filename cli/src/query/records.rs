@@ -5,7 +5,7 @@ use std::time::Duration;
 use clap::Args;
 use hyper::body::Bytes;
 use seafoam::unstable::{Readiness, RecordRequest, check_arbiter, convert_store};
-use seafoam::{Config, LogLevel};
+use seafoam::{Config, LogLevel, Settings};
 use serde::de::DeserializeOwned;
 
 use crate::client::{Client, Request, Target};
@@ -52,6 +52,11 @@ impl Records {
         self.arbiter.is_some() || self.store_dir.is_some() || self.cluster_name.is_some()
     }
 
+    fn is_store_of_machine_named(settings: &Settings) -> bool {
+        settings.has_machine_store()
+            && (settings.store_dir.is_some() || settings.is_given("cluster_name"))
+    }
+
     /// Prints the response as it is or with `for_people`, and returns it.
     pub async fn show<T: DeserializeOwned>(
         &self,
@@ -78,7 +83,7 @@ impl Records {
         }
         if let Ok(config) = self.store_config()
             && let Ok(settings) = config.resolve()
-            && settings.arbiter.is_some()
+            && (settings.arbiter.is_some() || Self::is_store_of_machine_named(&settings))
             && self.target.is_absent(Some(&settings.cluster_name)).await
         {
             return self.ask_store(request).await;

@@ -41,7 +41,7 @@
 //! let (store, runtime) = (Memory::default(), tokio::runtime::Runtime::new()?);
 //! runtime.block_on(check_store(&store, &store))?;
 //!
-//! let config = seafoam::Config::new().listen_ip("127.0.0.1").listen_port(0_u16);
+//! let config = seafoam::Config::new().cluster_name("shop").listen_ip("127.0.0.1").listen_port(0_u16);
 //! let cluster = seafoam::Cluster::prepare(config).with_store(Memory::default()).start().wait()?;
 //! assert!(cluster.claim("migrate").wait()?);
 //! assert!(!cluster.claim("migrate").wait()?);

@@ -41,7 +41,7 @@ use crate::{GroupEvent, Node, Receipt, Result, limits};
 /// use seafoam::{Group, GroupEvent};
 /// # use seafoam::{Cluster, Config};
 /// # fn main() -> Result<(), seafoam::Error> {
-/// # let config = || Config::new().listen_port(0_u16).multicast_enabled(false).cluster_name("groups");
+/// # let config = || Config::new().listen_port(0_u16).multicast_enabled(false).cluster_name("groups").arbiter("none");
 /// # let cluster = Cluster::start(config()).wait()?;
 /// # let seed = cluster.local_node()?.address.to_string();
 /// # let other = Cluster::start(config().initial_hosts(vec![seed])).wait()?;

@@ -5,7 +5,7 @@
 
 use std::time::Duration;
 
-use seafoam::{Cluster, Error, ErrorCode, Event, LockOptions, generate_key};
+use seafoam::{Cluster, Config, Error, ErrorCode, Event, LockOptions, generate_key};
 
 use crate::net_support::*;
 
@@ -145,6 +145,8 @@ fn a_node_leaves_the_store_alone_until_it_needs_a_decision() {
     let _group = node.group("news").unwrap();
     assert!(!path.exists());
     assert_eq!(node.stats().unwrap().arbiter_requests, 0);
+    assert_eq!(node.tasks().wait().unwrap().len(), 0);
+    assert!(!path.exists(), "a list creates no store");
 
     assert!(node.claim("invoices").wait().unwrap());
     assert!(path.exists());
@@ -158,7 +160,9 @@ fn a_node_leaves_the_store_alone_until_it_needs_a_decision() {
 fn a_key_that_identifies_the_cluster_keeps_its_claims_through_a_rotation() {
     let (text, path) = new_store();
     let [old, new, other] = [(); 3].map(|()| generate_key().unwrap());
-    let with = |keys: &str| start(config("seafoam").keys(keys).store_dir(text.as_str()));
+    let unnamed = Config::new().without_env().listen_port(0_u16).multicast_enabled(false);
+    let unnamed = unnamed.arbiter("none").store_dir(text.as_str());
+    let with = |keys: &str| start(unnamed.clone().keys(keys));
     let wins = |keys: &str| {
         let node = with(keys);
         let has_won = node.claim("invoices").wait().unwrap();
@@ -184,6 +188,10 @@ fn a_store_that_is_deleted_in_use_gives_a_lock_no_second_holder() {
     let error = late.try_lock("report", LockOptions::default()).wait().unwrap_err();
     assert_eq!(error.code(), ErrorCode::NotValid, "{error}");
     assert!(error.message().contains("uses another store"), "{error}");
+    eventually("the holder's calls fail", || {
+        let claim = holder.claim_with("invoices", None, Some(MOMENT)).wait();
+        claim.is_err_and(|it| it.code() == ErrorCode::NotValid && it.message().contains("deleted"))
+    });
     drop(held);
     holder.close().wait().unwrap();
     eventually("a new store", || late.claim("invoices").wait().is_ok());

@@ -181,7 +181,7 @@ fn without_the_store_nothing_is_decided_and_the_members_stay_together() {
     world.command(0, |engine, now| engine.claim(now, "a", (seconds(60), seconds(3)), 1));
     world.run(seconds(10));
     let error = world.claimed.pop().unwrap().1.unwrap_err();
-    assert!(error.message().ends_with("the arbiter has failed: connection refused"), "{error}");
+    assert!(error.message().ends_with("the store has failed: connection refused"), "{error}");
     for node in 0..3 {
         assert_eq!(trouble(&world, node), Some("The arbiter has failed"));
         assert_eq!(world.engine(node).unwrap().validity().state, ValidityState::Invalid);

@@ -19,6 +19,7 @@ use std::fs;
 use std::io::{self, ErrorKind};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use seafoam_os::{disk, sync_folder};
@@ -49,6 +50,8 @@ struct Opened {
     name_of_keys: Option<String>,
     path: PathBuf,
     id: u64,
+    /// Whether a request has found the store deleted. That is final.
+    is_deleted: AtomicBool,
 }
 
 impl Directory {
@@ -61,9 +64,26 @@ impl Directory {
         Self::open_in(Root::open(settings, user_dir::lasting)?, settings)
     }
 
+    /// Returns false if [`open`](Self::open) would certainly create the store. Creates nothing in `store_dir`.
+    pub(crate) fn may_exist(settings: &Settings) -> Result<bool, String> {
+        let mut path = match &settings.store_dir {
+            Some(path) => PathBuf::from(path),
+            None => Root::open(settings, user_dir::lasting)?.path,
+        };
+        if !place::is_identified_by_keys(settings) {
+            path.push(place::store_of_name(&settings.cluster_name));
+        }
+        Ok(path.try_exists().unwrap_or(true))
+    }
+
     fn open_in(root: Root, settings: &Settings) -> Result<Self, String> {
         let name_of_keys = place::is_identified_by_keys(settings)
-            .then(|| store_of_keys(&root.path, &settings.keys, None))
+            .then(|| {
+                // A cluster that has been given the name keeps its store when it gets its first key, or only new ones.
+                let named = place::store_of_name(&settings.cluster_name);
+                let named = settings.is_given("cluster_name").then_some(&*named);
+                store_of_keys(&root.path, &settings.keys, None, named)
+            })
             .transpose()?;
         let name = name_of_keys.clone();
         let path =
@@ -72,7 +92,13 @@ impl Directory {
             place::check_owner(&path)?;
         }
         let id = open_or_create(&path, settings).map_err(|error| describe(&path, &error))?;
-        Ok(Self(Arc::new(Opened { root, name_of_keys, path, id })))
+        Ok(Self(Arc::new(Opened {
+            root,
+            name_of_keys,
+            path,
+            id,
+            is_deleted: AtomicBool::new(false),
+        })))
     }
 
     /// Returns the random number that the store got when it was created.
@@ -95,7 +121,7 @@ impl Directory {
     /// A key belongs to another store, or the directory cannot be written.
     pub(crate) fn add_keys(&self, keys: &KeyList) -> Result<(), String> {
         let Some(name) = &self.0.name_of_keys else { return Ok(()) };
-        store_of_keys(&self.0.root.path, keys, Some(name)).map(drop)
+        store_of_keys(&self.0.root.path, keys, Some(name), None).map(drop)
     }
 
     /// Registers a node of this process, so that [`exited`](Self::exited) reports it when the process has exited.
@@ -129,12 +155,22 @@ impl Directory {
             result.map(Some)
         });
         result.await.map_err(|error| describe(self.path(), &error))?.ok_or_else(|| {
-            format!(
-                "the store in {} was deleted while this process used it: stop all processes of the \
-                 cluster, and restart them",
-                self.path().display()
-            )
+            self.0.is_deleted.store(true, Ordering::Relaxed);
+            self.deletion()
         })
+    }
+
+    /// Fails if a request has found that the store was deleted.
+    pub(crate) fn check_not_deleted(&self) -> Result<(), String> {
+        if self.0.is_deleted.load(Ordering::Relaxed) { Err(self.deletion()) } else { Ok(()) }
+    }
+
+    fn deletion(&self) -> String {
+        format!(
+            "the store in {} was deleted while this process used it: stop all processes of the \
+             cluster, and restart them",
+            self.path().display()
+        )
     }
 }
 
@@ -159,8 +195,13 @@ impl Store for Directory {
     }
 }
 
-fn store_of_keys(root: &Path, keys: &KeyList, preferred: Option<&str>) -> Result<String, String> {
-    place::store_of_keys(root, keys, preferred).map_err(|error| describe(root, &error))
+fn store_of_keys(
+    root: &Path,
+    keys: &KeyList,
+    own: Option<&str>,
+    unless_known: Option<&str>,
+) -> Result<String, String> {
+    place::store_of_keys(root, keys, own, unless_known).map_err(|error| describe(root, &error))
 }
 
 fn records_of(store: &Path, id: u64) -> PathBuf {
@@ -246,8 +287,12 @@ fn random() -> io::Result<u64> {
 }
 
 fn describe(store: &Path, error: &io::Error) -> String {
+    let remedy = match error.kind() {
+        ErrorKind::PermissionDenied => "if a command under sudo has created it, change its owner; ",
+        _ => "",
+    };
     let store = store.display();
     format!(
-        "the store in {store} cannot be used: {error} (the setting store_dir selects its place)"
+        "the store in {store} cannot be used: {error} ({remedy}the setting store_dir selects its place)"
     )
 }

@@ -122,14 +122,15 @@ pub(super) fn store_of_name(cluster: &str) -> String {
     format!("store-{}-{:016x}", readable.to_ascii_lowercase(), checksum(cluster.as_bytes()))
 }
 
-/// Returns the name of the store that one of the keys has already, or else `preferred`, or else a new one. All of the
-/// keys lead to that store from now on, so it stays the same when they are rotated.
+/// Returns the name of the store that this node has already (`own`), or one of its keys, or else `unless_known`, or else a new
+/// one. All of the keys lead to that store from now on, so it stays the same when they are rotated.
 ///
 /// The record `keys` of the root has a line for each key: its digest, and the name of its store.
 pub(super) fn store_of_keys(
     root: &Path,
     keys: &KeyList,
-    preferred: Option<&str>,
+    own: Option<&str>,
+    unless_known: Option<&str>,
 ) -> io::Result<String> {
     let digest = |key: &Key| -> String {
         let secret = key.derive("seafoam store name 1");
@@ -142,8 +143,8 @@ pub(super) fn store_of_keys(
         let stores: BTreeMap<_, _> =
             text.iter().flat_map(|text| text.lines()).filter_map(|it| it.split_once(' ')).collect();
         let known = digests.iter().filter_map(|digest| stores.get(&**digest).copied());
-        let mut names = preferred.into_iter().chain(known);
-        let store = match (names.next(), digests.first()) {
+        let mut names = own.into_iter().chain(known);
+        let store = match (names.next().or(unless_known), digests.first()) {
             (Some(name), _) => name.to_owned(),
             (None, Some(digest)) => format!("store-key-{digest}"),
             (None, None) => return Err(io::Error::other("the node has no key")),

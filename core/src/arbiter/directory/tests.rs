@@ -272,6 +272,17 @@ fn a_store_follows_its_keys() {
 }
 
 #[test]
+fn a_cluster_that_was_given_the_default_name_keeps_its_store_with_any_keys() {
+    let root = Scratch::new();
+    let id = |bytes: &[u8]| {
+        let mut settings = Config::new().cluster_name("seafoam").resolve().unwrap();
+        (settings.store_dir, settings.keys) = (root.settings().store_dir, keys(bytes));
+        Directory::open(&settings).unwrap().id()
+    };
+    assert_eq!([id(&[1]), id(&[2])], [id(&[]); 2]);
+}
+
+#[test]
 fn the_keys_of_a_named_cluster_select_nothing() {
     let root = Scratch::new();
     let mut settings = root.settings();

@@ -18,6 +18,8 @@
 //! `HASH` is that of the cluster's name, and `KEY` is derived from the key, or 0 without keys. `SLOT` is decimal, and all
 //! other numbers have 16 hexadecimal digits.
 
+pub(crate) mod users;
+
 use std::io::{self, ErrorKind};
 use std::ops::Range;
 use std::time::Duration;
@@ -287,8 +289,8 @@ impl Names {
     fn other_store(&self, process: Option<PeerProcess>) -> io::Error {
         let cause = match process.and_then(|process| process.other_user) {
             Some(user) => format!("It runs as user {user}"),
-            None => "It has another user, container, store_dir or home directory, or the directory was deleted \
-                     since it started"
+            None => "It has another user, container, store_dir or home directory, or no home and another \
+                     state_dir, or the directory was deleted since it started"
                 .to_owned(),
         };
         conflict(format!(

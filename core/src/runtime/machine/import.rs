@@ -41,6 +41,11 @@ pub(super) fn is_needed(settings: &Settings) -> bool {
     own_files(settings).any(|path| path.exists())
 }
 
+/// Returns whether [`import`] may find anything.
+pub(super) fn has_sources(settings: &Settings) -> bool {
+    is_needed(settings) || once_dir(&settings.cluster_name).is_some_and(|dir| dir.exists())
+}
+
 /// Imports the files that the store lacks. Other nodes may use the store meanwhile, and the call may end at any point.
 ///
 /// # Errors

@@ -3,19 +3,22 @@
 
 use std::sync::atomic::Ordering;
 use std::sync::{Arc, OnceLock};
+use std::time::Duration;
 
 use seafoam_proto::unstable::LEADER_RECORD;
 use tokio::sync::OnceCell;
 
-use super::import::import;
+use super::import::{has_sources, import};
 use crate::Settings;
 use crate::arbiter::directory::{Directory, Presence};
 use crate::arbiter::neighbours::Neighbours;
+use crate::arbiter::neighbours::users::{UserMark, reject_other_users};
 use crate::arbiter::{RecordWrite, Snapshot, Store, StoreFuture};
 use crate::shared::Shared;
 use crate::shared::machine::JoinableStore;
 use crate::sync::Mutex;
 use crate::system::executor::waiting_for_disk;
+use crate::system::wall_millis;
 
 pub(super) struct MachineStore(Arc<Access>);
 
@@ -23,6 +26,7 @@ struct Access {
     shared: Arc<Shared>,
     /// With the keys that the node had at its start.
     settings: Settings,
+    _user_mark: Option<UserMark>,
     /// Held while one of the next two fields is set. The engine's thread never takes it, because that waits for the disk.
     opening: Mutex<()>,
     directory: OnceLock<Directory>,
@@ -45,6 +49,7 @@ impl MachineStore {
         settings.keys = shared.engine.lock().ring().list();
         Self(Arc::new(Access {
             shared: Arc::clone(shared),
+            _user_mark: UserMark::take(&settings),
             settings,
             opening: Mutex::default(),
             directory: OnceLock::new(),
@@ -89,6 +94,7 @@ impl Access {
 
     /// Opens the directory, and checks that the other processes of the cluster use the same one. The caller has `opening`.
     fn open(&self) -> Result<Neighbours, String> {
+        reject_other_users(&self.settings)?;
         let directory = match self.directory.get() {
             Some(directory) => directory.clone(),
             None => Directory::open(&self.settings)?,
@@ -103,6 +109,21 @@ impl Access {
         Ok(neighbours)
     }
 
+    /// Returns whether the cluster has no store yet, and nothing to import. A reader must not create one: it may have a
+    /// mistyped name, or run as root and lock the service out.
+    fn has_nothing(&self) -> Result<bool, String> {
+        if Directory::may_exist(&self.settings)? || has_sources(&self.settings) {
+            return Ok(false);
+        }
+        // An empty result would be wrong if other processes use a store elsewhere. None has the id 0.
+        reject_other_users(&self.settings)?;
+        let is_created_meanwhile = || Directory::may_exist(&self.settings) == Ok(true);
+        match Neighbours::join(&self.settings, &self.settings.keys, 0) {
+            Err(_) if is_created_meanwhile() => Ok(false),
+            joined => joined.map(|_| true),
+        }
+    }
+
     fn open_for_reading(&self) -> Result<(), String> {
         let _opening = self.opening.lock();
         if self.directory.get().is_none() { self.open().map(drop) } else { Ok(()) }
@@ -110,7 +131,7 @@ impl Access {
 
     fn join(&self) -> Result<(), String> {
         if self.membership.get().is_some() {
-            return Ok(());
+            return self.directory()?.check_not_deleted();
         }
         let _opening = self.opening.lock();
         if self.membership.get().is_none() {
@@ -167,8 +188,17 @@ impl JoinableStore for MachineStore {
 }
 
 impl Store for MachineStore {
+    /// A directory that keeps failing needs a person, so a waiting lock must not hide that forever.
+    fn is_up(&self) -> bool {
+        true
+    }
+
     fn read<'a>(&'a self, name: &'a str) -> StoreFuture<'a, Snapshot> {
         Box::pin(async move {
+            if self.0.directory.get().is_none() && self.on_disk(Access::has_nothing).await? {
+                let clock = Duration::from_millis(wall_millis());
+                return Ok(Snapshot::new(None, clock, Duration::from_millis(1)));
+            }
             let snapshot = self.readable().await?.read(name).await?;
             if name == LEADER_RECORD {
                 self.on_disk(Access::report_exits).await?;

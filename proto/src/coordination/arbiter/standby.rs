@@ -21,6 +21,11 @@ use crate::wire::Status;
 /// Time by which the turns of two candidates differ if the earlier one may be dormant, and so let its turn pass.
 const DORMANT_STEP: Duration = Duration::from_millis(15);
 
+/// Interval at which a candidate reads the store of its machine while it knows no holder.
+const MACHINE_POLL: Duration = Duration::from_millis(100);
+/// Time for which a worker on exclusive keys waits for the will of a leader that has exited.
+const WILL_PATIENCE: Duration = Duration::from_millis(200);
+
 /// Leaves the record to its holder after a restart of the store, for as long as that can continue its tenure. A successor
 /// would state no terms for a lease, which stops the jobs in the store.
 #[derive(Default)]
@@ -94,6 +99,10 @@ impl Arbiter {
         let next_take = next_take.max(self.rivals.defers_until(lease));
         let poll = match self.read_at {
             _ if self.has_lost_contact => now,
+            // Neither an announcement nor a suspicion reports the end of a holder that is no member.
+            Some(at) if self.machine.is_some() && may_lead && self.assigner.is_none() => {
+                at + MACHINE_POLL
+            }
             // No announcement reports a release.
             Some(at) if self.policy.lacks_peers && ctx.me().candidacy.seeks => at + lease / 5,
             // The announcements of other readers would keep this node from asking a lone holder for the lead.
@@ -148,6 +157,12 @@ impl Arbiter {
             _ if latest.scope == SUCCEEDS && awaits_visitor => (at + lease / 2, None),
             // The release names no successor to wait for. Only its writer lets the others go first.
             _ if latest.scope == SUCCEEDS && latest.leader == 0 && !is_own_release => (at, None),
+            // The store of a machine shows an exit at once, but only the will frees the exclusive keys too.
+            Some(exit)
+                if exit.will.note.is_empty() && self.machine.is_some() && self.shares_keys =>
+            {
+                (at.max(exit.arrived + WILL_PATIENCE), None)
+            }
             Some(will) => (at.max(will.arrived), None),
             // The release, or the first write of the successor, is on its way.
             None if latest.scope == SUCCEEDS || latest.leader == 0 => (at + step * 2, None),

@@ -247,7 +247,7 @@ impl Lane {
 
     /// Returns the failure as the reason for which a call has no result.
     pub(super) fn explain(&self) -> Option<String> {
-        self.failure().map(|failure| format!("the arbiter has failed: {failure}"))
+        self.failure().map(|failure| format!("the store has failed: {failure}"))
     }
 
     fn clear_failure(&mut self) {

@@ -1,0 +1,87 @@
+//! Detects the nodes of other users that have this cluster's name and key, even if they have not used their store yet.
+//!
+//! A service may decide only once a night. A script under `sudo` would meanwhile win claims in root's store, and the
+//! service would win them again. So each node that admits other users holds two names from its start:
+//! `seafoam/HASH/runs-KEY/SLOT/USER`, and then `seafoam/HASH/runs-KEY/SLOT`.
+
+use std::io;
+use std::ops::Range;
+
+use seafoam_os::NamedSocket;
+use seafoam_proto::hash;
+
+use super::{conflict, describe, digest_of, first_occupied, first_vacant, name_of};
+use crate::Settings;
+
+/// If all are taken, a further node needs none.
+const SLOTS: Range<u16> = 0..128;
+
+/// Shows the other processes of the cluster which user runs this node.
+pub(crate) struct UserMark {
+    _names: [NamedSocket; 2],
+}
+
+impl UserMark {
+    /// Returns `None` if the node needs no mark, or the system refuses it.
+    pub(crate) fn take(settings: &Settings) -> Option<Self> {
+        // The commands that only visit a cluster are not eligible, and must not keep a service from its store.
+        let names = UserNames::of(settings).filter(|_| settings.leader_eligible)?;
+        let take = |slot| {
+            let user = NamedSocket::mark(&names.user(slot))?;
+            Ok(Self { _names: [NamedSocket::listen(&names.slot(slot))?, user] })
+        };
+        first_vacant(SLOTS, take).ok().flatten()
+    }
+}
+
+/// Fails if a node of another user runs, unless `store_dir` states where the cluster's store is.
+pub(crate) fn reject_other_users(settings: &Settings) -> Result<(), String> {
+    let names = UserNames::of(settings).filter(|_| settings.store_dir.is_none());
+    names.map_or(Ok(()), |names| names.reject_others(&settings.cluster_name).map_err(describe))
+}
+
+struct UserNames {
+    prefix: String,
+    user: u64,
+}
+
+impl UserNames {
+    /// Returns `None` for a node that admits only its own user. It finds such a split when it looks for members.
+    fn of(settings: &Settings) -> Option<Self> {
+        let is_open = settings.insecure && settings.is_given("cluster_name");
+        let key = settings.keys.0.first().map(digest_of).or(is_open.then_some(0))?;
+        let cluster = hash::configuration([settings.cluster_name.as_str()]);
+        let user = hash::configuration([seafoam_os::user_id().as_str()]);
+        Some(Self { prefix: format!("seafoam/{cluster:016x}/runs-{key:016x}"), user })
+    }
+
+    fn slot(&self, slot: u16) -> String {
+        format!("{}/{slot}", self.prefix)
+    }
+
+    fn user(&self, slot: u16) -> String {
+        format!("{}/{slot}/{:016x}", self.prefix, self.user)
+    }
+
+    fn reject_others(&self, cluster: &str) -> io::Result<()> {
+        let mut rest = SLOTS;
+        while let Some(slot) = first_occupied(rest.clone(), |slot| self.slot(slot))? {
+            rest.start = slot + 1;
+            if NamedSocket::is_listening(&self.user(slot))? {
+                continue;
+            }
+            // A node of this user that has just exited has no owner.
+            let owner = NamedSocket::owner(&self.slot(slot));
+            if let Some(user) = owner.and_then(|process| process.other_user) {
+                return Err(conflict(format!(
+                    "{} of this machine runs the cluster {cluster:?} as user {user}, and each user has a store of \
+                     its own, so both could get the same job, lock, task or claim. Run this process as that user. \
+                     If that process never needs the store, as an agent, set store_dir (SEAFOAM_STORE_DIR) in the \
+                     configuration of all processes to a directory of the user that does",
+                    name_of(owner)
+                )));
+            }
+        }
+        Ok(())
+    }
+}
