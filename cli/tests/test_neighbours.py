@@ -72,7 +72,7 @@ def start(request, public):
     with contextlib.ExitStack() as stack:
 
         def start_node(store="first", **variables):
-            env = environment(**common | variables, SEAFOAM_STORE_DIR=str(public / store))
+            env = environment(**common | variables, SEAFOAM_STORE_DIR=store and str(public / store))
             env = {name: value for name, value in env.items() if value}
             return Node(stack.enter_context(Process([sys.executable, "-c", NODE], env=env)))
 
@@ -135,6 +135,17 @@ def test_a_script_under_sudo_does_not_decide_beside_the_service(start):
     service = winner(start, AS_USER=str(NOBODY))
     assert f"process {service.process.pid} " in start("of-root").ask(CLAIM)
     assert "belongs to another user" in start().ask(CLAIM)
+
+
+@needs_root
+def test_a_script_under_sudo_does_not_decide_beside_a_service_that_has_not_yet(start, public):
+    common = {"store": None, "SEAFOAM_KEYS": seafoam.generate_key()}
+    service = start(**common, XDG_STATE_HOME=str(public / "service"), AS_USER=str(NOBODY))
+    assert service.ask("cluster.ready()") == "None"
+    script = start(**common, XDG_STATE_HOME=str(public / "script"))
+    assert f"as user {NOBODY}" in script.ask(LEAD)
+    assert script.ask("cluster.close()") == "None"
+    assert service.ask(LEAD) == "True"
 
 
 @needs_root

@@ -287,10 +287,9 @@ fn random() -> io::Result<u64> {
 }
 
 fn describe(store: &Path, error: &io::Error) -> String {
-    let remedy = match error.kind() {
-        ErrorKind::PermissionDenied => "if a command under sudo has created it, change its owner; ",
-        _ => "",
-    };
+    let is_denied = error.kind() == ErrorKind::PermissionDenied;
+    let remedy =
+        if is_denied { "if a command under sudo has created it, change its owner; " } else { "" };
     let store = store.display();
     format!(
         "the store in {store} cannot be used: {error} ({remedy}the setting store_dir selects its place)"
