@@ -18,7 +18,7 @@ words! {
         NotAvailable = 9, "not_available", "A request was rejected, or there is no subscriber, map or leader for it.";
         Timeout = 10, "timeout", "The timeout passed before the condition was met.";
         Busy = 11, "busy", "A bounded queue is full. Try again later.";
-        Conflict = 12, "conflict", "Another node has this name, a process of another user has this cluster's name, or the call contradicts an earlier one.";
+        Conflict = 12, "conflict", "The name belongs to another node or user, or the call contradicts an earlier one.";
         Closed = 13, "closed", "The cluster was closed before the call.";
         Forked = 14, "forked", "The cluster belongs to the parent process. Start a new one in the child.";
         KeyRequired = 15, "key_required", "Listening beyond loopback requires a key, or `insecure`.";

@@ -10,7 +10,7 @@ words! {
     #[non_exhaustive]
     JoinReason {
         Refused = 1, "refused", "No node listens on that address and port.";
-        Foreign = 2, "foreign", "Another service responds, or a node with another `cluster_name`, other keys or another user.";
+        Foreign = 2, "foreign", "Another service responds, or a node with another `cluster_name`, key or user.";
         Unresolved = 3, "unresolved", "The host name could not be resolved.";
         Silent = 4, "silent", "No response arrived before the timeout.";
         Busy = 5, "busy", "A node listens there, but had no capacity for another connection before the timeout.";

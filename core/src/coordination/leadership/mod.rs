@@ -31,7 +31,7 @@ pub(crate) use until_lost::run_until_lost;
 /// **Leadership**
 ///
 /// A cluster with an `arbiter` or `lighthouses` (voters) has one leader. Nodes on loopback
-/// need neither: a lock of the kernel decides among those whose programs wait for a tenure or share
+/// need neither: a directory of the user decides among those whose programs wait for a tenure or share
 /// work exclusively. The leader holds a lease, which it renews. A *tenure* is one period of
 /// leadership of one node. Each tenure has a *term*, a number that is higher than the terms of all
 /// tenures before it. A store that rejects writes with a lower term than the highest one that it

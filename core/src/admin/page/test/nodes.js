@@ -33,7 +33,7 @@ export async function startNodes(key) {
     const address = index ? `unix:${join(folder, name)}` : `127.0.0.1:${admin}`
     const options = {
       name,
-      'cluster-name': `page-${process.pid}`,
+      'cluster-name': `page-${admin}`,
       'listen-port': ports[index],
       'multicast-enabled': false,
       lighthouses: voters,
