@@ -28,7 +28,7 @@ const (
 	ErrTimeout ErrorCode = 10
 	// ErrBusy: A bounded queue is full. Try again later.
 	ErrBusy ErrorCode = 11
-	// ErrConflict: Another node has this name, a process of another user has this cluster's name, or the call contradicts an earlier one.
+	// ErrConflict: The name belongs to another node or user, or the call contradicts an earlier one.
 	ErrConflict ErrorCode = 12
 	// ErrClosed: The cluster was closed before the call.
 	ErrClosed ErrorCode = 13
@@ -191,7 +191,7 @@ type JoinReason int
 const (
 	// JoinRefused: No node listens on that address and port.
 	JoinRefused JoinReason = 1
-	// JoinForeign: Another service responds, or a node with another cluster_name, other keys or another user.
+	// JoinForeign: Another service responds, or a node with another cluster_name, key or user.
 	JoinForeign JoinReason = 2
 	// JoinUnresolved: The host name could not be resolved.
 	JoinUnresolved JoinReason = 3

@@ -81,7 +81,7 @@ enum {
   SEAFOAM_TIMEOUT = 10,
   /** A bounded queue is full. Try again later. */
   SEAFOAM_BUSY = 11,
-  /** Another node has this name, a process of another user has this cluster's name, or the call contradicts an earlier one. */
+  /** The name belongs to another node or user, or the call contradicts an earlier one. */
   SEAFOAM_CONFLICT = 12,
   /** The cluster was closed before the call. */
   SEAFOAM_CLOSED = 13,
@@ -277,7 +277,7 @@ typedef int32_t seafoam_join_reason;
 enum {
   /** No node listens on that address and port. */
   SEAFOAM_JOIN_REFUSED = 1,
-  /** Another service responds, or a node with another `cluster_name`, other keys or another user. */
+  /** Another service responds, or a node with another `cluster_name`, key or user. */
   SEAFOAM_JOIN_FOREIGN = 2,
   /** The host name could not be resolved. */
   SEAFOAM_JOIN_UNRESOLVED = 3,

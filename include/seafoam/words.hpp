@@ -147,8 +147,7 @@ enum class ErrorCode : std::int32_t {
   timeout = 10,
   /// A bounded queue is full. Try again later.
   busy = 11,
-  /// Another node has this name, a process of another user has this cluster's name, or the call
-  /// contradicts an earlier one.
+  /// The name belongs to another node or user, or the call contradicts an earlier one.
   conflict = 12,
   /// The cluster was closed before the call.
   closed = 13,
@@ -322,7 +321,7 @@ inline std::ostream& operator<<(std::ostream& out, Hint value) {
 enum class JoinReason : std::int32_t {
   /// No node listens on that address and port.
   refused = 1,
-  /// Another service responds, or a node with another `cluster_name`, other keys or another user.
+  /// Another service responds, or a node with another `cluster_name`, key or user.
   foreign = 2,
   /// The host name could not be resolved.
   unresolved = 3,

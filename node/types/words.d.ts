@@ -154,7 +154,7 @@ export declare const ErrorCode: {
   readonly TIMEOUT: 10
   /** A bounded queue is full. Try again later. */
   readonly BUSY: 11
-  /** Another node has this name, a process of another user has this cluster's name, or the call contradicts an earlier one. */
+  /** The name belongs to another node or user, or the call contradicts an earlier one. */
   readonly CONFLICT: 12
   /** The cluster was closed before the call. */
   readonly CLOSED: 13
@@ -274,7 +274,7 @@ export type JoinReasonWord = 'refused' | 'foreign' | 'unresolved' | 'silent' | '
 export declare const JoinReason: {
   /** No node listens on that address and port. */
   readonly REFUSED: 1
-  /** Another service responds, or a node with another `cluster_name`, other keys or another user. */
+  /** Another service responds, or a node with another `cluster_name`, key or user. */
   readonly FOREIGN: 2
   /** The host name could not be resolved. */
   readonly UNRESOLVED: 3

@@ -114,7 +114,7 @@ class ErrorCode(Word):
     BUSY = 11
     """A bounded queue is full. Try again later."""
     CONFLICT = 12
-    """Another node has this name, a process of another user has this cluster's name, or the call contradicts an earlier one."""
+    """The name belongs to another node or user, or the call contradicts an earlier one."""
     CLOSED = 13
     """The cluster was closed before the call."""
     FORKED = 14
@@ -218,7 +218,7 @@ class JoinReason(Word):
     REFUSED = 1
     """No node listens on that address and port."""
     FOREIGN = 2
-    """Another service responds, or a node with another `cluster_name`, other keys or another user."""
+    """Another service responds, or a node with another `cluster_name`, key or user."""
     UNRESOLVED = 3
     """The host name could not be resolved."""
     SILENT = 4

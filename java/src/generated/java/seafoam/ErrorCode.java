@@ -37,10 +37,7 @@ public enum ErrorCode {
   /** A bounded queue is full. Try again later. */
   BUSY(11, "busy"),
 
-  /**
-   * Another node has this name, a process of another user has this cluster's name, or the call
-   * contradicts an earlier one.
-   */
+  /** The name belongs to another node or user, or the call contradicts an earlier one. */
   CONFLICT(12, "conflict"),
 
   /** The cluster was closed before the call. */

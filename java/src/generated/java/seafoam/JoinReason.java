@@ -7,10 +7,7 @@ public enum JoinReason {
   /** No node listens on that address and port. */
   REFUSED(1, "refused"),
 
-  /**
-   * Another service responds, or a node with another <code>cluster_name</code>, other keys or
-   * another user.
-   */
+  /** Another service responds, or a node with another <code>cluster_name</code>, key or user. */
   FOREIGN(2, "foreign"),
 
   /** The host name could not be resolved. */
