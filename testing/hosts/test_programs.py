@@ -41,9 +41,13 @@ def test_watch_of_the_readme_prints_a_member_that_comes_and_goes(stage, host):
 
 
 @pytest.mark.parametrize("host", THREADS | ANYIO)
-def test_ticker_of_the_readme_sends_and_receives(stage, host):
+def test_ticker_of_the_readme_sends_and_receives(stage, host, tmp_path):
+    # Without its name, the program joins the cluster of this test.
+    source = (TOP / "examples/python/ticker.py").read_text()
+    program = tmp_path / "ticker.py"
+    program.write_text(source.replace('cluster_name="ticker"', ""))
     with stage.cluster.group("news") as news:
-        ticker = stage.run(host, TOP / "examples/python/ticker.py")
+        ticker = stage.run(host, program)
         messages = (it for it in news.events(LONG_S) if isinstance(it, seafoam.MessageEvent))
         assert next(messages).bytes == b"tick"
         news.post("tock")

@@ -30,7 +30,7 @@ use crate::shared::Shared;
 use crate::system::wall_millis;
 use crate::{Error, LogLevel, Result};
 
-const NAME: &str = "claims";
+pub(super) const NAME: &str = "claims";
 const TITLE: &str = "seafoam claims 1";
 /// Delay before a failed write is repeated.
 const RETRY: Duration = Duration::from_millis(500);

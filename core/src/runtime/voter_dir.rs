@@ -3,6 +3,7 @@
 //! During an overlapping restart, the old process still has the directory. The new one starts without it, does not
 //! vote, and takes it over when the old one has exited.
 
+use std::fs::File;
 use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -20,6 +21,9 @@ use crate::system::executor::waiting_for_disk;
 use crate::system::user_dir;
 use crate::{Error, Result, Settings};
 
+const DEFAULT_CLUSTER: &str = "seafoam";
+/// The file with the address of the voter that has the directory.
+const ENTRY_FILE: &str = "address";
 /// Interval between two attempts to lock a directory that another process has.
 const RETRY: Duration = Duration::from_millis(50);
 /// Time after which that wait is logged as a warning.
@@ -34,7 +38,7 @@ pub(super) fn is_voter(settings: &Settings, name: &str) -> bool {
 /// directory that lasts. Waits for the disk.
 ///
 /// # Errors
-/// `invalid_config` if `store_dir` or the voter's directory cannot be used.
+/// `invalid_config` if `store_dir` or the voter's directory cannot be used, or if that would forget claims.
 pub(super) fn open(settings: &Settings, name: &str) -> Result<Option<StateDir>> {
     let root = match &settings.store_dir {
         Some(path) => {
@@ -54,21 +58,111 @@ pub(super) fn open(settings: &Settings, name: &str) -> Result<Option<StateDir>> 
             }
         },
     };
-    StateDir::open_default(root.join(directory_name(settings, name)), &settings.cluster_name)
-        .map(Some)
+    let path = root.join(directory_name(settings, name));
+    if !path.exists() {
+        reject_orphans(settings, &root, &path)?;
+    }
+    let dir = StateDir::open_default(path, &settings.cluster_name)?;
+    check_predecessor(&dir, &own_entry(settings, name))?;
+    Ok(Some(dir))
+}
+
+/// Fails if a voter has a new `state_dir`, but claims in the directory that it used without one. Waits for the disk.
+pub(super) fn reject_new_state_dir(settings: &Settings, name: &str, dir: &StateDir) -> Result<()> {
+    if dir.path().join(claims::NAME).exists() {
+        return Ok(());
+    }
+    let named = settings.store_dir.iter().map(PathBuf::from);
+    let roots = named.chain(seafoam_os::disk::state_homes().map(|home| home.join("seafoam")));
+    let mut earlier = roots.map(|root| root.join(directory_name(settings, name)));
+    match earlier.find(|path| has_claims(path, settings)) {
+        Some(path) => Err(would_forget(&path, dir.path())),
+        None => Ok(()),
+    }
+}
+
+/// Fails if a voter that is no longer in the list has left claims here. That is probably this one under its earlier name
+/// or address, and voters that all start empty would grant those claims again.
+fn reject_orphans(settings: &Settings, root: &Path, own: &Path) -> Result<()> {
+    // With the default name, the other directories can belong to any application.
+    if settings.cluster_name == DEFAULT_CLUSTER {
+        return Ok(());
+    }
+    let entries = settings.lighthouse_entries();
+    let listed: Vec<_> =
+        entries.iter().map(|entry| directory_name(settings, &entry.name)).collect();
+    let prefix = format!("voter-{}-", readable(&settings.cluster_name));
+    let names = std::fs::read_dir(root).into_iter().flatten().flatten();
+    let names = names.filter_map(|entry| entry.file_name().into_string().ok());
+    let unlisted = names.filter(|name| name.starts_with(&prefix) && !listed.contains(name));
+    // A voter that still runs hands its claims to this one.
+    let is_unused =
+        |path: &Path| File::open(path.join("lock")).is_ok_and(|it| it.try_lock().is_ok());
+    match unlisted.map(|name| root.join(name)).find(|it| has_claims(it, settings) && is_unused(it))
+    {
+        Some(path) => Err(would_forget(&path, own)),
+        None => Ok(()),
+    }
+}
+
+/// Returns whether a directory has claims, tasks or locks of this cluster.
+fn has_claims(dir: &Path, settings: &Settings) -> bool {
+    let Ok((claims, registers)) = claims::read(&dir.join(claims::NAME), &settings.cluster_name)
+    else {
+        return false; // as the directory of another user
+    };
+    !claims.rows.is_empty() || !registers.is_empty()
+}
+
+fn would_forget(earlier: &Path, new: &Path) -> Error {
+    Error::invalid(format!(
+        "this voter would start with the empty directory {new}, but {earlier} has claims, tasks or locks of \
+         its cluster: stop the voter that has used it, and move its files to {new}. If the other voters have \
+         them, or you want to forget them, delete {earlier}",
+        new = new.display(),
+        earlier = earlier.display()
+    ))
+}
+
+/// Fails if the process that has the directory is no earlier run of this voter, because its address differs. Each would
+/// take the directory at the other's restart, and two clusters would share their claims.
+fn check_predecessor(dir: &StateDir, entry: &str) -> Result<()> {
+    let path = dir.path().display();
+    let stored = dir.read(ENTRY_FILE).ok();
+    if !dir.is_owned() {
+        return match stored.filter(|stored| stored != entry) {
+            Some(other) => Err(Error::invalid(format!(
+                "a running voter with the same name and cluster_name, but the address {other}, has the \
+                 directory {path}: give each cluster its own cluster_name, or each voter a state_dir"
+            ))),
+            None => Ok(()),
+        };
+    }
+    if stored.as_deref() == Some(entry) {
+        return Ok(());
+    }
+    dir.replace(ENTRY_FILE, entry)
+        .map_err(|error| Error::invalid(format!("{path} cannot be written to: {error}")))
+}
+
+/// Returns the address in the voter's own entry of the list.
+fn own_entry(settings: &Settings, name: &str) -> String {
+    let entry = settings.lighthouse_entries().into_iter().find(|entry| entry.name == name);
+    entry.map(|entry| entry.host).unwrap_or_default()
+}
+
+/// Returns the beginning of a text, in characters that are valid on every file system.
+fn readable(text: &str) -> String {
+    let plain = |char: char| if char.is_ascii_alphanumeric() { char } else { '-' };
+    text.chars().take(40).map(plain).collect::<String>().to_ascii_lowercase()
 }
 
 /// Returns a name that is valid on every file system, and does not depend on the other voters, which can change.
 fn directory_name(settings: &Settings, name: &str) -> String {
     let cluster = &settings.cluster_name;
     // Unrelated clusters have the default name, and often the same names for their voters.
-    let entry = settings.lighthouse_entries().into_iter().find(|entry| entry.name == name);
     let address =
-        entry.filter(|_| cluster == "seafoam").map(|entry| entry.host).unwrap_or_default();
-    let readable = |text: &str| -> String {
-        let plain = |char: char| if char.is_ascii_alphanumeric() { char } else { '-' };
-        text.chars().take(40).map(plain).collect::<String>().to_ascii_lowercase()
-    };
+        if cluster == DEFAULT_CLUSTER { own_entry(settings, name) } else { String::new() };
     let sum =
         checksum(format!("{}:{cluster}{}:{name}{address}", cluster.len(), name.len()).as_bytes());
     format!("voter-{}-{}-{sum:016x}", readable(cluster), readable(name))

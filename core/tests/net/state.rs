@@ -127,6 +127,33 @@ fn a_voter_without_a_state_dir_remembers_its_claims_in_private_files() {
 }
 
 #[test]
+fn a_voter_does_not_start_empty_beside_its_earlier_claims() {
+    let (folder, added) = (Folder::new("earlier"), Folder::new("added"));
+    let (voter, other_port) = voter_in(&folder);
+    let node = start(voter.clone());
+    assert_eq!(node.claim("invoices").wait(), Ok(true));
+    let earlier = node.get("state_dir").unwrap();
+    let at_other_port = |name: &str| {
+        let list = vec![format!("{name}=127.0.0.1:{other_port}")];
+        voter.clone().name(name).lighthouses(list).listen_port(other_port)
+    };
+    let refusal = |config: Config| {
+        let error = Cluster::start(config).wait().expect_err("it does not start");
+        assert_eq!(error.code(), ErrorCode::InvalidConfig, "{error}");
+        assert!(error.message().contains(&earlier), "{error}");
+        error.message().to_owned()
+    };
+    assert!(refusal(at_other_port("a")).contains("its own cluster_name"));
+    crash(node);
+    refusal(at_other_port("renamed"));
+    refusal(voter.clone().state_dir(added.text()));
+
+    std::fs::rename(PathBuf::from(&earlier).join("claims"), added.0.join("claims")).unwrap();
+    let node = start(voter.clone().state_dir(added.text()));
+    assert_eq!(node.claim("invoices").wait(), Ok(false));
+}
+
+#[test]
 fn the_successor_of_a_voter_takes_its_directory_over() {
     let folder = Folder::new("successor");
     let (voter, other_port) = voter_in(&folder);

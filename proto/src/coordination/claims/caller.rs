@@ -409,6 +409,7 @@ impl ClaimCall {
             return Some(Ok(true));
         }
         if tally.count(ClaimAnswer::NoDisk) >= tally.veto {
+            io.voters.lacked_disks_at.set(Some(io.now));
             let names = tally.keepers.iter().filter_map(|(id, timed)| {
                 let member = io.ctx.members.get(*id)?;
                 ((*timed)?.answer == ClaimAnswer::NoDisk).then_some(&*member.identity.name)

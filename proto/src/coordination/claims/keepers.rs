@@ -1,5 +1,6 @@
 //! The voters, which keep all claims and registers.
 
+use std::cell::Cell;
 use std::sync::Arc;
 
 use crate::api::error::Error;
@@ -14,6 +15,8 @@ use crate::wire::Status;
 /// The voters of the list, of all datacenters.
 #[derive(Default)]
 pub(super) struct Voters {
+    /// When a call of this node has last failed because too few voters have a disk.
+    pub(super) lacked_disks_at: Cell<Option<Time>>,
     /// Empty if there is no list, or `fallback` is set.
     pub(super) names: Vec<Arc<str>>,
     /// Digest of the names and the version; 0 if there are no voters.

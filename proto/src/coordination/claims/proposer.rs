@@ -391,6 +391,7 @@ impl Proposer {
         if count(|vote| *vote == Vote::Accepted) >= quorum {
             self.on_accepted(io.ctx, key);
         } else if count(|vote| *vote == Vote::NoDisk) >= veto {
+            io.voters.lacked_disks_at.set(Some(io.now));
             let lacks_disk = |voter: &&&Member| round.vote_of(io.now, voter) == Some(&Vote::NoDisk);
             let error =
                 lack_of_disks(keepers.iter().filter(lacks_disk).map(|it| &*it.identity.name));

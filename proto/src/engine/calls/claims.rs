@@ -10,6 +10,12 @@ use crate::time::Time;
 use crate::wire::registers::RegisterRow;
 
 impl Engine {
+    /// Returns when a claim, task, lock or map has last failed because too few voters have a directory that lasts.
+    #[must_use]
+    pub const fn lacked_disks_at(&self) -> Option<Time> {
+        self.coordination.claims.lacked_disks_at()
+    }
+
     /// Claims a name for the time `remember`. [`poll_claim`](Self::poll_claim) returns the result,
     /// after `timeout` at the latest.
     ///
