@@ -87,7 +87,7 @@ def test_a_process_that_starts_during_a_pause_does_not_create_the_map_again() ->
         os.waitpid(holder.pid, os.WUNTRACED)  # until then, its other threads can respond
         with blocking.Cluster(cluster_name=name, arbiter="none") as cluster:
             shop = cluster.map("shop")
-            with pytest.raises(SeafoamError, match=f"process {holder.pid} .* does not respond"):
+            with pytest.raises(SeafoamError, match="none of its copies responds"):
                 shop.ready(8)
             holder.send_signal(signal.SIGCONT)
             shop.ready()

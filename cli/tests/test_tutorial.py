@@ -83,7 +83,8 @@ class Reader:
 
     def two_terminals(self, program: str) -> None:
         mailer = replace(BILLING, arguments=[TOP / program])
-        variables = {"SEAFOAM_ARBITER": "none"}  # this test can itself run in a container
+        # The terminals of the guide have these, the second one inside a container.
+        variables = {"SEAFOAM_CLUSTER_NAME": "shop", "SEAFOAM_ARBITER": "none"}
         first = self.site.spawn(HOSTS[-1], mailer, variables)
         await_line(first, "sends mail")
         second = self.site.spawn(HOSTS[-1], mailer, variables)

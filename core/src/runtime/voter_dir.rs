@@ -84,8 +84,9 @@ pub(super) fn reject_new_state_dir(settings: &Settings, name: &str, dir: &StateD
 /// Fails if a voter that is no longer in the list has left claims here. That is probably this one under its earlier name
 /// or address, and voters that all start empty would grant those claims again.
 fn reject_orphans(settings: &Settings, root: &Path, own: &Path) -> Result<()> {
-    // With the default name, the other directories can belong to any application.
-    if settings.cluster_name == DEFAULT_CLUSTER {
+    // With the default name, the other directories can belong to any application. On loopback, they are
+    // usually those of earlier test runs, whose voters had other ports.
+    if settings.cluster_name == DEFAULT_CLUSTER || settings.listen_ip.is_loopback() {
         return Ok(());
     }
     let entries = settings.lighthouse_entries();

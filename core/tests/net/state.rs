@@ -145,7 +145,8 @@ fn a_voter_does_not_start_empty_beside_its_earlier_claims() {
     };
     assert!(refusal(at_other_port("a")).contains("its own cluster_name"));
     crash(node);
-    refusal(at_other_port("renamed"));
+    let beyond_loopback = at_other_port("renamed").listen_ip("0.0.0.0").insecure(true);
+    refusal(beyond_loopback.advertise_address(format!("127.0.0.1:{other_port}").as_str()));
     refusal(voter.clone().state_dir(added.text()));
 
     std::fs::rename(PathBuf::from(&earlier).join("claims"), added.0.join("claims")).unwrap();

@@ -67,7 +67,7 @@ def store_format(request: pytest.FixtureRequest) -> str:
 
 def set_format(database: Postgres, store_format: str) -> None:
     if store_format == "rows":
-        call(PROGRAM, "store", "rows", "--arbiter", database.url())
+        call(PROGRAM, "store", "rows", "--arbiter", database.url(), "--cluster-name", "seafoam")
 
 
 @pytest.fixture

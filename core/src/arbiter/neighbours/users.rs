@@ -1,4 +1,4 @@
-//! Detects the nodes of other users that have this cluster's name and key, even if they have not used their store yet.
+//! Detects the nodes of other users that have this cluster's name, or without a name its first key, even if they have not used their store yet.
 //!
 //! A service may decide only once a night. A script under `sudo` would meanwhile win claims in root's store, and the
 //! service would win them again. So each node that admits other users holds two names from its start:
@@ -24,8 +24,7 @@ pub(crate) struct UserMark {
 impl UserMark {
     /// Returns `None` if the node needs no mark, or the system refuses it.
     pub(crate) fn take(settings: &Settings) -> Option<Self> {
-        // The commands that only visit a cluster are not eligible, and must not keep a service from its store.
-        let names = UserNames::of(settings).filter(|_| settings.leader_eligible)?;
+        let names = UserNames::of(settings)?;
         let take = |slot| {
             let user = NamedSocket::mark(&names.user(slot))?;
             Ok(Self { _names: [NamedSocket::listen(&names.slot(slot))?, user] })
@@ -48,8 +47,15 @@ struct UserNames {
 impl UserNames {
     /// Returns `None` for a node that admits only its own user. It finds such a split when it looks for members.
     fn of(settings: &Settings) -> Option<Self> {
-        let is_open = settings.insecure && settings.is_given("cluster_name");
-        let key = settings.keys.0.first().map(digest_of).or(is_open.then_some(0))?;
+        let is_named = settings.is_given("cluster_name");
+        let key = settings
+            .keys
+            .0
+            .first()
+            .map(digest_of)
+            .or((settings.insecure && is_named).then_some(0))?;
+        // A name identifies the cluster whatever its keys are, which a rotation changes.
+        let key = if is_named { 0 } else { key };
         let cluster = hash::configuration([settings.cluster_name.as_str()]);
         let user = hash::configuration([seafoam_os::user_id().as_str()]);
         Some(Self { prefix: format!("seafoam/{cluster:016x}/runs-{key:016x}"), user })
@@ -75,9 +81,10 @@ impl UserNames {
             if let Some(user) = owner.and_then(|process| process.other_user) {
                 return Err(conflict(format!(
                     "{} of this machine runs the cluster {cluster:?} as user {user}, and each user has a store of \
-                     its own, so both could get the same job, lock, task or claim. Run this process as that user. \
-                     If that process never needs the store, as an agent, set store_dir (SEAFOAM_STORE_DIR) in the \
-                     configuration of all processes to a directory of the user that does",
+                     its own, so both could get the same job, lock, task or claim. Run both as the user that \
+                     has the cluster's claims. If the other process never needs the store, you can instead set \
+                     store_dir (SEAFOAM_STORE_DIR) on all processes to that user's present directory, normally \
+                     .local/state/seafoam in its home; another directory would lack the claims",
                     name_of(owner)
                 )));
             }

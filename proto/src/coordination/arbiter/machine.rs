@@ -15,7 +15,7 @@ const EXIT_CHECK_DELAY: Duration = Duration::from_millis(10);
 #[derive(Default)]
 pub(crate) struct Machine {
     /// Whether the application has asked for a decision.
-    is_used: bool,
+    pub(super) is_used: bool,
     /// Whether a request of an operator is open.
     pub(super) is_inspected: bool,
     /// Whether the application has asked for the lead, a job or exclusive keys, or was given the lead.
