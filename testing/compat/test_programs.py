@@ -100,6 +100,11 @@ def tree(tmp_path_factory: pytest.TempPathFactory) -> Path:
         (copy / name).write_text(
             text.replace(removal, f"({removal} and name not in {list(UPGRADE)})")
         )
+    # This test ignores the environment, and so needs the step for containers in its code.
+    cache_test, option = copy / "examples/go/cache/main_test.go", "seafoam.WithoutEnvironment(),"
+    cache_test.write_text(
+        cache_test.read_text().replace(option, f'{option} seafoam.WithArbiter("none"),')
+    )
     libraries = copy / "target" / CURRENT_BUILD.name
     libraries.mkdir(parents=True)
     for name in LIBRARIES:
