@@ -143,7 +143,7 @@ def test_a_script_under_sudo_does_not_decide_beside_a_service_that_has_not_yet(s
     service = start(**common, XDG_STATE_HOME=str(public / "service"), AS_USER=str(NOBODY))
     assert service.ask("cluster.ready()") == "None"
     script = start(**common, XDG_STATE_HOME=str(public / "script"))
-    assert f"as user {NOBODY}" in script.ask(LEAD)
+    assert "as another user" in script.ask(LEAD)
     assert script.ask("cluster.close()") == "None"
     assert service.ask(LEAD) == "True"
 

@@ -73,19 +73,16 @@ impl UserNames {
         let mut rest = SLOTS;
         while let Some(slot) = first_occupied(rest.clone(), |slot| self.slot(slot))? {
             rest.start = slot + 1;
-            if NamedSocket::is_listening(&self.user(slot))? {
-                continue;
-            }
-            // A node of this user that has just exited has no owner.
-            let owner = NamedSocket::owner(&self.slot(slot));
-            if let Some(user) = owner.and_then(|process| process.other_user) {
+            let is_own = || NamedSocket::is_listening(&self.user(slot));
+            // A node of this user can exit between two tests, and another one can take its slot.
+            if !is_own()? && NamedSocket::is_listening(&self.slot(slot))? && !is_own()? {
                 return Err(conflict(format!(
-                    "{} of this machine runs the cluster {cluster:?} as user {user}, and each user has a store of \
+                    "{} of this machine runs the cluster {cluster:?} as another user, and each user has a store of \
                      its own, so both could get the same job, lock, task or claim. Run both as the user that \
                      has the cluster's claims. If the other process never needs the store, you can instead set \
                      store_dir (SEAFOAM_STORE_DIR) on all processes to that user's present directory, normally \
                      .local/state/seafoam in its home; another directory would lack the claims",
-                    name_of(owner)
+                    name_of(NamedSocket::owner(&self.slot(slot)))
                 )));
             }
         }
