@@ -26,7 +26,8 @@ def test_contenders_that_resign_fork_and_are_killed_lead_one_at_a_time(tmp_path:
     with machine(tmp_path, **ENDLESS_LEASE) as made:
         for _ in range(3):
             made.program("lead", "--resign")
-        forking = [made.program("lead", "--fork") for _ in range(3)]
+        # Two contenders that rank higher would pass the lead between themselves forever.
+        forking = [made.program("lead", "--fork", SEAFOAM_LEADER_PRIORITY="1") for _ in range(3)]
         span = made.latest()
         while forking:
             if span.process in forking:

@@ -44,7 +44,8 @@ def test_watch_of_the_readme_prints_a_member_that_comes_and_goes(stage, host):
 def test_ticker_of_the_readme_sends_and_receives(stage, host, tmp_path):
     # Without its name, the program joins the cluster of this test.
     source = (TOP / "examples/python/ticker.py").read_text()
-    program = tmp_path / "ticker.py"
+    program = tmp_path / "source" / "ticker.py"
+    program.parent.mkdir()
     program.write_text(source.replace('cluster_name="ticker"', ""))
     with stage.cluster.group("news") as news:
         ticker = stage.run(host, program)

@@ -265,7 +265,7 @@ fn waiters_fail_in_time_if_the_store_does_not_respond() {
         let waiters = [(); 5].map(|()| Call::waiter(world, 0, NAME, timeout));
         for (index, waiter) in waiters.into_iter().enumerate() {
             let error = waiter.acquire(world).unwrap_err();
-            assert!(index > 0 || error.message().contains("arbiter"), "{error}");
+            assert!(index > 0 || error.message().contains("store has failed"), "{error}");
             assert_eq!(world.now.since(began).as_secs(), expected);
         }
     }
