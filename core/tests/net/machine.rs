@@ -32,8 +32,8 @@ fn knows_leader(node: &Cluster, name: &str) {
 #[test]
 fn the_lead_moves_by_resignation_transfer_and_close() {
     let [a, b, idle] = nodes(["a", "b", "idle"]);
-    let first = elected(&a, 0);
     let seen = events(&b);
+    let first = elected(&a, 0);
     let waiting = b.elected(0);
     wait_for(&seen, "the leader", |it| matches!(it, Event::Leader { term, .. } if *term == first));
     knows_leader(&b, "a");

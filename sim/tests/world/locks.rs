@@ -265,7 +265,8 @@ fn waiters_fail_in_time_if_the_store_does_not_respond() {
         let waiters = [(); 5].map(|()| Call::waiter(world, 0, NAME, timeout));
         for (index, waiter) in waiters.into_iter().enumerate() {
             let error = waiter.acquire(world).unwrap_err();
-            assert!(index > 0 || error.message().contains("store has failed"), "{error}");
+            let cause = if expected == 1 { "has not responded" } else { "store has failed" };
+            assert!(index > 0 || error.message().contains(cause), "{error}");
             assert_eq!(world.now.since(began).as_secs(), expected);
         }
     }
