@@ -16,7 +16,7 @@ use crate::Settings;
 /// If all are taken, a further node needs none.
 const SLOTS: Range<u16> = 0..128;
 
-/// Shows the other processes of the cluster which user runs this node.
+/// Lets the other processes of the cluster tell whether this node runs as their user.
 pub(crate) struct UserMark {
     _names: [NamedSocket; 2],
 }
@@ -54,7 +54,7 @@ impl UserNames {
             .first()
             .map(digest_of)
             .or((settings.insecure && is_named).then_some(0))?;
-        // A name identifies the cluster whatever its keys are, which a rotation changes.
+        // A rotation changes the keys, so a cluster with a name is identified by that name alone.
         let key = if is_named { 0 } else { key };
         let cluster = hash::configuration([settings.cluster_name.as_str()]);
         let user = hash::configuration([seafoam_os::user_id().as_str()]);
