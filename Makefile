@@ -18,7 +18,7 @@ DEMO_READY := $(if $(wildcard $(VENV)/.ready),,$(DEMO)/.ready)
 PYTHON_READY := $(VENV)/.ready
 NODE_READY := $(if $(wildcard node/package.json),node/node_modules/.ready)
 
-.PHONY: help setup system build check test unit release-check nightly weekly model fuzz demo from-source lab rig soak gate bench bench-bindings bench-frameworks bench-locks bench-maps bench-peers bench-rivals sim seeds traces docs lint deny compat fmt header bless key names packages wheels install uninstall clean
+.PHONY: help setup system build check test unit release-check nightly weekly model fuzz demo from-source lab rig soak gate bench bench-bindings bench-frameworks bench-wide bench-peers bench-rivals bench-requests sim seeds traces docs lint deny compat fmt header bless key names packages wheels install uninstall clean
 
 help: ## List the targets
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  make %-14s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
@@ -151,13 +151,8 @@ bench-frameworks: setup ## Measure Channels and python-socketio on seafoam besid
 	@PROFILE=dist $(PYTHON) tools/bindings.py
 	@PYTHONPATH=testing/lab $(VENV)/bin/python py/bench/frameworks.py $(ARGS)
 
-bench-locks: setup ## Measure locks in PostgreSQL beside one plain row each (docs/internals/measurements.md; root; five minutes)
-	@PROFILE=dist $(PYTHON) tools/bindings.py
-	@PYTHONPATH=testing/lab:py/python $(VENV)/bin/python testing/bench/locks/run.py $(ARGS)
-
-bench-maps: setup ## Measure a shared map beside Redis (needs redis-server; two minutes)
-	@PROFILE=dist $(PYTHON) tools/bindings.py
-	@PYTHONPATH=testing/bench/rivals:testing/lab:py/python $(VENV)/bin/python testing/bench/maps/run.py $(ARGS)
+bench-wide: setup ## Measure each feature in each language beside its baseline (docs/internals/benchmarks.md; root; minutes); ARGS=--help
+	@$(MAKE) --no-print-directory -C testing/bench/wide run
 
 bench-peers: setup ## Measure seafoam beside its peers, in turns (docs/internals/benchmarks.md; root; hours; QUICK=1 PEERS= NODES= RUNS= ...)
 	@PYTHONPATH=testing/lab $(PYTHON) tools/bench_peers.py $(if $(PEERS),--peers $(PEERS)) $(if $(NODES),--nodes $(NODES)) $(if $(RUNS),--runs $(RUNS)) \
@@ -165,6 +160,10 @@ bench-peers: setup ## Measure seafoam beside its peers, in turns (docs/internals
 
 bench-rivals: setup ## Measure messages and coordination beside Zenoh, NATS, Redis and etcd (docs/internals/benchmarks.md); ARGS=--brief, ARGS=--help
 	@$(MAKE) --no-print-directory -C testing/bench/rivals packages run
+
+bench-requests: setup ## Measure requests beside gRPC, and `owner` beside hash rings (docs/internals/benchmarks.md); ARGS=--help
+	@PROFILE=dist $(PYTHON) tools/bindings.py
+	@$(MAKE) --no-print-directory -C testing/bench/requests run
 
 fmt: setup ## Rewrite the sources in the project's format
 	@cargo fmt --all

@@ -39,7 +39,7 @@ updates:
     groups:
       compatible: { update-types: [patch] }
   - package-ecosystem: github-actions
-    directories: [/, /.github/actions/linux]
+    directories: [/, /.github/actions/interpreters, /.github/actions/linux]
     schedule: { interval: weekly }
     cooldown: { default-days: 7 }
     groups:

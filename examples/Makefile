@@ -1,4 +1,5 @@
 # make sharded_cache      the main example in five languages, as one cluster under restarts and kills
+# make sessions           gateways and workers in two zones, under a deployment and failures
 # make three_nodes-rust   three nodes in one process; also -c, -cpp, -python, -node, -go, -java
 # make hello              the greeting programs of all languages, as one cluster
 # make sharing            workers in all languages that share work (docs/reference/work.md)
@@ -20,13 +21,13 @@ JAVA := $(if $(shell python3 $(TOP)/tools/jdk.py 2>/dev/null),programs-java)
 export CARGO_TARGET_DIR := $(abspath $(or $(CARGO_TARGET_DIR),$(TOP)/target))
 
 export PYTHONPATH := $(TOP)/py/python:$(TOP)/testing/lab
-PROFILE ?= release
-export PROFILE
+TARGET := $(CARGO_TARGET_DIR)
+include $(TOP)/tools/library.mk
 
 says = @echo "build: $(1)"
 
 .PHONY: guides help hello sharing programs three_nodes-rust three_nodes-c three_nodes-cpp three_nodes-python three_nodes-node
-.PHONY: three_nodes-go engine programs-c programs-go three_nodes-java programs-java sharded_cache
+.PHONY: three_nodes-go engine programs-c programs-go three_nodes-java programs-java sharded_cache sessions
 
 help:
 	@sed -n 's/^# //p' Makefile
@@ -39,7 +40,6 @@ sharing: programs
 	@$(PYTHON) mixed/sharing.py
 
 NODE_MODULES ?= $(TOP)/node/node_modules
-SYNTAX := -fsyntax-only -Wall -Wextra -Werror -pedantic -I$(TOP)/include
 
 # Node finds the package of this tree only from a directory inside it.
 sharded_cache: programs-c programs-go
@@ -48,9 +48,12 @@ sharded_cache: programs-c programs-go
 	  --types node --rootDir node --outDir $(TOP)/build/examples node/sharded_cache.mts
 	@$(PYTHON) mixed/shards.py
 
+sessions: engine
+	@$(PYTHON) mixed/sessions.py
+
 guides:
-	@$(CC) -std=c11 $(SYNTAX) -Wno-unused-parameter c/guides.c
-	@$(CXX) -std=c++17 $(SYNTAX) cpp/guides.cpp
+	@$(CC) $(STRICT_C) -fsyntax-only -Wno-unused-parameter c/guides.c
+	@$(CXX) $(STRICT_CXX) -fsyntax-only cpp/guides.cpp
 	@$(NODE_MODULES)/.bin/tsc --noEmit --strict --allowJs --checkJs --skipLibCheck --target es2023 \
 	  --module nodenext --typeRoots $(NODE_MODULES)/@types --types node node/guides.mjs
 

@@ -4,7 +4,12 @@
 
 package seafoam_test
 
-import "testing"
+import (
+	"context"
+	"testing"
+
+	"seafoam.internal/seafoam"
+)
 
 func TestPostingAllocatesNothing(t *testing.T) {
 	group := join(t, startAll(t, "a"), "chat")[0]
@@ -24,5 +29,40 @@ func TestMembersAllocatesOnlyItsSlice(t *testing.T) {
 	cluster := startAll(t, "a", "b", "c")[0]
 	if count := testing.AllocsPerRun(1000, func() { cluster.Members(); cluster.NumMembers() }); count > 1 {
 		t.Errorf("%v allocations", count)
+	}
+}
+
+func TestALookupAllocatesOnlyItsNode(t *testing.T) {
+	a, b := startTwo(t)
+	group := join(t, []*seafoam.Cluster{a, b}, "chat")[0]
+	for name, lookUp := range map[string]func() (*seafoam.Node, error){
+		"Node":        func() (*seafoam.Node, error) { return a.Node("b") },
+		"Owner":       func() (*seafoam.Node, error) { return a.Owner("key", nil) },
+		"Group.Owner": func() (*seafoam.Node, error) { return group.Owner("key") },
+	} {
+		if count := testing.AllocsPerRun(1000, func() { must(t, errorOf(lookUp())) }); count > 1 {
+			t.Errorf("%s allocates %v times", name, count)
+		}
+	}
+}
+
+func TestSendingAPartAllocatesNothing(t *testing.T) {
+	a, b, _ := pair(t, "chat")
+	reading, counted := make(chan struct{}), make(chan float64, 1)
+	serve(t.Context(), b, seafoam.Handlers{AnyRequest: func(_ context.Context, request *seafoam.Request) ([]byte, error) {
+		err := request.SendPart(request.Bytes)
+		<-reading
+		counted <- testing.AllocsPerRun(1000, func() { err = request.SendPart(request.Bytes) })
+		return nil, err
+	}})
+	parts := 0
+	for _, err := range a.Stream(soon(t), "b", []byte("part")) {
+		must(t, err)
+		if parts++; parts == 1 { // the reader pauses, because its allocations would count too
+			close(reading)
+			if count := receive(t, counted, "the count"); count > 0 {
+				t.Errorf("%v allocations", count)
+			}
+		}
 	}
 }

@@ -23,6 +23,8 @@ type arguments struct {
 	full    [][]byte
 	list    []uintptr
 	payload []byte
+	result  uintptr
+	second  uintptr
 	failure uintptr
 	problem error
 }
@@ -99,6 +101,24 @@ func (a *arguments) recycle() {
 // call passes the arguments between a handle and the place for the error, and recycles them.
 func (a *arguments) call(f *function, handle uintptr) error {
 	defer a.recycle()
+	return a.invoke(f, handle)
+}
+
+// get is call for a function that stores one result.
+func (a *arguments) get(f *function, handle uintptr) (uintptr, error) {
+	defer a.recycle()
+	err := a.word(uintptr(unsafe.Pointer(&a.result))).invoke(f, handle)
+	return a.result, err
+}
+
+// getTwo is call for a function that stores two results.
+func (a *arguments) getTwo(f *function, handle uintptr) (first, second uintptr, err error) {
+	defer a.recycle()
+	err = a.word(uintptr(unsafe.Pointer(&a.result)), uintptr(unsafe.Pointer(&a.second))).invoke(f, handle)
+	return a.result, a.second, err
+}
+
+func (a *arguments) invoke(f *function, handle uintptr) error {
 	if a.problem != nil {
 		return a.problem
 	}

@@ -119,8 +119,8 @@ func finishHandle[T any](finish *function, take func(raw uintptr) T) func(call u
 
 // withCause adds the context's error to a timeout that the context's deadline has caused.
 func withCause(ctx context.Context, err error) error {
-	var failure *Error
-	if _, ok := ctx.Deadline(); ok && errors.As(err, &failure) && failure.Code == ErrTimeout {
+	_, hasDeadline := ctx.Deadline()
+	if failure, ok := errors.AsType[*Error](err); ok && hasDeadline && failure.Code == ErrTimeout {
 		failure.cause = context.DeadlineExceeded
 	}
 	return err

@@ -193,7 +193,7 @@ func decode(all []byte, buffer *flatBuffer, like **Node) (*batch, error) {
 		*like = read.nodeLike(read.node(index), *like)
 		nodes = append(nodes, *like)
 	}
-	var broadcasts, statuses, messages, subjectMessages int
+	var broadcasts, statuses, messages, subjectMessages, answers int
 	for index := range head.events {
 		switch EventKind(read.event(index).kind) {
 		case KindBroadcast:
@@ -204,11 +204,14 @@ func decode(all []byte, buffer *flatBuffer, like **Node) (*batch, error) {
 			messages++
 		case KindSubjectMessage:
 			subjectMessages++
+		case KindAnswer:
+			answers++
 		}
 	}
 	made := slabs{
 		make([]BroadcastEvent, 0, broadcasts), make([]StatusEvent, 0, statuses),
 		make([]MessageEvent, 0, messages), make([]SubjectMessageEvent, 0, subjectMessages),
+		make([]AnswerEvent, 0, answers),
 	}
 	result := &batch{}
 	if broadcasts < int(head.events) {
@@ -238,6 +241,7 @@ type slabs struct {
 	statuses        []StatusEvent
 	messages        []MessageEvent
 	subjectMessages []SubjectMessageEvent
+	answers         []AnswerEvent
 }
 
 // place appends an event to a slab, and returns its address.

@@ -1,11 +1,9 @@
 package seafoam
 
 import (
-	"bytes"
 	"context"
 	"fmt"
 	"maps"
-	"runtime"
 	"runtime/debug"
 	"slices"
 	"strings"
@@ -37,12 +35,9 @@ type callback struct {
 	// Whether the function gets status events, so that Join waits for it.
 	getsStatus bool
 
-	lock      sync.Mutex
-	removed   bool
-	running   bool
-	goroutine string
-	// Closed when the running call returns. Created by the goroutine that waits for that.
-	returned chan struct{}
+	lock    sync.Mutex
+	removed bool
+	running bool
 	// Ends the goroutine's wait for events. Nil until the goroutine has started.
 	interrupt context.CancelFunc
 	// Closed when the goroutine has handled all waiting events. Created by catchUp.
@@ -99,8 +94,9 @@ func (c *Cluster) OnBroadcast(call func(origin *Node, payload []byte)) (remove f
 // messages also gets earlier ones, as in [Cluster.Subscribe]; to get every event, pass
 // [WithEventHandler] to Start. A nil function gives ErrInvalidConfig.
 //
-// remove waits up to 1 s for a running call, unless that call itself calls remove. No call starts
-// afterwards. remove can be called more than once, and does nothing if OnEvent returned an error.
+// remove waits up to 1 s for a running call, even if that call itself calls remove, which should
+// therefore be its last step. No call starts afterwards. remove can be called more than once,
+// and does nothing if OnEvent returned an error.
 //
 // Errors: ErrBusy if too many subscriptions and callbacks are open; ErrClosed.
 func (c *Cluster) OnEvent(call func(Event), kinds ...EventKind) (remove func(), err error) {
@@ -177,11 +173,6 @@ func (a *callbacks) finish() {
 	if len(installed) == 0 {
 		return
 	}
-	self := goroutine()
-	if own := slices.IndexFunc(installed, func(each *callback) bool { return each.runsOn(self) }); own >= 0 {
-		installed[own].remove() // or the others would wait for it
-		installed = slices.Delete(installed, own, own+1)
-	}
 	timer := time.NewTimer(callbackWait)
 	defer timer.Stop()
 	for _, each := range installed {
@@ -204,10 +195,9 @@ func (a *callbacks) finish() {
 func (b *callback) run(wants func(EventKind) bool) {
 	defer close(b.ended)
 	defer b.events.Close()
-	self := goroutine()
 	stays := true
 	handle := func(event Event) bool {
-		stays = !wants(event.Kind()) || b.invoke(event, self)
+		stays = !wants(event.Kind()) || b.invoke(event)
 		return stays
 	}
 	for stays {
@@ -226,13 +216,13 @@ func (b *callback) run(wants func(EventKind) bool) {
 }
 
 // invoke calls the function unless it was removed, and reports whether it stays installed.
-func (b *callback) invoke(event Event, self string) (stays bool) {
+func (b *callback) invoke(event Event) (stays bool) {
 	b.lock.Lock()
 	if b.removed {
 		b.lock.Unlock()
 		return false
 	}
-	b.running, b.goroutine = true, self
+	b.running = true
 	b.lock.Unlock()
 	defer func() {
 		if problem := recover(); problem != nil {
@@ -241,10 +231,7 @@ func (b *callback) invoke(event Event, self string) (stays bool) {
 		}
 		b.lock.Lock()
 		b.running = false
-		if b.returned != nil {
-			close(b.returned)
-			b.returned = nil
-		}
+		stays = stays && !b.removed
 		b.lock.Unlock()
 	}()
 	b.call(event)
@@ -263,39 +250,16 @@ func (b *callback) report(event Event, problem any) {
 	_ = pass().text("text", strings.ToValidUTF8(strings.ReplaceAll(text, "\x00", "?"), "?")).call(seafoamEventsLogError, b.events.raw)
 }
 
-func (b *callback) runsOn(goroutine string) bool {
-	b.lock.Lock()
-	defer b.lock.Unlock()
-	return b.running && b.goroutine == goroutine
-}
-
 func (b *callback) remove() {
 	b.lock.Lock()
 	b.removed = true
-	var returned chan struct{}
-	if b.running && b.goroutine != goroutine() {
-		if b.returned == nil {
-			b.returned = make(chan struct{})
-		}
-		returned = b.returned
-	}
+	isRunning := b.running
 	b.lock.Unlock()
 	b.events.Close()
-	if returned != nil {
+	if isRunning {
 		select {
-		case <-returned:
+		case <-b.ended:
 		case <-time.After(callbackWait):
 		}
 	}
-}
-
-// goroutine returns the name of the current goroutine, which the runtime shows only in stack
-// traces. Without it, a function that removes itself or closes its cluster would wait for itself.
-func goroutine() string {
-	var text [64]byte
-	words := bytes.Fields(text[:runtime.Stack(text[:], false)])
-	if len(words) < 2 {
-		return ""
-	}
-	return string(words[1])
 }

@@ -53,12 +53,7 @@ func TestACallbackRemovesItself(t *testing.T) {
 	remove := must1(a.OnBroadcast(func(*seafoam.Node, []byte) {
 		calls.Add(1)
 		self := <-installed
-		wasAwaited := seafoam.WatchOwnCallback(a)
 		self()
-		self()
-		if wasAwaited() {
-			t.Error("the callback waited for itself")
-		}
 		close(returned)
 	}))(t)
 	installed <- remove
@@ -84,12 +79,8 @@ func TestACallbackMakesCallsAndClosesItsCluster(t *testing.T) {
 		if _, again := a.OnStatus(func(*seafoam.Node, seafoam.NodeStatus) {}); err == nil {
 			err = again
 		}
-		wasAwaited := seafoam.WatchOwnCallback(a)
 		if closing := a.Close(); err == nil {
 			err = closing
-		}
-		if wasAwaited() {
-			t.Error("the callback waited for itself")
 		}
 		done <- err
 	}))(t)
@@ -191,17 +182,12 @@ func TestAPanicReachesTheLoggerOfItsCluster(t *testing.T) {
 
 func TestACallbackCanCallGoexit(t *testing.T) {
 	a, b := startTwo(t)
-	watched := make(chan func() bool, 1)
 	remove := must1(a.OnBroadcast(func(*seafoam.Node, []byte) {
-		watched <- seafoam.WatchOwnCallback(a)
 		runtime.Goexit()
 	}))(t)
 	must1(b.Broadcast([]byte("one")))(t)
 	subscriptions(t, a, 0)
 	finishes(t, "removal", remove)
-	if wasAwaited := receive(t, watched, "the call"); wasAwaited() {
-		t.Error("removal waited for a call that had exited")
-	}
 }
 
 func TestAFullTableOfSubscriptionsIsBusy(t *testing.T) {

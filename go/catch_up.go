@@ -12,15 +12,11 @@ import (
 const catchUpGrace = 100 * time.Millisecond
 
 // catchUp waits until the functions for status events have handled all events so far. The wait is
-// limited, because the caller may hold a lock that a function needs.
+// limited, because the caller may be such a function, or hold a lock that one needs.
 func (a *callbacks) catchUp(ctx context.Context) {
 	a.lock.Lock()
 	installed := slices.Collect(maps.Keys(a.all))
 	a.lock.Unlock()
-	self := goroutine()
-	if slices.ContainsFunc(installed, func(each *callback) bool { return each.runsOn(self) }) {
-		return
-	}
 	limit, cancel := context.WithTimeout(context.Background(), callbackWait)
 	defer cancel()
 	stop := context.AfterFunc(ctx, func() { time.AfterFunc(catchUpGrace, cancel) })

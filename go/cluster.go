@@ -21,7 +21,8 @@ type Cluster struct {
 	// What LocalNode returns after the end.
 	lastLocal atomic.Pointer[Node]
 	// The last result of Members.
-	members atomic.Pointer[memberList]
+	members listCache
+	known   atomic.Pointer[[nodeSlots]atomic.Pointer[knownNode]]
 	// The subscriptions of groups that still have file descriptors, as keys.
 	groupEvents sync.Map
 }
@@ -95,8 +96,12 @@ func freeCluster(raw uintptr) {
 
 // Ready waits until the cluster has minMembers healthy members, including this node.
 //
+// With a number below 2, it waits until this node has found the other members, or knows that there
+// are none.
+//
 // Before it returns, the call waits up to 1 s for the other members to learn of this node. After it
 // has returned, this node receives every broadcast, or a LaggedEvent reports that some are missing.
+// After [Cluster.Leave], the call fails with ErrClosed.
 //
 // Note: Without a deadline in ctx, Ready waits without a limit. [Cluster.ReadyValid] also waits for
 // a quorum, and [Cluster.Settled] needs no number.
@@ -118,16 +123,21 @@ func (c *Cluster) ReadyValid(ctx context.Context, minMembers int) error {
 
 // Settled waits until the other members are found, or it is clear that there are none.
 //
-// Use this call instead of [Cluster.Ready] if the number of members is not known. The wait ends
-// when each seed (an address in initial_hosts) has responded or refused the connection, which
-// usually takes milliseconds. If a seed does not respond, a host name cannot be resolved or the
-// arbiter fails, the call waits until 1 s after the node has started. That limit is 3 s if the node
-// has found no other member. With multicast, the search for members lasts heartbeat_millis plus
-// 0.1 s, unless the node finds a member that has been running for longer.
+// Use this call instead of [Cluster.Ready] if the number of members is not known. It waits for the
+// node's first search, which usually takes milliseconds. A node that has found a member waits for
+// further seeds (the addresses in initial_hosts) until 1 s after its start. With multicast, the
+// search lasts heartbeat_millis plus 0.1 s, unless the node finds a member that has been running
+// for longer.
+//
+// A node that finds no member starts the cluster alone if its arbiter shows that no other member
+// runs. Without an arbiter, it does so if it is a voter, is one of its own seeds, or has no seeds.
+// It first waits up to 3 s for addresses that do not respond. Any other node keeps searching, so a
+// call that has failed can succeed later.
 //
 // Note: Without a deadline in ctx, Settled waits without a limit.
 //
-// Errors: ErrTimeout if the search is not complete in time; ErrClosed, the context's error.
+// Errors: ErrTimeout if the search is not complete in time, or after 30 s if the call has no limit;
+// the message gives the state of the arbiter and of each seed; ErrClosed, the context's error.
 func (c *Cluster) Settled(ctx context.Context) error {
 	return wait(ctx, "settled", func(call uintptr) error {
 		return c.call(seafoamClusterSettledAsync, timeoutOf(ctx, forever), call)
@@ -149,21 +159,22 @@ func (c *Cluster) ready(ctx context.Context, minMembers int, valid bool) error {
 // leader of the cluster or of a job), and takes away the keys of work that groups have assigned to
 // it. Its leadership, jobs and exclusive keys move to other nodes when the application has stopped
 // that work. The call waits for the work, and for running tasks and locks, for up to
-// work_timeout_millis. Its own timeout begins only after this wait. The exception is a timeout of
-// 0: the call then does not wait for the work, and the node continues to leave in the background.
+// work_timeout_millis, and then as long again for open requests. Its own timeout begins only after
+// these waits. The exception is a timeout of 0: the call then does not wait for the work, and the
+// node continues to leave in the background.
 //
-// If work has not stopped by then, the node logs a warning. It keeps the lead, job, task or lock of
-// that work, and stays a member, until the work has ended or the process exits. Exclusive keys move
-// anyway.
+// Work has stopped only when its tenure, run or lock is given back, so do that before you make this
+// call. If work has not stopped in time, the node logs a warning. It keeps the lead, job, exclusive
+// keys, task or lock of that work, and stays a member, until the work has ended or the process
+// exits.
 //
-// Groups and locks remain usable while the node waits for the work. There is one exception: if the
-// work runs a group's "serve" and has never checked whether its tenure has ended, the node leaves
-// that group first.
+// Groups and locks remain usable while the node waits for the work.
 //
 // The node delivers its queued broadcasts and messages until the timeout expires, and logs a
-// warning about any that remain. The call completes when enough members have acknowledged that this
-// node leaves, or if no other member is reachable. It is safe to make this call more than once.
-// Read-only calls work until [Cluster.Close].
+// warning about any that remain. That includes those that wait for its first search for members.
+// The call completes when enough members have acknowledged that this node leaves, or if no other
+// member is reachable. It is safe to make this call more than once. Read-only calls work until
+// [Cluster.Close].
 //
 // Note: The timeout is the deadline of ctx, or 5 s. Otherwise the context limits only the wait, also
 // that for the work: if it is done, even before the call, Leave returns its error, but the node leaves
@@ -173,21 +184,24 @@ func (c *Cluster) ready(ctx context.Context, minMembers int, valid bool) error {
 //	defer cluster.Close()
 //	defer cluster.Leave(context.WithoutCancel(ctx))
 //
+// If ctx is derived from the context of a tenure, run or lock, Leave does not wait for that work. The
+// node then leaves when the work has ended.
+//
 // Errors: ErrTimeout if too few members acknowledged the announcement in time; ErrTimeout if some
-// members of a group have not received all of this node's messages; ErrClosed, the context's error.
-// After a timeout, the node has left nevertheless.
+// members of a group have not received all of this node's messages; ErrTimeout if messages still
+// wait because the node has not found its cluster; ErrTimeout if it has cut off a request whose
+// caller still waited; ErrClosed, the context's error. After a timeout, the node has left
+// nevertheless.
 func (c *Cluster) Leave(ctx context.Context) error {
 	// The timeout of the first call decides how long the groups can finish.
 	timeout := timeoutOf(ctx, leaveTimeout)
-	watching, cancel := context.WithCancel(ctx)
-	defer cancel()
-	go skipExited(watching, c.work.skipOwn())
-	err := wait(ctx, "leave", func(call uintptr) error { return c.call(seafoamFlatLeaveAsync, timeout, call) })
+	noteWaiting(ctx, c)
+	err := wait(ctx, "leave", func(call uintptr) error { return c.call(seafoamClusterLeaveAsync, timeout, call) })
 	if err == nil || ctx.Err() == nil {
 		return err
 	}
 	// The context may have ended before that call began.
-	if last := c.call(seafoamFlatLeave, 0); !errors.Is(last, ErrTimeout) {
+	if last := c.call(seafoamClusterLeave, 0); !errors.Is(last, ErrTimeout) {
 		return last
 	}
 	return err
@@ -197,11 +211,12 @@ func (c *Cluster) Leave(ctx context.Context) error {
 //
 // Without an earlier [Cluster.Leave], the other members report the node as StatusDead. If a leave
 // is still in progress, the node takes up to 500 ms more to announce it to the members. Broadcasts
-// that were sent after the leave are delivered within the same 500 ms.
+// that were sent after the leave, and releases of locks that nobody has waited for, are delivered
+// within the same 500 ms.
 //
-// The call does not wait for the application's work to stop. A node whose lead, job, task or lock
-// is still in use keeps renewing it in the background, and leaves when that work has ended. Until
-// then it keeps its port and state_dir, but never keeps the process from exiting.
+// The call does not wait for the application's work to stop. A node whose lead, job, exclusive key,
+// task or lock is still in use keeps renewing it in the background, and leaves when that work has
+// ended. Until then it keeps its port and state_dir, but never keeps the process from exiting.
 //
 // Closing takes much less than a second, or up to 2 s if the disk of state_dir does not respond.
 // Calls that are still waiting, and all later calls, fail with ErrClosed. Subscriptions end with a
@@ -220,7 +235,6 @@ func (c *Cluster) Close() error {
 		c.groupEvents.Delete(events)
 	}
 	c.callbacks.finish()
-	c.work.forgetGroups()
 	c.drop()
 	return err
 }

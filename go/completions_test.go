@@ -22,7 +22,7 @@ func TestWaitingCallsTakeNoThreadsAndCanBeCancelled(t *testing.T) {
 	var returned sync.WaitGroup
 	for range calls / 10 {
 		for range 10 {
-			spawn(&returned, func() {
+			returned.Go(func() {
 				failsWith(t, errorOf(a.Request(ctx, "b", nil)), context.Canceled)
 			})
 		}

@@ -239,7 +239,7 @@ var configKeys = []ConfigKey{
 	{"store_dir", "SEAFOAM_STORE_DIR", "", "a path", false, false, "Directory that decides leaders, jobs, tasks, locks and claims on one machine, if there are neither voters nor an `arbiter`. All processes of the cluster need the same one. Default: `seafoam` in the user's directory for state, such as `~/.local/state`."},
 	{"keys", "SEAFOAM_KEYS", "", "comma-separated 32-byte keys in base64 or hexadecimal", false, true, "Keys that encrypt the traffic, 32 bytes each in base64 or hexadecimal. The node encrypts with the first one and decrypts with all. Never shown."},
 	{"keys_file", "SEAFOAM_KEYS_FILE", "", "a path", false, false, "File with one key per line, instead of `keys`. Other users must not be able to read it (mode 0600). If root owns it, its group may."},
-	{"work_timeout_millis", "SEAFOAM_WORK_TIMEOUT_MILLIS", "20000", "a whole number from 0 to 86400000", false, false, "Time in which the application must stop its work, in milliseconds. `leave` then continues, and exclusive keys move regardless. The lead, jobs, tasks and locks stay held until their work has ended. An application that reads no events for this long loses its shared and exclusive keys, and one that does not start a job for this long loses that job. 0 means no limit."},
+	{"work_timeout_millis", "SEAFOAM_WORK_TIMEOUT_MILLIS", "20000", "a whole number from 0 to 86400000", false, false, "Time in which the application must stop its work, in milliseconds. `leave` then continues. The lead, jobs, exclusive keys, tasks and locks stay held until their work has ended. An application that reads no events for this long loses its keys of `share` and `owner`, is told to stop its work on exclusive keys, and gets no new ones. One that does not start a job for this long loses that job. 0 means no limit."},
 	{"insecure", "SEAFOAM_INSECURE", "false", "true or false", false, false, "Admit anybody without a key: allow listening beyond loopback, and on loopback admit the other users of the machine, also to the admin endpoint."},
 	{"tags", "SEAFOAM_TAGS", "", "key=value pairs with commas between, 512 bytes at most", true, false, "Key and value pairs that all members see."},
 	{"meta", "SEAFOAM_META", "", "a text of 0 to 512 bytes", false, false, "Metadata of this node at its start, which all members see: bytes in code, text elsewhere. `set_meta` changes it later."},
@@ -253,7 +253,7 @@ var configKeys = []ConfigKey{
 	{"profile", "SEAFOAM_PROFILE", "fast", "one of fast, patient, one_second", false, false, "Set of defaults for the timing of the failure detector."},
 	{"admin_address", "SEAFOAM_ADMIN_ADDRESS", "", "ip:port, [ipv6]:port, localhost:port or unix:path; the port can be a range of at most 64 ports such as 7373-7390", false, false, "Address of the admin endpoint: members, statistics, metrics and actions over HTTP, and a live page. Not set by default. Port 0 takes any free port, a range such as `127.0.0.1:7373-7404` its first free port; `admin_address` then returns the address in use."},
 	{"admin_token_file", "SEAFOAM_ADMIN_TOKEN_FILE", "", "a path", false, false, "File with the token that clients of the admin endpoint must send. Required beyond loopback. Other users must not be able to read it (mode 0600). If root owns it, its group may."},
-	{"admin_requires_key", "SEAFOAM_ADMIN_REQUIRES_KEY", "false", "true or false", false, false, "Require a key of the cluster for requests to the admin endpoint that send, change something or read payloads. Applies to an endpoint on loopback without `admin_token_file`. Default: `true` with a key; otherwise `false`."},
+	{"admin_requires_key", "SEAFOAM_ADMIN_REQUIRES_KEY", "false", "true or false", false, false, "Selects nothing: a node with a key always requires it from the clients of its admin endpoint. For an endpoint on loopback without `admin_token_file`, the node does not start if this is set to `false` with a key, or to `true` without one. Default: `true` with a key; otherwise `false`."},
 	{"arbiter_password_file", "SEAFOAM_ARBITER_PASSWORD_FILE", "", "a path", false, false, "File with the password for PostgreSQL, instead of the one in `arbiter`. It is read at each login, so the password can change without a restart."},
 	{"defaults", "SEAFOAM_DEFAULTS", "", "one of 0.2, 0.3, 0.4, 0.5, 0.6, 0.7", false, false, "Has no effect. It is accepted because nodes of 0.6.0 need `0.6`, so keep that value for as long as you might roll back."},
 }
@@ -510,7 +510,7 @@ func WithKeysFile(value string) Option {
 	return With("keys_file", value)
 }
 
-// WithWorkTimeoutMillis sets work_timeout_millis. Time in which the application must stop its work, in milliseconds. leave then continues, and exclusive keys move regardless. The lead, jobs, tasks and locks stay held until their work has ended. An application that reads no events for this long loses its shared and exclusive keys, and one that does not start a job for this long loses that job. 0 means no limit.
+// WithWorkTimeoutMillis sets work_timeout_millis. Time in which the application must stop its work, in milliseconds. leave then continues. The lead, jobs, exclusive keys, tasks and locks stay held until their work has ended. An application that reads no events for this long loses its keys of share and owner, is told to stop its work on exclusive keys, and gets no new ones. One that does not start a job for this long loses that job. 0 means no limit.
 //
 // Takes a whole number from 0 to 86400000; 20000 by default.
 func WithWorkTimeoutMillis(value int) Option {
@@ -608,7 +608,7 @@ func WithAdminTokenFile(value string) Option {
 	return With("admin_token_file", value)
 }
 
-// WithAdminRequiresKey sets admin_requires_key. Require a key of the cluster for requests to the admin endpoint that send, change something or read payloads. Applies to an endpoint on loopback without admin_token_file. Default: true with a key; otherwise false.
+// WithAdminRequiresKey sets admin_requires_key. Selects nothing: a node with a key always requires it from the clients of its admin endpoint. For an endpoint on loopback without admin_token_file, the node does not start if this is set to false with a key, or to true without one. Default: true with a key; otherwise false.
 //
 // Takes true or false.
 func WithAdminRequiresKey(value bool) Option {

@@ -53,10 +53,6 @@
 // variable SEAFOAM_LIBRARY can name another one. If there is none, Start returns an error that says what
 // to do.
 //
-// With CGO_ENABLED=0 on Linux, importing this package makes syscall.Setuid, Setgid and Setgroups
-// panic. Build an application that calls them with cgo, or require github.com/ebitengine/purego
-// v0.11.3 or later in its go.mod, which needs Go 1.25.
-//
 // # Lifetime
 //
 // A [Cluster] stays a member until Close, even if no variable refers to it. Without an earlier

@@ -261,7 +261,7 @@ func (s *slabs) event(read *flat, record *flatEvent, node *Node) Event {
 		subject, key, _ := strings.Cut(strings.Clone(read.lent(record.text)), "\n")
 		return &PresenceEvent{PresenceEntry{node, subject, key, bytes.Clone(read.payload(record))}, record.status != 0}
 	case KindAnswer:
-		return &AnswerEvent{node, read.payload(record), read.failure(record)}
+		return place(&s.answers, AnswerEvent{node, read.payload(record), read.failure(record)})
 	case KindState:
 		return &StateEvent{node, record.number, record.status != 0, read.payload(record)}
 	case KindWork:

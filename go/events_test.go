@@ -151,7 +151,7 @@ func TestCloseEndsAllWaits(t *testing.T) {
 	other := must1(cluster.Subscribe())(t)
 	loop := cluster.Events(context.Background())
 	var waiting sync.WaitGroup
-	spawn(&waiting, func() {
+	waiting.Go(func() {
 		if event, err := events.Next(context.Background()); err != nil || event.Kind() != seafoam.KindClosed {
 			t.Errorf("Next: %+v, %v", event, err)
 		}
@@ -159,17 +159,17 @@ func TestCloseEndsAllWaits(t *testing.T) {
 			t.Errorf("Next after the closed event: %+v, %v", event, err)
 		}
 	})
-	spawn(&waiting, func() {
+	waiting.Go(func() {
 		for event := range loop {
 			if closed, ok := event.(*seafoam.ClosedEvent); !ok || closed.Error != nil {
 				t.Errorf("a strange end: %+v", event)
 			}
 		}
 	})
-	spawn(&waiting, func() {
+	waiting.Go(func() {
 		failsWith(t, cluster.Ready(context.Background(), 9), seafoam.ErrClosed)
 	})
-	spawn(&waiting, func() {
+	waiting.Go(func() {
 		for range other.All(context.Background()) {
 		}
 	})
@@ -189,7 +189,7 @@ func TestManyReadersShareOneSubscription(t *testing.T) {
 	ctx, cancel := context.WithCancel(soon(t))
 	defer cancel()
 	for range 4 {
-		spawn(&readers, func() {
+		readers.Go(func() {
 			for event := range events.All(ctx) {
 				lock.Lock()
 				seen[event.(*seafoam.BroadcastEvent).Label()]++

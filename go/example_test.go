@@ -59,8 +59,7 @@ func Example() {
 
 func ExampleStart() {
 	_, err := seafoam.Start(context.Background(), seafoam.WithHeartbeatMillis(3))
-	var failure *seafoam.Error
-	if errors.As(err, &failure) {
+	if failure, ok := errors.AsType[*seafoam.Error](err); ok {
 		fmt.Println(failure.Code)
 		fmt.Println(errors.Is(err, seafoam.ErrInvalidConfig))
 	}

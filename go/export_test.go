@@ -53,28 +53,6 @@ func WaitOnThreads() (restore func()) {
 	return func() { newPoller = before }
 }
 
-// WatchOwnCallback must be called in a callback. It returns a function that reports whether a
-// removal or Close has waited for that callback since.
-func WatchOwnCallback(c *Cluster) (wasAwaited func() bool) {
-	c.callbacks.lock.Lock()
-	defer c.callbacks.lock.Unlock()
-	for own := range c.callbacks.all {
-		if !own.runsOn(goroutine()) {
-			continue
-		}
-		// A wait for the end of the callback takes this token.
-		token := make(chan struct{}, 1)
-		token <- struct{}{}
-		own.ended = token
-		return func() bool {
-			own.lock.Lock()
-			defer own.lock.Unlock()
-			return len(token) == 0 || own.returned != nil
-		}
-	}
-	panic("not called in a callback")
-}
-
 // LoadEmbedded loads a library as if the program contained it, in the usual way of this system or
 // by its path, and returns its version.
 func LoadEmbedded(library, sum string, fromFile bool) (version string, err error) {

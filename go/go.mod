@@ -1,6 +1,6 @@
 // distribution.ini sets this path. Nobody can register one in .internal, which is for private use.
 module seafoam.internal/seafoam
 
-go 1.23
+go 1.27
 
-require github.com/ebitengine/purego v0.10.2
+require github.com/ebitengine/purego v0.11.3

@@ -2,14 +2,19 @@ package seafoam
 
 import "context"
 
-// Owner returns the group's member that owns a key, skipping those that do not read events.
+// Owner returns the group's member that owns a key.
 //
-// The owner is chosen as in [Cluster.Owner].
+// Each member owns keys in proportion to its weight (see [Group.SetWeight]). If members share keys,
+// the owner is the worker that [Group.Share] chooses, even if this node shares nothing. A key that
+// no worker lists also gets one of the workers. Otherwise the owner is one of the members that
+// read. The time of a lookup does not grow with the group.
 //
-// Errors: ErrNotFound if the group has no member that reads messages; ErrClosed.
+// Errors: ErrConflict if a member of the group shares keys exclusively; ErrNotFound if no member
+// reads with a weight above 0, if all workers hang, or if this node waits for its name or has
+// failed to find its cluster; ErrClosed.
 func (g *Group) Owner(key string) (*Node, error) {
-	owner, err := g.get(seafoamGroupOwner, pass().key(key))
-	return orNotFound(takeNode(owner), err, "no member of the group reads")
+	owner, err := g.cluster.lookUp(&g.handle, seafoamFlatGroupOwnerId, seafoamGroupOwner, func() *arguments { return pass().key(key) })
+	return orNotFound(owner, err, "no member of the group reads")
 }
 
 // PublishTo sends a message as [Group.Publish] does, but only to some members.

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"iter"
 	"runtime"
-	"sync/atomic"
+	"slices"
 	"time"
 	"unsafe"
 )
@@ -21,19 +21,21 @@ import (
 // goroutines. Leave ends the membership.
 type Group struct {
 	handle
-	name   string
-	events *Subscription
+	cluster *Cluster
+	members listCache
+	name    string
+	events  *Subscription
 	// Frees the descriptors of events when they have ended. Only the first call counts.
-	retire  func()
-	work    *runningWork
-	reader  atomic.Pointer[reader]
-	hasLeft atomic.Bool
+	retire func()
 }
 
 // GroupOption is an option of Group.
 type GroupOption func(*groupOptions)
 
-type groupOptions struct{ sharesState, onlySends bool }
+type groupOptions struct {
+	sharesState, onlySends bool
+	weight                 uint8
+}
 
 // SharesState makes this program exchange its state with other members that do so: when it joins,
 // after the network was cut, and once a minute. Serve then needs the functions State and Merge.
@@ -47,32 +49,41 @@ func OnlySends() GroupOption {
 	return func(options *groupOptions) { options.onlySends = true }
 }
 
+// Weight sets the weight with which this node joins, from 0 to 100. The default is 1. See
+// [Group.SetWeight].
+func Weight(weight uint8) GroupOption {
+	return func(options *groupOptions) { options.weight = weight }
+}
+
 // Group joins a group, whose members exchange ordered messages and requests.
 //
 // The name has 1 to 64 characters, which can be letters, digits and "._:/@-". A node can be in up
 // to 1024 groups.
 //
-// Note: The options are [SharesState] and [OnlySends]. Both together give ErrInvalidConfig.
+// Note: The options are [SharesState], [Weight] and [OnlySends]. The last gives ErrInvalidConfig
+// together with SharesState or a weight above 1.
 //
 // Errors: ErrInvalidConfig for a name that is not accepted, or if cluster_name is required;
 // ErrNotValid if the node runs in a container and needs the setting arbiter there; ErrConflict if
 // this node is already in the group; ErrBusy if this node is in too many groups; ErrClosed.
 func (c *Cluster) Group(name string, options ...GroupOption) (*Group, error) {
-	var chosen groupOptions
+	chosen := groupOptions{weight: 1}
 	for _, option := range options {
 		option(&chosen)
 	}
-	group := &Group{name: name, work: &c.work}
+	group := &Group{cluster: c, name: name}
 	var raw, events uintptr
 	var err error
 	switch {
 	case chosen.onlySends && chosen.sharesState:
 		err = badArgument("options", "has OnlySends and SharesState, but a member must read to share state")
+	case chosen.onlySends && chosen.weight > 1:
+		err = badArgument("options", "has OnlySends and a Weight, but a member must read to own keys")
 	case chosen.onlySends:
 		err = c.callWithText(seafoamClusterGroupForSending, "name", name,
 			uintptr(unsafe.Pointer(&raw)), uintptr(unsafe.Pointer(&events)))
 	default:
-		err = c.callWithText(seafoamClusterGroup, "name", name, truth(chosen.sharesState),
+		err = c.callWithText(seafoamClusterGroupWithWeight, "name", name, truth(chosen.sharesState), uintptr(chosen.weight),
 			uintptr(unsafe.Pointer(&raw)), uintptr(unsafe.Pointer(&events)))
 	}
 	if err != nil {
@@ -99,16 +110,22 @@ func (g *Group) free() {
 
 // Members returns the members of the group, including this node, sorted by name.
 //
+// Note: The caller owns the slice, but must not modify the nodes, which all callers share.
+//
 // Errors: ErrClosed.
 func (g *Group) Members() ([]*Node, error) {
-	members, err := g.get(seafoamGroupMembers, pass())
-	return takeNodes(members), err
+	members, err := g.members.get(g.cluster.revision(), g.number(seafoamFlatGroupDigest), func() ([]*Node, error) {
+		raw, err := g.get(seafoamGroupMembers, pass())
+		return takeNodes(raw), err
+	})
+	return slices.Clone(members), err
 }
 
 // Ready waits until the group has minMembers members, including this node.
 //
 // If the group shares state and has other members, the call also waits until this application has
-// merged the state of one of those members.
+// merged the state of one of those members. With a number below 2, it waits until this node has
+// found its cluster.
 //
 // Before it returns, the call waits up to 1 s for the other members to learn that this node is in
 // the group. After it has returned, this node receives every message, or a LaggedEvent reports that
@@ -131,7 +148,7 @@ func (g *Group) Ready(ctx context.Context, minMembers int) error {
 // one of those members. A message that is published afterwards reaches the members that were
 // running when this node started.
 //
-// Errors: ErrTimeout, ErrClosed, the context's error.
+// Errors: ErrTimeout, as for [Cluster.Settled]; ErrClosed, the context's error.
 func (g *Group) Settled(ctx context.Context) error {
 	return wait(ctx, "settled", func(call uintptr) error {
 		return g.call(seafoamGroupSettledAsync, timeoutOf(ctx, forever), call)
@@ -145,11 +162,14 @@ func (g *Group) Settled(ctx context.Context) error {
 // reading its messages, and 4 s for a member that this node cannot reach. The receipt lists such a
 // member as missing, and the message stays queued for that member.
 //
+// The messages and requests of a new node wait, in order, until it has found its cluster.
+//
 // Note: If ctx has a deadline, Publish waits until then for every member. If ctx is cancelled, the
 // message is delivered nevertheless. Publish copies the payload.
 //
-// Errors: ErrPayloadTooLarge; ErrBusy if the send queue for a member is full (64 MiB); ErrClosed,
-// the context's error. Nothing was sent in these cases.
+// Errors: ErrTimeout if the call waits for that until its timeout, or for 30 s if it has none;
+// ErrPayloadTooLarge; ErrBusy if the send queue for a member is full (64 MiB); ErrClosed, the
+// context's error. Nothing was sent in these cases.
 func (g *Group) Publish(ctx context.Context, payload []byte) (*Receipt, error) {
 	return await(ctx, "publish", func(call uintptr) error {
 		return g.startSending(ctx, seafoamGroupPublishAsync, seafoamGroupPublishWithinAsync, pass().bytes(payload), call)
@@ -291,13 +311,19 @@ func (g *Group) CountFailure() {
 // Share divides keys of work among the members that list them.
 //
 // A WorkEvent reports the keys that this application gains and loses. Each member gets a number of
-// keys in proportion to its weight (1 to 100). The application gets its first keys after one
-// second, which gives the node time to find the other members. When a member joins or leaves, the
-// only keys that move are those that this member gains or loses. During a network partition, both
-// sides work on all keys, so the work must do no harm if it is done twice.
+// keys in proportion to its weight. A weight that you pass has the effect of [Group.SetWeight]. The
+// application gets its first keys after one second, which gives the node time to find the other
+// members. When a member joins or leaves, the only keys that move are those that this member gains
+// or loses. During a network partition, both sides work on all keys, so the work must do no harm if
+// it is done twice.
+//
+// An application that reads no events of the group for work_timeout_millis loses its keys, and gets
+// them back when it reads again.
 //
 // Each call replaces the list of keys from the previous call. With an empty list, this application
 // gives up all its keys.
+//
+// Note: With [SameWeight], this node keeps its weight.
 //
 // Errors: ErrInvalidConfig for more than 100,000 keys, for a weight that is not accepted, or for a
 // key that is empty, has more than one line or is longer than 1024 bytes; ErrClosed.
@@ -330,7 +356,6 @@ func (g *Group) Share(keys []string, weight uint8) error {
 // own; ErrConflict if this application has called [Group.Share] in the group; those of
 // [Group.Share].
 func (g *Group) ShareExclusively(keys []string, weight uint8) error {
-	g.work.addGroup(g)
 	return g.shareWith(seafoamGroupShareExclusively, keys, weight)
 }
 
@@ -368,15 +393,15 @@ func (g *Group) numberOf(f *function, key string) (uint64, error) {
 // Leave leaves the group, without waiting.
 //
 // The other members stop sending to this node. Messages that they have already sent still arrive,
-// and the group's stream of events ends a fraction of a second later. The application has up to
-// 10 s more to respond to the requests that it has received. [Cluster.Leave] waits until all of
-// these steps are complete. It is safe to leave a group more than once.
+// and the group's stream of events ends when the members have confirmed that. The application can
+// respond to each request that it has received until that request's timeout, for up to
+// work_timeout_millis. [Cluster.Leave] waits until all of these steps are complete. It is safe to
+// leave a group more than once.
 //
 // Note: [Group.Serve] returns when it has handled the last events and answered the requests.
 func (g *Group) Leave() {
 	if g.acquire() {
 		defer g.release()
-		g.hasLeft.Store(true)
 		seafoamGroupLeave.call(g.raw) // the handle is still needed for answers
 		g.retire()
 	}
@@ -386,10 +411,8 @@ func (g *Group) Leave() {
 // second case, the last event is a ClosedEvent. A second loop continues with the next event.
 func (g *Group) All(ctx context.Context) iter.Seq[Event] {
 	return func(yield func(Event) bool) {
-		g.events.All(ctx)(func(event Event) bool {
-			g.noteReader(event)
-			return yield(event)
-		})
+		defer runtime.KeepAlive(g) // a group that is collected leaves
+		g.events.All(ctx)(yield)
 	}
 }
 
@@ -397,7 +420,6 @@ func (g *Group) All(ctx context.Context) iter.Seq[Event] {
 //
 // Errors: those of Subscription.Next.
 func (g *Group) Next(ctx context.Context) (Event, error) {
-	event, err := g.events.Next(ctx)
-	g.noteReader(event)
-	return event, err
+	defer runtime.KeepAlive(g)
+	return g.events.Next(ctx)
 }

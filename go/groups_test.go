@@ -27,7 +27,7 @@ func TestServeAnswersRequests(t *testing.T) {
 	groups := join(t, startAll(t, "a", "b", "c"), "jobs")
 	var served sync.WaitGroup
 	serve := func(group *seafoam.Group, request func(*seafoam.Node, []byte) ([]byte, error)) {
-		spawn(&served, func() {
+		served.Go(func() {
 			if err := group.Serve(context.Background(), seafoam.Handlers{Request: request}); err != nil {
 				t.Error(err)
 			}
@@ -93,7 +93,7 @@ func TestGroupsShareStateAndWork(t *testing.T) {
 	if first.member == second.member || !slices.Equal(all, keys) {
 		t.Errorf("%v and %v", first, second)
 	}
-	failsWith(t, groups[0].Share(keys, 0), seafoam.ErrInvalidConfig)
+	failsWith(t, groups[0].Share(keys, 101), seafoam.ErrInvalidConfig)
 }
 
 func TestServeReportsWhyTheClusterClosedItself(t *testing.T) {

@@ -3,7 +3,6 @@ package seafoam
 import (
 	"cmp"
 	"sync/atomic"
-	"unsafe"
 )
 
 // handle is an object of the C library. It counts its users, so that no call uses it after it was freed.
@@ -75,9 +74,20 @@ func (h *handle) callWith(f *function, a *arguments) error {
 
 // get calls a C function that stores one result, which is 0 after an error.
 func (h *handle) get(f *function, a *arguments) (uintptr, error) {
-	var result uintptr
-	err := h.callWithResults(f, a, uintptr(unsafe.Pointer(&result)))
-	return result, err
+	if !h.acquire() {
+		return 0, cmp.Or(a.problem, errClosed())
+	}
+	defer h.release()
+	return a.get(f, h.raw)
+}
+
+// getTwo is get for a function that stores two results.
+func (h *handle) getTwo(f *function, a *arguments) (first, second uintptr, err error) {
+	if !h.acquire() {
+		return 0, 0, cmp.Or(a.problem, errClosed())
+	}
+	defer h.release()
+	return a.getTwo(f, h.raw)
 }
 
 // callWithResults is callWith for a function whose last arguments are the places for its results.
@@ -94,4 +104,13 @@ func (h *handle) is(f *function, ifFreed bool) bool {
 	}
 	defer h.release()
 	return isTrue(f.call(h.raw))
+}
+
+// number calls a C function that returns a number about the object. It returns 0 if that was freed.
+func (h *handle) number(f *function) uintptr {
+	if !h.acquire() {
+		return 0
+	}
+	defer h.release()
+	return f.call(h.raw)
 }

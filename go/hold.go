@@ -2,6 +2,7 @@ package seafoam
 
 import (
 	"context"
+	"sync"
 	"sync/atomic"
 )
 
@@ -25,7 +26,9 @@ func (c *observedContext) Err() error {
 
 // Value counts too, because [context.Cause] can read the cause through it alone.
 func (c *observedContext) Value(key any) any {
-	c.isUsed.Store(true)
+	if _, isOwn := key.(waitingKey); !isOwn {
+		c.isUsed.Store(true)
+	}
 	return c.Context.Value(key)
 }
 
@@ -41,4 +44,25 @@ func watchHold(ctx context.Context, message string, cause error, awaitEnd func()
 		cancel(&Error{Code: ErrNotLeader, Message: message, cause: cause})
 	}()
 	return inside, over
+}
+
+// waitingKey is the key of a function in the context of a hold of this cluster. The function tells the
+// library that the work of that hold, and of those around it, waits for a leave.
+type waitingKey struct{ cluster *Cluster }
+
+// withHold marks the context of a hold.
+func withHold(ctx context.Context, cluster *Cluster, note func()) context.Context {
+	// The library counts the reports, because several loops can share a tenure.
+	return context.WithValue(ctx, waitingKey{cluster}, sync.OnceFunc(func() {
+		note()
+		noteWaiting(ctx, cluster)
+	}))
+}
+
+// noteWaiting keeps a leave from waiting for the holds from whose contexts ctx is derived. The node keeps
+// them until their work has ended.
+func noteWaiting(ctx context.Context, cluster *Cluster) {
+	if note, ok := ctx.Value(waitingKey{cluster}).(func()); ok {
+		note()
+	}
 }

@@ -39,8 +39,8 @@ func TestJobsAndClaimsCheckTheirArguments(t *testing.T) {
 	if _, err := job.Lease(); !errors.Is(err, seafoam.ErrInvalidConfig) || job.IsLeader() {
 		t.Errorf("a name with a NUL byte: %v", err)
 	}
-	failsWith(t, errorOf(cluster.Claim(soon(t), "nightly", seafoam.RememberFor(0))), seafoam.ErrInvalidConfig)
-	if won, err := cluster.Claim(cancelled(), "nightly"); won || !errors.Is(err, context.Canceled) {
+	failsWith(t, errorOf(cluster.Claim(soon(t), "nightly", seafoam.RememberFor(-1))), seafoam.ErrInvalidConfig)
+	if won, err := cluster.Claim(cancelled(), "nightly", seafoam.RememberForever()); won || !errors.Is(err, context.Canceled) {
 		t.Errorf("a claim with a cancelled context: %v, %v", won, err)
 	}
 }

@@ -43,7 +43,7 @@ type JoinFailure struct {
 // Note: The timeout is the deadline of ctx, or 5 s. If there are failures and no member answered,
 // Join returns the result together with ErrNotAvailable, whose message has the reason for each
 // address. Before it returns, the callbacks for status events have run for the new members. It waits
-// up to 1 s for them, unless a callback calls it.
+// up to 1 s for them, even if one of them calls it.
 //
 // Errors: ErrInvalidAddress if an item of the list is not an address; ErrInvalidConfig for more
 // than 256 addresses; ErrBusy if other calls are contacting too many addresses; ErrClosed, the

@@ -54,3 +54,19 @@ func joinAndWait(seed string) int {
 	_, _ = io.Copy(io.Discard, os.Stdin)
 	return 0
 }
+
+func TestANodeWithoutItsClusterIsNotReadyAndCloseReportsItsMessages(t *testing.T) {
+	cluster, err := seafoam.Start(context.Background(), quiet("unreached", seafoam.WithInitialHosts("127.0.0.1:1"))...)
+	must(t, err)
+	ctx, cancel := context.WithTimeout(context.Background(), 200*time.Millisecond)
+	defer cancel()
+	if err := cluster.Ready(ctx, 1); err == nil {
+		t.Error("it is ready")
+	}
+	_, err = cluster.Broadcast([]byte("lost"))
+	must(t, err)
+	if err := cluster.Close(); !errors.Is(err, seafoam.ErrTimeout) {
+		t.Errorf("closing: %v", err)
+	}
+	must(t, cluster.Close())
+}

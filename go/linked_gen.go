@@ -44,8 +44,8 @@ void seafoam_cluster_events(void);
 void seafoam_cluster_forget(void);
 void seafoam_cluster_free(void);
 void seafoam_cluster_get(void);
-void seafoam_cluster_group(void);
 void seafoam_cluster_group_for_sending(void);
+void seafoam_cluster_group_with_weight(void);
 void seafoam_cluster_healthy_nodes(void);
 void seafoam_cluster_is_closed(void);
 void seafoam_cluster_is_leader(void);
@@ -65,9 +65,12 @@ void seafoam_cluster_keyring_rotate_async(void);
 void seafoam_cluster_keyring_use(void);
 void seafoam_cluster_leader(void);
 void seafoam_cluster_leadership_async(void);
+void seafoam_cluster_leadership_keep(void);
 void seafoam_cluster_leadership_lost_async(void);
 void seafoam_cluster_leadership_resign_async(void);
 void seafoam_cluster_lease(void);
+void seafoam_cluster_leave(void);
+void seafoam_cluster_leave_async(void);
 void seafoam_cluster_local_node(void);
 void seafoam_cluster_lock_async(void);
 void seafoam_cluster_map(void);
@@ -134,32 +137,40 @@ void seafoam_flat_cache_readable_async(void);
 void seafoam_flat_cache_send(void);
 void seafoam_flat_cache_take(void);
 void seafoam_flat_events_fd(void);
-void seafoam_flat_leave(void);
-void seafoam_flat_leave_async(void);
-void seafoam_flat_leave_unconfirmed(void);
+void seafoam_flat_group_digest(void);
+void seafoam_flat_group_owner_id(void);
+void seafoam_flat_leader_id(void);
 void seafoam_flat_loan_free(void);
 void seafoam_flat_log_free(void);
 void seafoam_flat_log_next_of_cluster(void);
 void seafoam_flat_log_of_cluster(void);
 void seafoam_flat_log_open(void);
+void seafoam_flat_node_id(void);
+void seafoam_flat_node_with_id(void);
+void seafoam_flat_owner_id(void);
 void seafoam_flat_read_node(void);
 void seafoam_flat_read_nodes(void);
 void seafoam_flat_readable_async(void);
 void seafoam_flat_run_note_idle(void);
 void seafoam_flat_run_note_stop(void);
+void seafoam_flat_run_stop(void);
 void seafoam_flat_run_watch_async(void);
 void seafoam_flat_serve_begin(void);
 void seafoam_flat_serve_cancel(void);
+void seafoam_flat_serve_decline(void);
 void seafoam_flat_serve_end(void);
 void seafoam_flat_serve_fail(void);
+void seafoam_flat_serve_is_cancelled(void);
 void seafoam_flat_serve_lagged(void);
 void seafoam_flat_serve_log(void);
+void seafoam_flat_serve_part(void);
 void seafoam_flat_serve_reject(void);
 void seafoam_flat_serve_respond(void);
+void seafoam_flat_serve_room_async(void);
 void seafoam_flat_shared_check(void);
 void seafoam_flat_shared_config(void);
 void seafoam_flat_table_revision(void);
-void seafoam_flat_work_returned(void);
+void seafoam_flat_work_waits(void);
 void seafoam_flush_log(void);
 void seafoam_generate_key(void);
 void seafoam_group_announce_async(void);
@@ -169,6 +180,7 @@ void seafoam_group_fence(void);
 void seafoam_group_leave(void);
 void seafoam_group_members(void);
 void seafoam_group_owner(void);
+void seafoam_group_owners(void);
 void seafoam_group_post(void);
 void seafoam_group_post_subject(void);
 void seafoam_group_post_to(void);
@@ -187,9 +199,11 @@ void seafoam_group_request_async(void);
 void seafoam_group_request_subject_async(void);
 void seafoam_group_send_async(void);
 void seafoam_group_send_within_async(void);
+void seafoam_group_set_weight(void);
 void seafoam_group_settled_async(void);
 void seafoam_group_share(void);
 void seafoam_group_share_exclusively(void);
+void seafoam_group_stream(void);
 void seafoam_group_subscribe_async(void);
 void seafoam_group_token(void);
 void seafoam_group_unsubscribe(void);
@@ -253,12 +267,11 @@ void seafoam_receipt_label(void);
 void seafoam_receipt_missing(void);
 void seafoam_receipt_missing_length(void);
 void seafoam_run_attempt(void);
-void seafoam_run_cancel(void);
 void seafoam_run_end_async(void);
 void seafoam_run_extend_async(void);
 void seafoam_run_free(void);
-void seafoam_run_holder(void);
 void seafoam_run_is_held(void);
+void seafoam_run_lost_async(void);
 void seafoam_run_next_async(void);
 void seafoam_run_progress(void);
 void seafoam_run_retries_after_panic(void);
@@ -354,8 +367,8 @@ static const struct {
   {"seafoam_cluster_forget", seafoam_cluster_forget},
   {"seafoam_cluster_free", seafoam_cluster_free},
   {"seafoam_cluster_get", seafoam_cluster_get},
-  {"seafoam_cluster_group", seafoam_cluster_group},
   {"seafoam_cluster_group_for_sending", seafoam_cluster_group_for_sending},
+  {"seafoam_cluster_group_with_weight", seafoam_cluster_group_with_weight},
   {"seafoam_cluster_healthy_nodes", seafoam_cluster_healthy_nodes},
   {"seafoam_cluster_is_closed", seafoam_cluster_is_closed},
   {"seafoam_cluster_is_leader", seafoam_cluster_is_leader},
@@ -375,9 +388,12 @@ static const struct {
   {"seafoam_cluster_keyring_use", seafoam_cluster_keyring_use},
   {"seafoam_cluster_leader", seafoam_cluster_leader},
   {"seafoam_cluster_leadership_async", seafoam_cluster_leadership_async},
+  {"seafoam_cluster_leadership_keep", seafoam_cluster_leadership_keep},
   {"seafoam_cluster_leadership_lost_async", seafoam_cluster_leadership_lost_async},
   {"seafoam_cluster_leadership_resign_async", seafoam_cluster_leadership_resign_async},
   {"seafoam_cluster_lease", seafoam_cluster_lease},
+  {"seafoam_cluster_leave", seafoam_cluster_leave},
+  {"seafoam_cluster_leave_async", seafoam_cluster_leave_async},
   {"seafoam_cluster_local_node", seafoam_cluster_local_node},
   {"seafoam_cluster_lock_async", seafoam_cluster_lock_async},
   {"seafoam_cluster_map", seafoam_cluster_map},
@@ -444,32 +460,40 @@ static const struct {
   {"seafoam_flat_cache_send", seafoam_flat_cache_send},
   {"seafoam_flat_cache_take", seafoam_flat_cache_take},
   {"seafoam_flat_events_fd", seafoam_flat_events_fd},
-  {"seafoam_flat_leave", seafoam_flat_leave},
-  {"seafoam_flat_leave_async", seafoam_flat_leave_async},
-  {"seafoam_flat_leave_unconfirmed", seafoam_flat_leave_unconfirmed},
+  {"seafoam_flat_group_digest", seafoam_flat_group_digest},
+  {"seafoam_flat_group_owner_id", seafoam_flat_group_owner_id},
+  {"seafoam_flat_leader_id", seafoam_flat_leader_id},
   {"seafoam_flat_loan_free", seafoam_flat_loan_free},
   {"seafoam_flat_log_free", seafoam_flat_log_free},
   {"seafoam_flat_log_next_of_cluster", seafoam_flat_log_next_of_cluster},
   {"seafoam_flat_log_of_cluster", seafoam_flat_log_of_cluster},
   {"seafoam_flat_log_open", seafoam_flat_log_open},
+  {"seafoam_flat_node_id", seafoam_flat_node_id},
+  {"seafoam_flat_node_with_id", seafoam_flat_node_with_id},
+  {"seafoam_flat_owner_id", seafoam_flat_owner_id},
   {"seafoam_flat_read_node", seafoam_flat_read_node},
   {"seafoam_flat_read_nodes", seafoam_flat_read_nodes},
   {"seafoam_flat_readable_async", seafoam_flat_readable_async},
   {"seafoam_flat_run_note_idle", seafoam_flat_run_note_idle},
   {"seafoam_flat_run_note_stop", seafoam_flat_run_note_stop},
+  {"seafoam_flat_run_stop", seafoam_flat_run_stop},
   {"seafoam_flat_run_watch_async", seafoam_flat_run_watch_async},
   {"seafoam_flat_serve_begin", seafoam_flat_serve_begin},
   {"seafoam_flat_serve_cancel", seafoam_flat_serve_cancel},
+  {"seafoam_flat_serve_decline", seafoam_flat_serve_decline},
   {"seafoam_flat_serve_end", seafoam_flat_serve_end},
   {"seafoam_flat_serve_fail", seafoam_flat_serve_fail},
+  {"seafoam_flat_serve_is_cancelled", seafoam_flat_serve_is_cancelled},
   {"seafoam_flat_serve_lagged", seafoam_flat_serve_lagged},
   {"seafoam_flat_serve_log", seafoam_flat_serve_log},
+  {"seafoam_flat_serve_part", seafoam_flat_serve_part},
   {"seafoam_flat_serve_reject", seafoam_flat_serve_reject},
   {"seafoam_flat_serve_respond", seafoam_flat_serve_respond},
+  {"seafoam_flat_serve_room_async", seafoam_flat_serve_room_async},
   {"seafoam_flat_shared_check", seafoam_flat_shared_check},
   {"seafoam_flat_shared_config", seafoam_flat_shared_config},
   {"seafoam_flat_table_revision", seafoam_flat_table_revision},
-  {"seafoam_flat_work_returned", seafoam_flat_work_returned},
+  {"seafoam_flat_work_waits", seafoam_flat_work_waits},
   {"seafoam_flush_log", seafoam_flush_log},
   {"seafoam_generate_key", seafoam_generate_key},
   {"seafoam_group_announce_async", seafoam_group_announce_async},
@@ -479,6 +503,7 @@ static const struct {
   {"seafoam_group_leave", seafoam_group_leave},
   {"seafoam_group_members", seafoam_group_members},
   {"seafoam_group_owner", seafoam_group_owner},
+  {"seafoam_group_owners", seafoam_group_owners},
   {"seafoam_group_post", seafoam_group_post},
   {"seafoam_group_post_subject", seafoam_group_post_subject},
   {"seafoam_group_post_to", seafoam_group_post_to},
@@ -497,9 +522,11 @@ static const struct {
   {"seafoam_group_request_subject_async", seafoam_group_request_subject_async},
   {"seafoam_group_send_async", seafoam_group_send_async},
   {"seafoam_group_send_within_async", seafoam_group_send_within_async},
+  {"seafoam_group_set_weight", seafoam_group_set_weight},
   {"seafoam_group_settled_async", seafoam_group_settled_async},
   {"seafoam_group_share", seafoam_group_share},
   {"seafoam_group_share_exclusively", seafoam_group_share_exclusively},
+  {"seafoam_group_stream", seafoam_group_stream},
   {"seafoam_group_subscribe_async", seafoam_group_subscribe_async},
   {"seafoam_group_token", seafoam_group_token},
   {"seafoam_group_unsubscribe", seafoam_group_unsubscribe},
@@ -563,12 +590,11 @@ static const struct {
   {"seafoam_receipt_missing", seafoam_receipt_missing},
   {"seafoam_receipt_missing_length", seafoam_receipt_missing_length},
   {"seafoam_run_attempt", seafoam_run_attempt},
-  {"seafoam_run_cancel", seafoam_run_cancel},
   {"seafoam_run_end_async", seafoam_run_end_async},
   {"seafoam_run_extend_async", seafoam_run_extend_async},
   {"seafoam_run_free", seafoam_run_free},
-  {"seafoam_run_holder", seafoam_run_holder},
   {"seafoam_run_is_held", seafoam_run_is_held},
+  {"seafoam_run_lost_async", seafoam_run_lost_async},
   {"seafoam_run_next_async", seafoam_run_next_async},
   {"seafoam_run_progress", seafoam_run_progress},
   {"seafoam_run_retries_after_panic", seafoam_run_retries_after_panic},

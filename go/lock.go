@@ -3,16 +3,20 @@ package seafoam
 import (
 	"context"
 	"errors"
+	"fmt"
 	"time"
-	"unsafe"
 )
 
 // lockTimeout is how long TryLock waits for a decision if the context has no deadline.
 const lockTimeout = 5 * time.Second
 
-// ErrLockLost matches the error of [Cluster.Lock] if the lock was lost before its function returned.
-// Compare it with errors.Is. The error also matches ErrNotLeader.
+// ErrLockLost matches the error of [Cluster.Lock] and [Lock.Release] if the lock was lost before its work
+// ended. Compare it with errors.Is. The error also matches ErrNotLeader.
 var ErrLockLost = errors.New("seafoam: the lock was lost")
+
+// ErrLockHeld matches the error of [Cluster.TryLock] if another caller holds the lock. Compare it with
+// errors.Is.
+var ErrLockHeld = errors.New("seafoam: another caller holds the lock")
 
 // LockOptions are the options of Lock and TryLock. The zero value has the defaults.
 type LockOptions struct {
@@ -26,33 +30,43 @@ type LockOptions struct {
 	Timeout time.Duration
 }
 
-// Lock is the argument of the function of [Cluster.Lock], or the result of TryLock.
+// Lock is a lock that [Cluster.Lock] or [Cluster.TryLock] has acquired.
 type Lock struct {
-	// Acquired reports whether the caller has the lock.
-	Acquired bool
-	// Holder is the name of the member that has it otherwise.
-	Holder string
-	// Token is the fencing token if the lock was acquired. It is higher than those of all earlier holders.
+	// Token is the fencing token. It is higher than those of all earlier holders.
 	Token uint64
 
 	run *Run
 }
 
 // IsHeld reports whether the caller still has the lock. Each call reads the clock.
-func (l *Lock) IsHeld() bool { return l.Acquired && l.run.IsHeld() }
+func (l *Lock) IsHeld() bool { return l.run.IsHeld() }
 
-// Release releases the lock if it was acquired. It returns when others can acquire it, or after 2 s if
-// that cannot be recorded. It is safe to call it again.
-func (l *Lock) Release() {
-	if l.Acquired {
-		l.run.runner.free()
-	}
+// Context returns a context for the work under a lock from TryLock. It ends with parent, or when the lock
+// is lost or released.
+func (l *Lock) Context(parent context.Context) context.Context {
+	inside, _ := watchHold(l.run.mark(parent), fmt.Sprintf("the lock with the token %d has ended", l.Token), ErrLockLost, func() {
+		l.run.with(func(raw uintptr) {
+			_ = wait(context.Background(), "lock", func(call uintptr) error { return seafoamRunLostAsync.try(raw, call) })
+		})
+	})
+	return inside
+}
+
+// Release releases the lock. It returns when others can acquire it, or after 2 s if that cannot be
+// recorded. The error matches [ErrLockLost] if the lock was lost, so that another holder may have begun.
+// Further calls do nothing, and return nil.
+func (l *Lock) Release() (err error) {
+	defer l.run.runner.free()
+	l.run.with(func(raw uintptr) {
+		err = wait(context.Background(), "release", func(call uintptr) error { return seafoamRunEndAsync.try(raw, 0, call) })
+	})
+	return asLockLost(err)
 }
 
 // Extend replaces the hold times of a lock that has AtMost. They count from now. The result is false if
 // the lock is not held, or if nobody can decide in time. It then counts as lost.
 func (l *Lock) Extend(ctx context.Context, atLeast, atMost time.Duration) (held bool, err error) {
-	if err = errors.Join(notNegative("atLeast", atLeast), notNegative("atMost", atMost)); err != nil || !l.Acquired {
+	if err = errors.Join(notNegative("atLeast", atLeast), notNegative("atMost", atMost)); err != nil {
 		return false, err
 	}
 	l.run.with(func(raw uintptr) {
@@ -69,8 +83,12 @@ func (l *Lock) unlock() error {
 	l.run.with(func(raw uintptr) {
 		err = wait(context.Background(), "lock", func(call uintptr) error { return seafoamRunUnlockAsync.try(raw, call) })
 	})
-	var failure *Error
-	if errors.As(err, &failure) && failure.Code == ErrNotLeader {
+	return asLockLost(err)
+}
+
+// asLockLost makes the error of a loss match ErrLockLost.
+func asLockLost(err error) error {
+	if failure, ok := errors.AsType[*Error](err); ok && failure.Code == ErrNotLeader {
 		failure.cause = ErrLockLost
 	}
 	return err
@@ -100,8 +118,7 @@ func (c *Cluster) Lock(ctx context.Context, name string, options LockOptions, fu
 	if err != nil {
 		return err
 	}
-	defer lock.Release()
-	defer c.work.beginFunction(lock.run)()
+	defer lock.run.runner.free()
 	inside, _ := lock.run.watch(ctx, ErrLockLost)
 	observed := &observedContext{Context: inside}
 	err = function(observed, lock)
@@ -114,16 +131,17 @@ func (c *Cluster) Lock(ctx context.Context, name string, options LockOptions, fu
 
 // TryLock acquires a lock if it is free, without waiting for its holder.
 //
-// If the lock is held, the result names the member that holds it. The name of a lock has 1 to 1024
-// bytes. While a lock is held, no other call can acquire it, not even a call in the same process.
-// The lock has a lease, which the node renews until the lock is released. If the process dies, the
-// lease expires.
+// The name of a lock has 1 to 1024 bytes. While a lock is held, no other call can acquire it, not
+// even a call in the same process. The lock has a lease, which the node renews until the lock is
+// released. If the process dies, the lease expires. If the lock was lost before its release, the
+// release fails with ErrNotLeader.
 //
 // If you set a minimum hold time, the lock stays held for that long, even if it is released or its
 // process exits. If you set a maximum hold time, the lock has no lease: it stays held even if its
 // process exits, and expires after that time.
 //
-// Note: A deadline of ctx replaces the default timeout. Call [Lock.Release] when the work has ended.
+// Note: If another caller holds the lock, the result is nil, and the error matches [ErrLockHeld]. A deadline
+// of ctx replaces the default timeout. Give the work [Lock.Context], and check the error of [Lock.Release].
 //
 // Errors: ErrTimeout if the cluster could not decide in time (by default 5 s) whether this call
 // gets the lock; ErrInvalidConfig for an argument that is not accepted, or if cluster_name is
@@ -144,19 +162,18 @@ func (c *Cluster) requestLock(ctx context.Context, title string, start *function
 	if options.Timeout > 0 {
 		timeout = min(options.Timeout, remaining(ctx, options.Timeout))
 	}
-	return await(ctx, title, func(call uintptr) error {
+	lock, err := await(ctx, title, func(call uintptr) error {
 		return c.callWithText(start, "name", name, uintptr(millis(options.AtLeast)), uintptr(millis(options.AtMost)),
 			uintptr(millis(options.Lease)), uintptr(millis(timeout)), call)
-	}, finishHandle(seafoamCallFinishRun, takeLock))
+	}, finishHandle(seafoamCallFinishRun, c.takeLock))
+	if errors.Is(err, ErrConflict) {
+		// An error, because a caller that checks only the error must not work without the lock.
+		return nil, fmt.Errorf("%w %q: to skip the work, test for ErrLockHeld", ErrLockHeld, name)
+	}
+	return lock, err
 }
 
-func takeLock(raw uintptr) *Lock {
-	runs := &runner{raw: raw}
-	if run := runs.last(); run.Token != 0 {
-		return &Lock{Acquired: true, Token: run.Token, run: run}
-	}
-	defer runs.free()
-	var holder uintptr
-	_ = seafoamRunHolder.try(raw, uintptr(unsafe.Pointer(&holder))) // fails only for NULL
-	return &Lock{Holder: takeText(holder)}
+func (c *Cluster) takeLock(raw uintptr) *Lock {
+	run := (&runner{raw: raw, cluster: c}).last()
+	return &Lock{Token: run.Token, run: run}
 }

@@ -1,10 +1,12 @@
 package seafoam
 
 import (
+	"bytes"
 	"context"
 	"fmt"
 	"log/slog"
 	"os"
+	"runtime"
 	"sync"
 	"time"
 	"unsafe"
@@ -136,4 +138,15 @@ func FlushLog(timeout time.Duration) {
 	if load() == nil && !inLogger() {
 		seafoamFlushLog.call(uintptr(millis(timeout)))
 	}
+}
+
+// goroutine returns the name of the current goroutine, which the runtime shows only in stack
+// traces. Without it, a logger that replaces itself would wait for itself forever.
+func goroutine() string {
+	var text [64]byte
+	words := bytes.Fields(text[:runtime.Stack(text[:], false)])
+	if len(words) < 2 {
+		return ""
+	}
+	return string(words[1])
 }

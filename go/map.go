@@ -53,7 +53,7 @@ func (c *Cluster) Map(name string, options MapOptions) (*Map, error) {
 		return nil, err
 	}
 	opened := &Map{raw, name}
-	runtime.SetFinalizer(opened, func(m *Map) { seafoamMapFree.call(m.raw) })
+	runtime.AddCleanup(opened, func(raw uintptr) { seafoamMapFree.call(raw) }, raw)
 	return opened, nil
 }
 

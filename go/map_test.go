@@ -45,7 +45,7 @@ func TestMapHandlesAreCollectedDuringTheirCalls(t *testing.T) {
 	var adders sync.WaitGroup
 	for range 64 {
 		shared := readyMap(t, cluster)
-		spawn(&adders, func() {
+		adders.Go(func() {
 			if _, err := shared.Add(soon(t), "k", 1, 0); err != nil {
 				t.Error(err)
 			}

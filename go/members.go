@@ -18,12 +18,6 @@ func (c *Cluster) LocalNode() (*Node, error) {
 	return local, nil
 }
 
-// memberList contains the healthy nodes at one revision of the member table.
-type memberList struct {
-	revision uintptr
-	nodes    []*Node
-}
-
 // Members returns the nodes of [Cluster.HealthyNodes] from a cache, which is renewed when the member
 // table changes. It is cheap enough for every request. It returns nil after Close.
 //
@@ -35,19 +29,7 @@ func (c *Cluster) Members() []*Node { return slices.Clone(c.cachedMembers()) }
 func (c *Cluster) NumMembers() int { return len(c.cachedMembers()) }
 
 func (c *Cluster) cachedMembers() []*Node {
-	if !c.acquire() {
-		return nil
-	}
-	defer c.release()
-	// Read before the nodes, so that a change in between makes the next call read them again.
-	revision := seafoamFlatTableRevision.call(c.raw)
-	if cached := c.members.Load(); cached != nil && cached.revision == revision {
-		return cached.nodes
-	}
-	nodes, err := c.HealthyNodes()
-	if err == nil {
-		c.members.Store(&memberList{revision, nodes})
-	}
+	nodes, _ := c.members.get(c.revision(), 0, c.HealthyNodes) // fails only after Close
 	return nodes
 }
 
@@ -55,8 +37,8 @@ func (c *Cluster) cachedMembers() []*Node {
 //
 // Errors: ErrNotFound if the member table has no such node; ErrClosed.
 func (c *Cluster) Node(name string) (*Node, error) {
-	node, err := c.get(seafoamClusterNode, pass().text("name", name))
-	return orNotFound(takeNode(node), err, "the table contains no such node")
+	node, err := c.lookUp(&c.handle, seafoamFlatNodeId, seafoamClusterNode, func() *arguments { return pass().text("name", name) })
+	return orNotFound(unshared(node), err, "the table contains no such node")
 }
 
 // Claim is a property that only the node itself can report. See UpdateNodeStatus.

@@ -9,7 +9,8 @@ import (
 // Broadcast sends a short payload to every other healthy member, and returns its label.
 //
 // The label identifies the broadcast. It has the form "ip:port:index", and is unique until this
-// node restarts. The call does not wait for the network.
+// node restarts. The call does not wait for the network. A new node queues the broadcast until it
+// has found its cluster.
 //
 // Each member receives the broadcast at most once, as a BroadcastEvent. Members that join later do
 // not receive it. Broadcasts can arrive out of order; the index in the event shows the order in
@@ -50,14 +51,16 @@ func (r *Receipt) IsComplete() bool { return len(r.Missing) == 0 }
 // The call waits until every member has confirmed the broadcast, has died or has left, or until the
 // timeout. The call considers only the members that are healthy when it begins. The node
 // retransmits the payload directly to members that have not confirmed it. A missing confirmation is
-// not an error, and the member may have received the broadcast nevertheless.
+// not an error, and the member may have received the broadcast nevertheless. A new node first waits
+// until it has found its cluster.
 //
 // Note: The deadline of ctx also ends the wait. If ctx is cancelled, the broadcast continues. A
 // negative timeout gives ErrInvalidConfig.
 //
-// Errors: ErrPayloadTooLarge if the payload exceeds max_broadcast_bytes; ErrBusy if the queue is
-// full, or if 64 broadcasts are already waiting for their receipts; ErrClosed, the context's error.
-// On failure, nothing was sent.
+// Errors: ErrTimeout if the node has not found its cluster in time; ErrPayloadTooLarge if the
+// payload exceeds max_broadcast_bytes; ErrBusy if the queue is full, or if 64 broadcasts are
+// already waiting for their receipts; ErrClosed, the context's error. On failure, nothing was sent,
+// unless the error says that the broadcast is still queued.
 func (c *Cluster) BroadcastWithReceipt(ctx context.Context, payload []byte, timeout time.Duration) (*Receipt, error) {
 	if timeout < 0 {
 		return nil, badArgument("timeout", fmt.Sprintf("= %v is negative", timeout))
@@ -99,16 +102,18 @@ func (c *Cluster) SetTags(tags map[string]string) error {
 //
 // Note: The key can contain any bytes. If tags is nil, all members are considered.
 //
-// Errors: ErrNotFound if there is no such member; ErrClosed.
+// Errors: ErrNotFound if there is no such member, or if this node has left, waits for its name, or
+// has failed to find its cluster; ErrClosed.
 func (c *Cluster) Owner(key string, tags map[string]string) (*Node, error) {
-	owner, err := c.get(seafoamClusterOwner, pass().key(key).tags(tags))
-	return orNotFound(takeNode(owner), err, "no healthy member has these tags")
+	owner, err := c.lookUp(&c.handle, seafoamFlatOwnerId, seafoamClusterOwner, func() *arguments { return pass().key(key).tags(tags) })
+	return orNotFound(owner, err, "no healthy member has these tags")
 }
 
 // Owners returns the first count owners of a key, in order of preference.
 //
-// The list is shorter if there are not enough members. Its first entry is the member that
-// [Cluster.Owner] returns, and the tags select members in the same way as in that call.
+// The list is shorter if there are not enough members, and empty if this node has left, waits for
+// its name, or has failed to find its cluster. Its first entry is the member that [Cluster.Owner]
+// returns, and the tags select members in the same way as in that call.
 //
 // Errors: ErrClosed.
 func (c *Cluster) Owners(key string, count int, tags map[string]string) ([]*Node, error) {

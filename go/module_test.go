@@ -43,7 +43,7 @@ func TestSlowAnotherModuleUsesThePackage(t *testing.T) {
 	here := must1(filepath.Abs("."))(t)
 	folder := t.TempDir()
 	write := func(name, text string) { must(t, os.WriteFile(filepath.Join(folder, name), []byte(text), 0o600)) }
-	write("go.mod", "module stranger\n\ngo 1.23\n\nrequire seafoam.internal/seafoam v0.0.0\n\n"+
+	write("go.mod", "module stranger\n\ngo 1.27\n\nrequire seafoam.internal/seafoam v0.0.0\n\n"+
 		"replace seafoam.internal/seafoam => "+here+"\n")
 	write("main.go", strangersProgram)
 	// The folder with the library of `make -C go`, where the loader looks first.

@@ -299,8 +299,8 @@ func sameMethods(t *testing.T, value any, expected []string) {
 	t.Helper()
 	var made []string
 	methods := reflect.TypeOf(value)
-	for index := range methods.NumMethod() {
-		made = append(made, methods.Method(index).Name)
+	for method := range methods.Methods() {
+		made = append(made, method.Name)
 	}
 	slices.Sort(expected)
 	slices.Sort(made)
@@ -310,13 +310,12 @@ func sameMethods(t *testing.T, value any, expected []string) {
 }
 
 func TestCallsThatWaitTakeAContext(t *testing.T) {
-	cluster := reflect.TypeOf(&seafoam.Cluster{})
+	cluster := reflect.TypeFor[*seafoam.Cluster]()
 	waits := map[string]bool{}
 	for _, row := range table[[]map[string]any](t, "cluster_calls") {
 		waits[pascal(row["name"].(string))] = row["waits"].(bool)
 	}
-	for index := range cluster.NumMethod() {
-		method := cluster.Method(index)
+	for method := range cluster.Methods() {
 		if method.Name == "Close" || method.Name == "Events" || method.Name == "Leadership" || method.Name == "RunAsLeader" || slices.Contains(ownCalls, method.Name) {
 			continue // closing takes less than a second; events, tenures and functions of leaders end with their context
 		}

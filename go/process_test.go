@@ -124,7 +124,7 @@ func TestEachClusterCanHaveALogger(t *testing.T) {
 			seafoam.WithLogLevel(seafoam.LevelInfo), seafoam.WithLogger(logger))
 		seafoam.FlushLog(patience)
 		must(t, cluster.SetLogger(nil)) // waits for a running call: nobody writes any more
-		for _, text := range strings.Split(strings.TrimSpace(written.String()), "\n") {
+		for text := range strings.SplitSeq(strings.TrimSpace(written.String()), "\n") {
 			var line struct{ Msg, Level, Cluster, Node string }
 			must(t, json.Unmarshal([]byte(text), &line))
 			if line.Cluster != name+"-logs" || line.Node != name || line.Level != "INFO" {

@@ -27,7 +27,7 @@ func TestConfigurationErrorsNameKeyValueAndAcceptedValues(t *testing.T) {
 		{seafoam.WithPreferDatacenters(1, 300), seafoam.ErrInvalidConfig, []string{"prefer_datacenters", "1,300"}},
 		{seafoam.With("no_such_key", "1"), seafoam.ErrInvalidConfig, []string{"no_such_key"}},
 		{seafoam.With("a\x00b", "1"), seafoam.ErrInvalidConfig, []string{"key", "NUL"}},
-		{seafoam.WithTags(map[string]string{"a": "1,b=2"}), seafoam.ErrInvalidConfig, []string{"tags", "a=1,b=2"}},
+		{seafoam.WithTags(map[string]string{"a": "1,b=2"}), seafoam.ErrInvalidConfig, []string{"tags", `"a"`, "comma"}},
 		{seafoam.WithTags(map[string]string{"": "1"}), seafoam.ErrInvalidConfig, []string{"tags"}},
 		{seafoam.WithListenIP("0.0.0.0"), seafoam.ErrKeyRequired, []string{"insecure"}},
 		{seafoam.WithListenIP("192.0.2.1"), seafoam.ErrKeyRequired, []string{"insecure"}},

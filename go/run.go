@@ -12,8 +12,9 @@ import (
 // runner owns a seafoam_run.
 type runner struct {
 	// guard keeps the handle from being freed during a call.
-	guard sync.RWMutex
-	raw   uintptr
+	guard   sync.RWMutex
+	raw     uintptr
+	cluster *Cluster
 }
 
 // with calls a function with the handle, unless that was freed.
@@ -77,9 +78,16 @@ func (r *Run) Progress() {
 	r.with(func(raw uintptr) { seafoamRunProgress.call(raw) })
 }
 
+// mark lets Leave recognise a context as that of this run.
+func (r *Run) mark(ctx context.Context) context.Context {
+	return withHold(ctx, r.runner.cluster, func() {
+		r.with(func(raw uintptr) { seafoamFlatRunNoteIdle.call(raw) })
+	})
+}
+
 // watch returns a context that ends when the run is no longer held, and a channel that is closed then.
 func (r *Run) watch(ctx context.Context, cause error) (context.Context, <-chan struct{}) {
-	return watchHold(ctx, fmt.Sprintf("the run with the token %d has ended", r.Token), cause, func() {
+	return watchHold(r.mark(ctx), fmt.Sprintf("the run with the token %d has ended", r.Token), cause, func() {
 		r.with(func(raw uintptr) {
 			_ = wait(context.Background(), "run", func(call uintptr) error { return seafoamFlatRunWatchAsync.try(raw, call) })
 		})
@@ -94,21 +102,11 @@ func (r *Run) noteStop(callers context.Context, own *observedContext) {
 	}
 }
 
-// noteIdle reports that the function waits for Leave. The library knows a leader's work only by its system
-// thread, so with sharesLead it could mistake the work of another goroutine for idle too.
-func (r *Run) noteIdle(sharesLead bool) {
-	r.with(func(raw uintptr) {
-		if isLeader := isTrue(seafoamRunRetriesAfterPanic.call(raw)); !isLeader || !sharesLead {
-			seafoamFlatRunNoteIdle.call(raw)
-		}
-	})
-}
-
 // drive calls the function for each run, and frees the handle. It returns whether there was a run, the
 // error of the last one, and that of the library.
-func (r *runner) drive(ctx context.Context, work *runningWork, function func(context.Context, *Run) error) (ran bool, last, err error) {
+func (r *runner) drive(ctx context.Context, function func(context.Context, *Run) error) (ran bool, last, err error) {
 	defer r.free()
-	defer context.AfterFunc(ctx, r.cancel)()
+	defer context.AfterFunc(ctx, r.stop)()
 	for ctx.Err() == nil {
 		if started, err := r.next(); err != nil || !started {
 			return ran, last, withStopCause(ctx, err)
@@ -116,10 +114,7 @@ func (r *runner) drive(ctx context.Context, work *runningWork, function func(con
 		run := r.last()
 		inside, over := run.watch(ctx, ErrLeadershipLost)
 		observed := &observedContext{Context: inside}
-		ran, last = true, r.call(observed, run, func(inside context.Context, run *Run) error {
-			defer work.beginFunction(run)()
-			return function(inside, run)
-		})
+		ran, last = true, r.call(observed, run, function)
 		run.noteStop(ctx, observed)
 		if last == nil {
 			r.end("")
@@ -130,7 +125,7 @@ func (r *runner) drive(ctx context.Context, work *runningWork, function func(con
 	}
 	if ran {
 		// No run follows, but the library reports here whether the last one was stopped early.
-		r.cancel()
+		r.stop()
 		if _, err := r.next(); errors.Is(err, ErrNotLeader) {
 			return ran, last, withStopCause(ctx, err)
 		}
@@ -144,14 +139,13 @@ func (r *runner) next() (bool, error) {
 	return await(context.Background(), "run", start, finishBool)
 }
 
-func (r *runner) cancel() {
-	r.with(func(raw uintptr) { seafoamRunCancel.call(raw) })
+func (r *runner) stop() {
+	r.with(func(raw uintptr) { seafoamFlatRunStop.call(raw) })
 }
 
 // withStopCause adds the error of a context to that of a run which it has stopped.
 func withStopCause(ctx context.Context, err error) error {
-	var failure *Error
-	if errors.As(err, &failure) && failure.Code == ErrNotLeader {
+	if failure, ok := errors.AsType[*Error](err); ok && failure.Code == ErrNotLeader {
 		failure.cause = ctx.Err()
 	}
 	return err

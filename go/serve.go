@@ -26,7 +26,7 @@ type Handlers struct {
 	// Lagged receives the number of messages that this program missed, because it did not read for too
 	// long or was cut off. 0: an unknown number. Without this function, Serve logs a warning.
 	Lagged func(missed uint64) error
-	// StopOnError makes Serve return the first error of a function other than Request and SubjectRequest.
+	// StopOnError makes Serve return the first error of a function that does not handle requests.
 	StopOnError bool
 	// SubjectMessage receives a message to a subscribed subject.
 	SubjectMessage func(sender *Node, subject string, payload []byte) error
@@ -34,6 +34,10 @@ type Handlers struct {
 	SubjectRequest func(sender *Node, subject string, payload []byte) ([]byte, error)
 	// Presence receives a watched entry that is new or has a new value (joined), or that is gone.
 	Presence func(entry PresenceEntry, joined bool) error
+	// AnyRequest responds to the requests for which Request or SubjectRequest is nil. Its context has the
+	// values of that of Serve, and ends when the caller cancels the request or its timeout passes. It can
+	// stream with [Request.SendPart]; a result that is not empty is then the last part.
+	AnyRequest func(ctx context.Context, request *Request) ([]byte, error)
 }
 
 // Serve calls functions for what arrives, until the group or the cluster ends. The functions run one
@@ -41,11 +45,12 @@ type Handlers struct {
 // for longer than 20 ms.
 //
 // An error or a panic of a function costs only the event: Serve logs and counts it, and goes on. With
-// Handlers.StopOnError, Serve returns the error.
+// Handlers.StopOnError, Serve leaves the group, passes the removal of all keys to Work, and returns the error.
 //
 // When ctx is done, Serve leaves the group, handles what still arrives, waits for all answers, and
-// returns the error of ctx, after 10 s at most. Serve always leaves the group before it returns. If the
-// cluster closes itself, for example because its name is taken, Serve returns the reason.
+// returns the error of ctx. As after Leave, open requests have work_timeout_millis, and Work has no limit
+// to stop the work on exclusive keys. Serve always leaves the group before it returns. If the cluster
+// closes itself, for example because its name is taken, Serve returns the reason.
 func (g *Group) Serve(ctx context.Context, handlers Handlers) error {
 	raw, err := g.get(seafoamFlatServeBegin, pass().word(0, 0))
 	if err != nil {
@@ -63,19 +68,23 @@ func (g *Group) Serve(ctx context.Context, handlers Handlers) error {
 	defer overdue.Close()
 	serving, stop := context.WithCancel(context.Background())
 	defer stop()
-	s, result := &server{g, handlers}, make(chan error, 1)
+	requests := &openRequests{parent: context.WithoutCancel(ctx), cancels: map[uint64]context.CancelFunc{}}
+	defer requests.stopAll()
+	s, result := &server{g, requests, handlers}, make(chan error, 1)
 	go func() { // so that Serve can return although a handler hangs
 		err := errGoexit
 		defer func() {
 			result <- err
 			end(err)
 		}()
-		g.reader.Store(&reader{goroutine: goroutine(), serves: true})
 		err = s.handleAll(serving)
 	}()
 	for event := range overdue.All(context.Background()) {
-		if kind := event.Kind(); kind == KindRequest || kind == KindSubjectRequest {
+		switch event := event.(type) {
+		case *RequestEvent, *SubjectRequestEvent:
 			go s.handle(event)
+		case *WorkEvent: // among the overdue requests, it is the notice that one was cancelled
+			requests.stop(event.ID)
 		}
 	}
 	select {
@@ -89,24 +98,27 @@ var errGoexit = errors.New("a function has ended its goroutine")
 
 // server calls the handlers for the events that the core's dispatcher hands out.
 type server struct {
-	group *Group
+	group    *Group
+	requests *openRequests
 	Handlers
 }
 
-func (s *server) handleAll(serving context.Context) error {
+func (s *server) handleAll(serving context.Context) (failure error) {
 	for event := range s.group.events.All(serving) {
 		switch event := event.(type) {
 		case *ClosedEvent:
-			return event.Error
+			return cmp.Or(failure, event.Error)
 		case *RequestEvent, *SubjectRequestEvent:
 			go s.handle(event)
 		default:
 			if err := s.handle(event); err != nil && s.StopOnError {
-				return err
+				// The work must stop before its keys move, so the loop continues until the group has ended.
+				failure, s = err, &server{s.group, s.requests, Handlers{Work: s.Work, State: s.State, Merge: s.Merge}}
+				s.group.Leave()
 			}
 		}
 	}
-	return nil
+	return failure
 }
 
 // handle calls the handler of an event, and passes its result or its failure to the dispatcher.
@@ -167,12 +179,12 @@ func (s *server) call(event Event, id uint64) (err error) {
 		}
 	case *RequestEvent:
 		if s.Request == nil {
-			return s.group.call(seafoamFlatServeReject, uintptr(id))
+			return s.callAny(&Request{event.Sender, "", event.Bytes, s.group, id})
 		}
 		response, err = s.Request(event.Sender, event.Bytes)
 	case *SubjectRequestEvent:
 		if s.SubjectRequest == nil {
-			return s.group.call(seafoamFlatServeReject, uintptr(id))
+			return s.callAny(&Request{event.Sender, event.Subject, event.Bytes, s.group, id})
 		}
 		response, err = s.SubjectRequest(event.Sender, event.Subject, event.Bytes)
 	case *StateEvent:
@@ -203,6 +215,34 @@ func (s *server) call(event Event, id uint64) (err error) {
 	if err != nil || id == 0 {
 		return err
 	}
+	return s.respond(id, response)
+}
+
+// callAny calls the handler AnyRequest, and reports its end unless it has failed.
+func (s *server) callAny(request *Request) error {
+	id := uintptr(request.id)
+	if s.AnyRequest == nil {
+		return s.group.call(seafoamFlatServeReject, id)
+	}
+	ctx := s.requests.begin(request.id)
+	defer s.requests.stop(request.id)
+	// The notice of a cancellation can arrive before the context exists.
+	isCancelled, err := s.group.get(seafoamFlatServeIsCancelled, pass().word(id))
+	if ctx == nil || isTrue(isCancelled) || err != nil {
+		return s.group.callWith(seafoamFlatServeDecline, pass().word(id).text("reason", "the handler has not started"))
+	}
+	response, err := s.AnyRequest(ctx, request)
+	switch {
+	case err == nil:
+		return s.respond(request.id, response)
+	case ctx.Err() != nil: // it has stopped as it should, whichever error wraps that
+		return s.group.call(seafoamFlatServeReject, id)
+	default:
+		return err
+	}
+}
+
+func (s *server) respond(id uint64, response []byte) error {
 	return s.group.callWith(seafoamFlatServeRespond, pass().word(uintptr(id)).bytes(response))
 }
 
@@ -211,5 +251,7 @@ func (s *server) report(kind EventKind, origin string, id uint64, reason, stack 
 	_ = s.group.call(seafoamFlatServeFail, uintptr(unsafe.Pointer(printable(kind.String()))),
 		uintptr(unsafe.Pointer(printable(origin))), uintptr(id), uintptr(unsafe.Pointer(printable(reason))),
 		uintptr(unsafe.Pointer(&line)))
-	_ = s.group.call(seafoamFlatServeLog, uintptr(unsafe.Pointer(printable(takeText(line)+": "+reason+stack))))
+	if text := takeText(line); text != "" { // empty if the handler has only passed on its cancellation
+		_ = s.group.call(seafoamFlatServeLog, uintptr(unsafe.Pointer(printable(text+": "+reason+stack))))
+	}
 }

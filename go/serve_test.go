@@ -104,6 +104,36 @@ func TestStopOnErrorEndsServeAndLeaves(t *testing.T) {
 	eventually(t, "the departure of b", func() bool { return len(must1(a.Members())(t)) <= 1 })
 }
 
+// Safety test: never retried.
+func TestServeWaitsUntilTheWorkOnExclusiveKeysHasStopped(t *testing.T) {
+	for _, ending := range []error{context.Canceled, errors.New("no disk")} {
+		group := must1(startPatient(t).Group("feeds"))(t)
+		ctx, cancel := context.WithCancel(soon(t))
+		var got seen
+		work := func(added, _ []string) error {
+			isCancelled := errors.Is(ending, context.Canceled)
+			switch {
+			case len(added) > 0 && isCancelled:
+				cancel()
+			case len(added) > 0:
+				return ending
+			case isCancelled:
+				time.Sleep(11 * time.Second) // other functions have 10 s
+				fallthrough
+			default:
+				got.add("stopped")
+			}
+			return nil
+		}
+		must(t, group.ShareExclusively([]string{"feed"}, 1))
+		failsWith(t, group.Serve(ctx, seafoam.Handlers{Work: work, StopOnError: true}), ending)
+		cancel()
+		if all := got.all(); !slices.Equal(all, []string{"stopped"}) {
+			t.Errorf("after %v, Serve has returned with %v", ending, all)
+		}
+	}
+}
+
 func TestRequestsAreAnsweredWhileAFunctionRuns(t *testing.T) {
 	a, b, _ := pair(t, "order")
 	var got seen

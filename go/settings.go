@@ -1,6 +1,7 @@
 package seafoam
 
 import (
+	"fmt"
 	"iter"
 	"slices"
 	"strconv"
@@ -44,8 +45,7 @@ func withPairs(key string, values map[string]string) Option {
 	for name, value := range values {
 		if strings.ContainsAny(name, ",=") || strings.Contains(value, ",") {
 			return Option{key: key, problem: badArgument(key,
-				"has the pair "+strconv.Quote(name+"="+value)+
-					": names take no comma and no equals sign, values no comma")}
+				fmt.Sprintf("has a pair named %.80q: names take no comma and no equals sign, values no comma", name))}
 		}
 	}
 	return With(key, joinPairs(values))

@@ -168,7 +168,7 @@ type Stats struct {
 	Quarantines uint64
 	// Messages that members of groups missed, because their applications did not read or they were cut off. A counter.
 	GroupMessagesMissed uint64
-	// Members of this node's groups whose applications have not read for a second although messages wait. A gauge.
+	// Members of this node's groups whose applications do not read: their queue has been full for a second, or they have lost their keys. A gauge.
 	GroupMembersStuck uint64
 	// Messages and other events of groups that this application failed to handle. A counter.
 	GroupFailures uint64
@@ -194,6 +194,42 @@ type Stats struct {
 	LinksWithoutUdp uint64
 	// Entries that this node has evicted from full maps, as their primary. A counter.
 	MapEvictions uint64
+	// Requests and streams that this application has addressed to members of groups, one for each member. A counter.
+	RequestsSent uint64
+	// Sent requests that got their response, or their whole stream. A counter.
+	RequestsSucceeded uint64
+	// Sent requests that were rejected, or whose handler failed. A counter.
+	RequestsFailed uint64
+	// Sent requests that no handler has started, for example because the member was leaving. A counter.
+	RequestsNotStarted uint64
+	// Sent requests without a response in time, or whose receiver was gone. A counter.
+	RequestsTimedOut uint64
+	// Sent requests that this application has cancelled. A counter.
+	RequestsCancelled uint64
+	// Total duration of the successful requests, in microseconds. A counter.
+	RequestMicros uint64
+	// Successful requests that took at most 1 ms. A counter.
+	RequestsWithin1ms uint64
+	// Successful requests that took at most 5 ms. A counter.
+	RequestsWithin5ms uint64
+	// Successful requests that took at most 25 ms. A counter.
+	RequestsWithin25ms uint64
+	// Successful requests that took at most 100 ms. A counter.
+	RequestsWithin100ms uint64
+	// Successful requests that took at most 500 ms. A counter.
+	RequestsWithin500ms uint64
+	// Successful requests that took at most 2.5 s. A counter.
+	RequestsWithin2500ms uint64
+	// Successful requests that took at most 10 s. A counter.
+	RequestsWithin10s uint64
+	// Successful requests that took at most 60 s. A counter.
+	RequestsWithin60s uint64
+	// Requests that this node has received in groups. A counter.
+	RequestsReceived uint64
+	// Received requests whose caller gave up or was gone before the response. A counter.
+	RequestsAbandoned uint64
+	// Received requests whose caller waits, or whose handler has not ended. A gauge.
+	RequestsOpen uint64
 }
 
 var statsRows = []statsRow{
@@ -279,7 +315,7 @@ var statsRows = []statsRow{
 	{StatsRow{"election_ignored", "Election messages ignored: of another configuration, from a node that may not send them, or too many.", true}, func(s *Stats) *uint64 { return &s.ElectionIgnored }},
 	{StatsRow{"quarantines", "Times that this voter refused to elect a new leader for a while, because its process had been paused.", true}, func(s *Stats) *uint64 { return &s.Quarantines }},
 	{StatsRow{"group_messages_missed", "Messages that members of groups missed, because their applications did not read or they were cut off.", true}, func(s *Stats) *uint64 { return &s.GroupMessagesMissed }},
-	{StatsRow{"group_members_stuck", "Members of this node's groups whose applications have not read for a second although messages wait.", false}, func(s *Stats) *uint64 { return &s.GroupMembersStuck }},
+	{StatsRow{"group_members_stuck", "Members of this node's groups whose applications do not read: their queue has been full for a second, or they have lost their keys.", false}, func(s *Stats) *uint64 { return &s.GroupMembersStuck }},
 	{StatsRow{"group_failures", "Messages and other events of groups that this application failed to handle.", true}, func(s *Stats) *uint64 { return &s.GroupFailures }},
 	{StatsRow{"will_deposited", "1 while another member on this host keeps the last will of this node, otherwise 0.", false}, func(s *Stats) *uint64 { return &s.WillDeposited }},
 	{StatsRow{"wills_executed", "Last wills that this node sent, because a process on its host had ended.", true}, func(s *Stats) *uint64 { return &s.WillsExecuted }},
@@ -292,4 +328,22 @@ var statsRows = []statsRow{
 	{StatsRow{"links_broken", "Healthy members that this node cannot reach, at all or by TCP.", false}, func(s *Stats) *uint64 { return &s.LinksBroken }},
 	{StatsRow{"links_without_udp", "Healthy members that this node reaches by TCP, but not by UDP.", false}, func(s *Stats) *uint64 { return &s.LinksWithoutUdp }},
 	{StatsRow{"map_evictions", "Entries that this node has evicted from full maps, as their primary.", true}, func(s *Stats) *uint64 { return &s.MapEvictions }},
+	{StatsRow{"requests_sent", "Requests and streams that this application has addressed to members of groups, one for each member.", true}, func(s *Stats) *uint64 { return &s.RequestsSent }},
+	{StatsRow{"requests_succeeded", "Sent requests that got their response, or their whole stream.", true}, func(s *Stats) *uint64 { return &s.RequestsSucceeded }},
+	{StatsRow{"requests_failed", "Sent requests that were rejected, or whose handler failed.", true}, func(s *Stats) *uint64 { return &s.RequestsFailed }},
+	{StatsRow{"requests_not_started", "Sent requests that no handler has started, for example because the member was leaving.", true}, func(s *Stats) *uint64 { return &s.RequestsNotStarted }},
+	{StatsRow{"requests_timed_out", "Sent requests without a response in time, or whose receiver was gone.", true}, func(s *Stats) *uint64 { return &s.RequestsTimedOut }},
+	{StatsRow{"requests_cancelled", "Sent requests that this application has cancelled.", true}, func(s *Stats) *uint64 { return &s.RequestsCancelled }},
+	{StatsRow{"request_micros", "Total duration of the successful requests, in microseconds.", true}, func(s *Stats) *uint64 { return &s.RequestMicros }},
+	{StatsRow{"requests_within_1ms", "Successful requests that took at most 1 ms.", true}, func(s *Stats) *uint64 { return &s.RequestsWithin1ms }},
+	{StatsRow{"requests_within_5ms", "Successful requests that took at most 5 ms.", true}, func(s *Stats) *uint64 { return &s.RequestsWithin5ms }},
+	{StatsRow{"requests_within_25ms", "Successful requests that took at most 25 ms.", true}, func(s *Stats) *uint64 { return &s.RequestsWithin25ms }},
+	{StatsRow{"requests_within_100ms", "Successful requests that took at most 100 ms.", true}, func(s *Stats) *uint64 { return &s.RequestsWithin100ms }},
+	{StatsRow{"requests_within_500ms", "Successful requests that took at most 500 ms.", true}, func(s *Stats) *uint64 { return &s.RequestsWithin500ms }},
+	{StatsRow{"requests_within_2500ms", "Successful requests that took at most 2.5 s.", true}, func(s *Stats) *uint64 { return &s.RequestsWithin2500ms }},
+	{StatsRow{"requests_within_10s", "Successful requests that took at most 10 s.", true}, func(s *Stats) *uint64 { return &s.RequestsWithin10s }},
+	{StatsRow{"requests_within_60s", "Successful requests that took at most 60 s.", true}, func(s *Stats) *uint64 { return &s.RequestsWithin60s }},
+	{StatsRow{"requests_received", "Requests that this node has received in groups.", true}, func(s *Stats) *uint64 { return &s.RequestsReceived }},
+	{StatsRow{"requests_abandoned", "Received requests whose caller gave up or was gone before the response.", true}, func(s *Stats) *uint64 { return &s.RequestsAbandoned }},
+	{StatsRow{"requests_open", "Received requests whose caller waits, or whose handler has not ended.", false}, func(s *Stats) *uint64 { return &s.RequestsOpen }},
 }

@@ -31,7 +31,7 @@ func (p *play) makeOnce(ctx context.Context, step step) (wrong, err error) {
 		return wrong, nil
 	case "step_down":
 		return nil, p.tenures[step.On].Resign(ctx)
-	case "claim", "run_task", "try_lock", "lock", "lose_lock", "find_task":
+	case "claim", "run_task", "try_lock", "lock", "lose_lock", "lose_try_lock", "find_task":
 		return p.claim(ctx, step)
 	default:
 		return fmt.Errorf("no step is called %q", step.Do), nil
@@ -57,18 +57,34 @@ func (p *play) lead(ctx context.Context, step step) (wrong, err error) {
 var scheduled = time.Now()
 
 // contend makes the call of a step that only one caller wins.
-func contend(ctx context.Context, cluster *seafoam.Cluster, step step, options []seafoam.ClaimOption) (bool, error) {
+func contend(ctx context.Context, cluster *seafoam.Cluster, step step) (bool, error) {
 	switch step.Do {
 	case "run_task":
 		nothing := func(context.Context, *seafoam.Run) error { return nil }
 		return cluster.RunTask(ctx, step.Key, scheduled, seafoam.TaskOptions{Grace: 24 * time.Hour}, nothing)
 	case "try_lock":
 		lock, err := cluster.TryLock(ctx, step.Key, seafoam.LockOptions{AtLeast: time.Hour})
+		if errors.Is(err, seafoam.ErrLockHeld) {
+			return lock != nil, nil
+		}
 		if err != nil {
 			return false, err
 		}
-		defer lock.Release()
-		return lock.Acquired, nil
+		return true, lock.Release()
+	case "lose_try_lock":
+		lock, err := cluster.TryLock(ctx, step.Key, seafoam.LockOptions{AtMost: time.Hour})
+		if err != nil {
+			return false, err
+		}
+		inside := lock.Context(context.Background())
+		if _, err := lock.Extend(ctx, 0, 50*time.Millisecond); err != nil {
+			return false, err
+		}
+		<-inside.Done()
+		if err = lock.Release(); !errors.Is(err, seafoam.ErrLockLost) || lock.Release() != nil {
+			return true, nil
+		}
+		return false, err
 	case "lock":
 		var held bool
 		options := seafoam.LockOptions{AtLeast: 20 * time.Millisecond, Lease: time.Minute, Timeout: time.Duration(step.WithinMillis) * time.Millisecond}
@@ -95,27 +111,25 @@ func contend(ctx context.Context, cluster *seafoam.Cluster, step step, options [
 				run.Attempt == 1 && run.Scheduled.Equal(task.LastSuccess)
 		}), err
 	default:
-		return cluster.Claim(ctx, step.Key, options...)
+		remember := seafoam.RememberFor(time.Duration(step.RememberMillis) * time.Millisecond)
+		if step.RememberForever {
+			remember = seafoam.RememberForever()
+		}
+		return cluster.Claim(ctx, step.Key, remember)
 	}
 }
 
 func (p *play) claim(ctx context.Context, step step) (wrong, err error) {
-	var options []seafoam.ClaimOption
-	if step.RememberMillis > 0 {
-		options = append(options, seafoam.RememberFor(time.Duration(step.RememberMillis)*time.Millisecond))
-	}
 	var callers sync.WaitGroup
 	var winners atomic.Int64
 	failures := make([]error, len(step.Names))
 	for index, name := range step.Names {
-		callers.Add(1)
-		go func() {
-			defer callers.Done()
+		callers.Go(func() {
 			var won bool
-			if won, failures[index] = contend(ctx, p.clusters[name], step, options); won {
+			if won, failures[index] = contend(ctx, p.clusters[name], step); won {
 				winners.Add(1)
 			}
-		}()
+		})
 	}
 	callers.Wait()
 	if err = errors.Join(failures...); err == nil && winners.Load() != int64(step.Winners) {

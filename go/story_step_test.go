@@ -41,6 +41,9 @@ func (s step) groupOptions() (options []seafoam.GroupOption) {
 	if s.SharesState {
 		options = append(options, seafoam.SharesState())
 	}
+	if s.Weight != nil {
+		options = append(options, seafoam.Weight(*s.Weight))
+	}
 	if s.Reads != nil && !*s.Reads {
 		options = append(options, seafoam.OnlySends())
 	}
@@ -99,6 +102,14 @@ func (s step) makeWithSubject(ctx context.Context, group *seafoam.Group) (wrong,
 	default:
 		return fmt.Errorf("no step of a group is called %q", s.Do), nil
 	}
+}
+
+func (s step) groupOwners(group *seafoam.Group) (wrong, err error) {
+	owners, err := group.Owners(s.Key, *s.Members, s.NearestFirst)
+	if names := namesOf(owners); err == nil && !slices.Equal(names, s.Names) {
+		wrong = fmt.Errorf("the owners of %q are %v", s.Key, names)
+	}
+	return wrong, err
 }
 
 func (s step) owner(group *seafoam.Group) (wrong, err error) {

@@ -39,6 +39,8 @@ type step struct {
 	To                                                                       *[]string
 	Members                                                                  *int
 	Reads                                                                    *bool
+	Weight                                                                   *uint8
+	NearestFirst                                                             bool `json:"nearest_first"`
 	Fill                                                                     int
 	WithinMillis                                                             int64 `json:"within_millis"`
 	Capacity                                                                 *int
@@ -49,6 +51,7 @@ type step struct {
 	Held, Valid, Disk                                                        bool
 	Winners                                                                  int
 	RememberMillis                                                           int64 `json:"remember_millis"`
+	RememberForever                                                          bool  `json:"remember_forever"`
 	mapFields
 }
 
@@ -142,8 +145,7 @@ func entryOf(entry seafoam.PresenceEntry) string {
 }
 
 func codeOf(err error) string {
-	var failure *seafoam.Error
-	if errors.As(err, &failure) {
+	if failure, ok := errors.AsType[*seafoam.Error](err); ok {
 		return failure.Code.String()
 	}
 	return ""
@@ -290,6 +292,7 @@ type play struct {
 	numbers   map[string]uint64
 	tempDir   func() string
 	maps      map[string]*playedMap
+	requestSteps
 }
 
 var plays atomic.Int64
@@ -301,8 +304,9 @@ func (s story) play(t *testing.T, deadline time.Duration) (err error) {
 	p := &play{
 		s, fmt.Sprint(s.Name, "-", os.Getpid(), "-", plays.Add(1)), deadline,
 		map[string]*seafoam.Cluster{}, map[string]string{}, map[string]*stream{}, map[string]chan answer{},
-		map[string]*seafoam.Tenure{}, map[string]uint64{}, t.TempDir, map[string]*playedMap{},
+		map[string]*seafoam.Tenure{}, map[string]uint64{}, t.TempDir, map[string]*playedMap{}, newRequestSteps(),
 	}
+	defer p.end()
 	defer func() {
 		for _, cluster := range p.clusters {
 			err = errors.Join(err, cluster.Close())
@@ -311,6 +315,9 @@ func (s story) play(t *testing.T, deadline time.Duration) (err error) {
 			each.stopWatch()
 		}
 		for name, each := range p.streams {
+			if p.served[name] != nil {
+				continue
+			}
 			if events, ok := each.events.(*seafoam.Subscription); ok {
 				defer events.Close()
 			}
@@ -374,6 +381,9 @@ func (p *play) make(step step) (wrong, err error) {
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), limit)
 	defer cancel()
+	if slices.Contains([]string{"serve", "handler", "release", "stream", "parts", "cancel"}, step.Do) {
+		return p.makeAboutRequests(ctx, step)
+	}
 	cluster := p.clusters[step.Node]
 	if on, ok := p.streams[step.On]; ok && step.Do != "await" {
 		if group, ok := on.events.(*seafoam.Group); ok {
@@ -470,10 +480,8 @@ func (p *play) makeInGroup(ctx context.Context, group *seafoam.Group, step step)
 	case "request":
 		outcome := make(chan answer, 1)
 		p.requests[step.As] = outcome
-		until, _ := ctx.Deadline()
+		ctx := p.outlast(ctx, step.As)
 		go func() {
-			ctx, cancel := context.WithDeadline(context.Background(), until)
-			defer cancel()
 			payload, err := step.request(ctx, group)
 			outcome <- answer{payload, err}
 		}()
@@ -495,10 +503,14 @@ func (p *play) makeInGroup(ctx context.Context, group *seafoam.Group, step step)
 		err = group.Reply(p.streams[step.On].asked, step.payload())
 	case "refuse":
 		err = group.Refuse(p.streams[step.On].asked, *step.Text)
+	case "group_owners":
+		return step.groupOwners(group)
+	case "set_weight":
+		err = group.SetWeight(*step.Weight)
 	case "share":
-		err = group.Share(step.Keys, 1)
+		err = group.Share(step.Keys, seafoam.SameWeight)
 	case "share_exclusively":
-		err = group.ShareExclusively(step.Keys, 1)
+		err = group.ShareExclusively(step.Keys, seafoam.SameWeight)
 	case "token":
 		return p.token(group, step)
 	case "leave_group":

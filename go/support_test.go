@@ -7,7 +7,6 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
-	"sync"
 	"testing"
 	"time"
 
@@ -47,7 +46,7 @@ func table[T any](t *testing.T, name string) T {
 
 func pascal(name string) string {
 	made := ""
-	for _, part := range strings.Split(strings.ToLower(name), "_") {
+	for part := range strings.SplitSeq(strings.ToLower(name), "_") {
 		if part == "ip" || part == "id" {
 			made += strings.ToUpper(part)
 		} else {
@@ -163,15 +162,6 @@ func failsWith(t *testing.T, err, wanted error, parts ...string) {
 			t.Errorf("%q does not contain %q", err, part)
 		}
 	}
-}
-
-// spawn is WaitGroup.Go, which needs Go 1.25.
-func spawn(group *sync.WaitGroup, run func()) {
-	group.Add(1)
-	go func() {
-		defer group.Done()
-		run()
-	}()
 }
 
 // eventually waits until a condition holds.

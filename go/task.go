@@ -87,8 +87,8 @@ func (c *Cluster) RunTask(ctx context.Context, name string, scheduled time.Time,
 	if err != nil {
 		return false, err
 	}
-	runs := &runner{raw: raw}
-	ran, last, err := runs.drive(ctx, &c.work, function)
+	runs := &runner{raw: raw, cluster: c}
+	ran, last, err := runs.drive(ctx, function)
 	if !ran && err == nil && ctx.Err() != nil {
 		err = contextError(ctx, "run_task")
 	}
@@ -126,8 +126,8 @@ func (c *Cluster) RunAsLeader(ctx context.Context, options LeaderOptions, functi
 	if err != nil {
 		return err
 	}
-	runs := &runner{raw: raw}
-	_, _, err = runs.drive(ctx, &c.work, func(inside context.Context, run *Run) error {
+	runs := &runner{raw: raw, cluster: c}
+	_, _, err = runs.drive(ctx, func(inside context.Context, run *Run) error {
 		if err := function(inside, run); inside.Err() == nil || !errors.Is(err, context.Canceled) {
 			return err
 		}

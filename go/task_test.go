@@ -45,14 +45,23 @@ func TestTheFunctionOfALeaderIsRetriedAndEndsWithItsContext(t *testing.T) {
 	}
 }
 
-func TestLeaveDoesNotWaitForTheFunctionsThatCallIt(t *testing.T) {
+func TestLeaveReturnsAfterTheWorkTimeoutIfNestedFunctionsCallIt(t *testing.T) {
 	t.Parallel()
-	cluster := start(t, seafoam.WithArbiter("in-process"))
-	ctx, cancel := context.WithTimeout(context.Background(), 15*time.Second) // less than work_timeout_millis
+	cluster := start(t, seafoam.WithArbiter("in-process"), seafoam.WithWorkTimeoutMillis(1000))
+	ctx, cancel := context.WithCancel(soon(t))
 	defer cancel()
 	left := errIntended
-	leave := func(context.Context, *seafoam.Lock) error {
+	leave := func(inside context.Context, _ *seafoam.Lock) error {
+		began := time.Now()
 		left = cluster.Leave(ctx)
+		if waited := time.Since(began); waited < 900*time.Millisecond {
+			t.Errorf("Leave waited only %v for the functions", waited)
+		}
+		select {
+		case <-inside.Done():
+		case <-soon(t).Done():
+			t.Error("the function of the lock was not told to stop")
+		}
 		cancel()
 		return nil
 	}
@@ -105,4 +114,70 @@ func TestTheBodyOfATenureKeepsItsJobAfterClose(t *testing.T) {
 	if status := must1(second.Node(name))(t).Status; status != seafoam.StatusLeft {
 		t.Errorf("the node is %v", status)
 	}
+}
+
+func TestAJobIsNotHeldAfterItsContextHasEnded(t *testing.T) {
+	t.Parallel()
+	cluster := start(t, seafoam.WithArbiter("in-process"))
+	ctx, cancel := context.WithCancel(soon(t))
+	defer cancel()
+	must(t, cluster.RunAsLeader(ctx, seafoam.LeaderOptions{Job: "mailer"}, func(_ context.Context, run *seafoam.Run) error {
+		cancel()
+		for limit := soon(t); run.IsHeld() && limit.Err() == nil; {
+			time.Sleep(time.Millisecond)
+		}
+		if run.IsHeld() {
+			t.Error("the job is still held")
+		}
+		return nil
+	}))
+}
+
+func TestATaskInAStoppingJobFailsOnlyIfItHasGotTheContextOfThatJob(t *testing.T) {
+	t.Parallel()
+	for _, isPassed := range []bool{false, true} {
+		cluster := start(t, seafoam.WithArbiter("in-process"))
+		ctx, cancel := context.WithCancel(soon(t))
+		defer cancel()
+		must(t, cluster.RunAsLeader(ctx, seafoam.LeaderOptions{Job: "mailer"}, func(job context.Context, _ *seafoam.Run) error {
+			if !isPassed {
+				job = context.WithoutCancel(job)
+			}
+			limited, release := context.WithTimeout(job, time.Hour)
+			defer release()
+			task := func(context.Context, *seafoam.Run) error {
+				if cancel(); isPassed {
+					<-limited.Done() // not the context that the function receives
+				}
+				return nil
+			}
+			if ran, err := cluster.RunTask(limited, "report", time.Time{}, seafoam.TaskOptions{}, task); ran == isPassed {
+				t.Errorf("passed %v: %v, %v", isPassed, ran, err)
+			}
+			return nil
+		}))
+	}
+}
+
+func TestATaskAndALockAreNotStoppedByTheirOwnLeave(t *testing.T) {
+	t.Parallel()
+	cluster := start(t, seafoam.WithArbiter("in-process"), seafoam.WithWorkTimeoutMillis(600_000))
+	leave := func(ctx context.Context, lock *seafoam.Lock) error {
+		err := errors.Join(cluster.Leave(context.WithoutCancel(ctx)), cluster.Close())
+		if !lock.IsHeld() {
+			t.Error("the lock is not held")
+		}
+		return errors.Join(err, ctx.Err())
+	}
+	must(t, errorOf(cluster.RunTask(soon(t), "report", time.Time{}, seafoam.TaskOptions{}, func(ctx context.Context, _ *seafoam.Run) error {
+		return cluster.Lock(ctx, "table", seafoam.LockOptions{}, leave)
+	})))
+}
+
+func TestLeaveRecognisesTheContextOfATriedLock(t *testing.T) {
+	t.Parallel()
+	cluster := start(t, seafoam.WithArbiter("in-process"), seafoam.WithWorkTimeoutMillis(600_000))
+	lock := must1(cluster.TryLock(soon(t), "table", seafoam.LockOptions{}))(t)
+	must(t, cluster.Leave(lock.Context(soon(t))))
+	must(t, lock.Release())
 }

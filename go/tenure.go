@@ -118,7 +118,9 @@ func tenures(ctx context.Context, of role) iter.Seq2[*Tenure, error] {
 func (t *Tenure) hold(ctx context.Context, yield func(*Tenure, error) bool) bool {
 	// The watch outlasts ctx, so that the end of ctx is never reported as a loss.
 	watching, stopWatching := context.WithCancel(context.Background())
-	body, endBody := context.WithCancel(ctx)
+	body, endBody := context.WithCancel(withHold(ctx, t.cluster, func() {
+		_ = t.cluster.callWithText(seafoamFlatWorkWaits, "job", t.job, uintptr(t.Term)) // fails only after Close
+	}))
 	t.ctx, _ = watchHold(body, fmt.Sprintf("the lead of term %d was lost", t.Term), ErrLeadershipLost, func() {
 		_ = wait(watching, "leadership", func(call uintptr) error { return t.role.deposed(t.Term, call) })
 	})

@@ -31,7 +31,7 @@ func TestSlowFiftyClustersRunInOneProcess(t *testing.T) {
 	finishes(t, "closing all at once", func() {
 		var closing sync.WaitGroup
 		for _, cluster := range clusters {
-			spawn(&closing, func() {
+			closing.Go(func() {
 				if err := cluster.Close(); err != nil {
 					t.Error(err)
 				}
@@ -125,10 +125,8 @@ func TestAProcessCanExitWithRunningClusters(t *testing.T) {
 	places := make(chan struct{}, atOnce)
 	var all sync.WaitGroup
 	for run := range runs {
-		all.Add(1)
 		places <- struct{}{}
-		go func() {
-			defer all.Done()
+		all.Go(func() {
 			defer func() { <-places }()
 			ctx, cancel := context.WithTimeout(context.Background(), patience)
 			defer cancel()
@@ -137,7 +135,7 @@ func TestAProcessCanExitWithRunningClusters(t *testing.T) {
 			if output, err := command.CombinedOutput(); err != nil || len(output) > 0 {
 				t.Errorf("run %d: %v, %s", run, err, output)
 			}
-		}()
+		})
 	}
 	all.Wait()
 }
@@ -189,7 +187,7 @@ func TestAnIdleSubscriptionUsesLittleMemory(t *testing.T) {
 	var readers sync.WaitGroup
 	for range count {
 		events := must1(cluster.Subscribe(seafoam.Initial()))(t)
-		spawn(&readers, func() {
+		readers.Go(func() {
 			for range events.All(ctx) {
 			}
 		})

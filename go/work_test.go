@@ -71,24 +71,56 @@ func TestLeaveWaitsForTheWorkOfOtherGoroutines(t *testing.T) {
 	}
 }
 
-func TestLeaveDoesNotWaitForItsOwnWorkOrForAReaderThatHasExited(t *testing.T) {
+func TestLeaveDoesNotWaitForWorkThatWasGivenBack(t *testing.T) {
 	t.Parallel()
 	cluster := startPatient(t)
 	group := must1(cluster.Group("feeds"))(t)
 	must(t, group.ShareExclusively([]string{"feed"}, 1))
-	read := make(chan error)
-	go func() {
-		_, err := group.Next(soon(t))
-		read <- err
-	}()
-	must(t, <-read)
+	for event := range group.All(soon(t)) {
+		if work, ok := event.(*seafoam.WorkEvent); ok {
+			must(t, group.Reply(work.ID, nil))
+			group.Leave()
+		}
+	}
 	for tenure := range cluster.Leadership(soon(t)) {
 		tenure.Keep()
 		break
 	}
-	for _, err := range cluster.Job("mailer").Leadership(soon(t)) {
+	for tenure, err := range cluster.Job("mailer").Leadership(soon(t)) {
 		must(t, err)
+		must(t, tenure.Resign(soon(t)))
 		leaves(t, cluster)
+		return
+	}
+	t.Error("no tenure began")
+}
+
+func TestLeaveWithTheContextOfItsWorkReturnsAndTheNodeKeepsTheHolds(t *testing.T) {
+	t.Parallel()
+	name := seafoam.WithClusterName(fmt.Sprint(os.Getpid(), "-", patientNodes.Add(1)))
+	a := start(t, name, seafoam.WithWorkTimeoutMillis(endlessMillis))
+	b := start(t, name, seafoam.WithInitialHosts(local(t, a).Address))
+	must(t, b.Ready(soon(t), 2))
+	leave := func(ctx context.Context, _ *seafoam.Lock) error {
+		finishes(t, "leaving", func() { must(t, a.Leave(context.WithoutCancel(ctx))) })
+		failsWith(t, errorOf(b.TryLock(soon(t), "table", seafoam.LockOptions{})), seafoam.ErrLockHeld)
+		return nil
+	}
+	hasRun := must1(a.RunTask(soon(t), "report", time.Time{}, seafoam.TaskOptions{}, func(ctx context.Context, _ *seafoam.Run) error {
+		return a.Lock(context.WithoutCancel(ctx), "table", seafoam.LockOptions{}, leave)
+	}))(t)
+	if !hasRun {
+		t.Error("the task has not run")
+	}
+	must(t, must1(b.TryLock(soon(t), "table", seafoam.LockOptions{}))(t).Release())
+}
+
+func TestLeaveWithTheContextOfATenureDoesNotWaitForItsLoop(t *testing.T) {
+	t.Parallel()
+	cluster := startPatient(t)
+	for tenure, err := range cluster.Job("mailer").Leadership(soon(t)) {
+		must(t, err)
+		finishes(t, "leaving", func() { must(t, cluster.Leave(context.WithoutCancel(tenure.Context()))) })
 		return
 	}
 	t.Error("no tenure began")

@@ -621,7 +621,7 @@ enum {
 #define SEAFOAM_DEFAULT_KEYS_FILE ""
 
 /**
- * Time in which the application must stop its work, in milliseconds. `leave` then continues, and exclusive keys move regardless. The lead, jobs, tasks and locks stay held until their work has ended. An application that reads no events for this long loses its shared and exclusive keys, and one that does not start a job for this long loses that job. 0 means no limit.
+ * Time in which the application must stop its work, in milliseconds. `leave` then continues. The lead, jobs, exclusive keys, tasks and locks stay held until their work has ended. An application that reads no events for this long loses its keys of `share` and `owner`, is told to stop its work on exclusive keys, and gets no new ones. One that does not start a job for this long loses that job. 0 means no limit.
  * Takes a whole number from 0 to 86400000; fixed at start.
  */
 #define SEAFOAM_KEY_WORK_TIMEOUT_MILLIS "work_timeout_millis"
@@ -733,7 +733,7 @@ enum {
 #define SEAFOAM_DEFAULT_ADMIN_TOKEN_FILE ""
 
 /**
- * Require a key of the cluster for requests to the admin endpoint that send, change something or read payloads. Applies to an endpoint on loopback without `admin_token_file`. Default: `true` with a key; otherwise `false`.
+ * Selects nothing: a node with a key always requires it from the clients of its admin endpoint. For an endpoint on loopback without `admin_token_file`, the node does not start if this is set to `false` with a key, or to `true` without one. Default: `true` with a key; otherwise `false`.
  * Takes true or false; fixed at start.
  */
 #define SEAFOAM_KEY_ADMIN_REQUIRES_KEY "admin_requires_key"
@@ -759,6 +759,11 @@ enum {
 
 
 /**
+ * The `weight` with which a node shares keys and keeps its weight in the group.
+ */
+#define SEAFOAM_SAME_WEIGHT 255
+
+/**
  * Version of the layout that `seafoam_events_next_flat` writes. New fields are added at the ends
  * of the structs without a new version, so step from record to record by `event_size` and
  * `node_size`. Any other change raises the version.
@@ -775,6 +780,11 @@ enum {
  * Value of `node` for a flat event without a node.
  */
 #define SEAFOAM_FLAT_NO_NODE 4294967295
+
+/**
+ * The `remember_millis` of a claim that never expires.
+ */
+#define SEAFOAM_REMEMBER_FOREVER UINT64_MAX
 
 /**
  * The `if_version` of a write without a condition.
@@ -1458,10 +1468,12 @@ seafoam_code seafoam_cluster_start_prepared(const seafoam_cluster *cluster, seaf
  * Waits until the cluster has `min_members` healthy members, including this node.
  *
  * With `valid`, the call also waits until this node has a quorum (see `seafoam_cluster_is_valid`).
+ * With a number below 2, it waits until this node has found the other members, or knows that there
+ * are none.
  *
  * Before it returns, the call waits up to 1 s for the other members to learn of this node. After
  * it has returned, this node receives every broadcast, or a `SEAFOAM_EVENT_LAGGED` event reports
- * that some are missing.
+ * that some are missing. After `seafoam_cluster_leave`, the call fails with `SEAFOAM_CLOSED`.
  *
  * A negative `timeout_millis` waits without limit.
  *
@@ -1480,18 +1492,23 @@ seafoam_code seafoam_cluster_ready(const seafoam_cluster *cluster,
 /**
  * Waits until the other members are found, or it is clear that there are none.
  *
- * Use this call instead of `seafoam_cluster_ready` if the number of members is not known. The wait
- * ends when each seed (an address in `initial_hosts`) has responded or refused the connection,
- * which usually takes milliseconds. If a seed does not respond, a host name cannot be resolved or
- * the arbiter fails, the call waits until 1 s after the node has started. That limit is 3 s if the
- * node has found no other member. With multicast, the search for members lasts `heartbeat_millis`
- * plus 0.1 s, unless the node finds a member that has been running for longer.
+ * Use this call instead of `seafoam_cluster_ready` if the number of members is not known. It waits
+ * for the node's first search, which usually takes milliseconds. A node that has found a member
+ * waits for further seeds (the addresses in `initial_hosts`) until 1 s after its start. With
+ * multicast, the search lasts `heartbeat_millis` plus 0.1 s, unless the node finds a member that
+ * has been running for longer.
+ *
+ * A node that finds no member starts the cluster alone if its arbiter shows that no other member
+ * runs. Without an arbiter, it does so if it is a voter, is one of its own seeds, or has no seeds.
+ * It first waits up to 3 s for addresses that do not respond. Any other node keeps searching, so a
+ * call that has failed can succeed later.
  *
  * A negative `timeout_millis` waits without limit.
  *
  * Threads: any. If another thread calls `seafoam_cluster_close`, the wait ends.
  *
- * Errors: `SEAFOAM_TIMEOUT` if the search is not complete in time; `SEAFOAM_CLOSED`,
+ * Errors: `SEAFOAM_TIMEOUT` if the search is not complete in time, or after 30 s if the call has
+ * no limit; the message gives the state of the arbiter and of each seed; `SEAFOAM_CLOSED`,
  * `SEAFOAM_FORKED`.
  */
 seafoam_code seafoam_cluster_settled(const seafoam_cluster *cluster,
@@ -1505,22 +1522,22 @@ seafoam_code seafoam_cluster_settled(const seafoam_cluster *cluster,
  * leader of the cluster or of a job), and takes away the keys of work that groups have assigned to
  * it. Its leadership, jobs and exclusive keys move to other nodes when the application has stopped
  * that work. The call waits for the work, and for running tasks and locks, for up to
- * `work_timeout_millis`. Its own timeout begins only after this wait. The exception is a timeout
- * of 0: the call then does not wait for the work, and the node continues to leave in the
- * background.
+ * `work_timeout_millis`, and then as long again for open requests. Its own timeout begins only
+ * after these waits. The exception is a timeout of 0: the call then does not wait for the work,
+ * and the node continues to leave in the background.
  *
- * If work has not stopped by then, the node logs a warning. It keeps the lead, job, task or lock
- * of that work, and stays a member, until the work has ended or the process exits. Exclusive keys
- * move anyway.
+ * Work has stopped only when its tenure, run or lock is given back, so do that before you make
+ * this call. If work has not stopped in time, the node logs a warning. It keeps the lead, job,
+ * exclusive keys, task or lock of that work, and stays a member, until the work has ended or the
+ * process exits.
  *
- * Groups and locks remain usable while the node waits for the work. There is one exception: if the
- * work runs a group's `serve` and has never checked whether its tenure has ended, the node leaves
- * that group first.
+ * Groups and locks remain usable while the node waits for the work.
  *
  * The node delivers its queued broadcasts and messages until the timeout expires, and logs a
- * warning about any that remain. The call completes when enough members have acknowledged that
- * this node leaves, or if no other member is reachable. It is safe to make this call more than
- * once. Read-only calls work until `seafoam_cluster_close`.
+ * warning about any that remain. That includes those that wait for its first search for members.
+ * The call completes when enough members have acknowledged that this node leaves, or if no other
+ * member is reachable. It is safe to make this call more than once. Read-only calls work until
+ * `seafoam_cluster_close`.
  *
  * A negative `timeout_millis` waits without limit.
  *
@@ -1528,7 +1545,9 @@ seafoam_code seafoam_cluster_settled(const seafoam_cluster *cluster,
  *
  * Errors: `SEAFOAM_TIMEOUT` if too few members acknowledged the announcement in time;
  * `SEAFOAM_TIMEOUT` if some members of a group have not received all of this node's messages;
- * `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`. After a timeout, the node has left nevertheless.
+ * `SEAFOAM_TIMEOUT` if messages still wait because the node has not found its cluster;
+ * `SEAFOAM_TIMEOUT` if it has cut off a request whose caller still waited; `SEAFOAM_CLOSED`,
+ * `SEAFOAM_FORKED`. After a timeout, the node has left nevertheless.
  */
 seafoam_code seafoam_cluster_leave(const seafoam_cluster *cluster,
                                    int64_t timeout_millis,
@@ -1539,12 +1558,13 @@ seafoam_code seafoam_cluster_leave(const seafoam_cluster *cluster,
  *
  * Without an earlier `seafoam_cluster_leave`, the other members report the node as
  * `SEAFOAM_STATUS_DEAD`. If a leave is still in progress, the node takes up to 500 ms more to
- * announce it to the members. Broadcasts that were sent after the leave are delivered within the
- * same 500 ms.
+ * announce it to the members. Broadcasts that were sent after the leave, and releases of locks
+ * that nobody has waited for, are delivered within the same 500 ms.
  *
- * The call does not wait for the application's work to stop. A node whose lead, job, task or lock
- * is still in use keeps renewing it in the background, and leaves when that work has ended. Until
- * then it keeps its port and `state_dir`, but never keeps the process from exiting.
+ * The call does not wait for the application's work to stop. A node whose lead, job, exclusive
+ * key, task or lock is still in use keeps renewing it in the background, and leaves when that work
+ * has ended. Until then it keeps its port and `state_dir`, but never keeps the process from
+ * exiting.
  *
  * Closing takes much less than a second, or up to 2 s if the disk of `state_dir` does not respond.
  * Calls that are still waiting, and all later calls, fail with `SEAFOAM_CLOSED`. Subscriptions end
@@ -1552,7 +1572,8 @@ seafoam_code seafoam_cluster_leave(const seafoam_cluster *cluster,
  * still queued, and are not called afterwards. It is safe to close the cluster more than once, and
  * to close it from a callback.
  *
- * Note: The call does not wait for a callback that makes it.
+ * Note: The call does not wait for a callback that makes it. It fails with `SEAFOAM_TIMEOUT` if it
+ * drops messages that wait for the node to find its cluster. The cluster is closed nevertheless.
  *
  * Ownership: the handle must still be freed with `seafoam_cluster_free`.
  * Threads: any. Waits up to 1 s for a running callback, unless that callback makes this call.
@@ -2049,7 +2070,8 @@ seafoam_code seafoam_cluster_why(const seafoam_cluster *cluster,
  * Sends a short payload to every other healthy member, and returns its label.
  *
  * The label identifies the broadcast. It has the form `ip:port:index`, and is unique until this
- * node restarts. The call does not wait for the network.
+ * node restarts. The call does not wait for the network. A new node queues the broadcast until it
+ * has found its cluster.
  *
  * Each member receives the broadcast at most once, as a `SEAFOAM_EVENT_BROADCAST` event. Members
  * that join later do not receive it. Broadcasts can arrive out of order; the index in the event
@@ -2191,7 +2213,8 @@ seafoam_code seafoam_cluster_set_meta(const seafoam_cluster *cluster,
  * Nodes that see the same members get the same owner, in every language. Only members that have
  * all of the given tags are considered.
  *
- * The call succeeds and `*owner` is NULL if there is no such member.
+ * The call succeeds and `*owner` is NULL if there is no such member, or if this node has left,
+ * waits for its name, or has failed to find its cluster.
  *
  * Note: The tags are the `count` strings in `names` and in `values`.
  *
@@ -2212,7 +2235,8 @@ seafoam_code seafoam_cluster_owner(const seafoam_cluster *cluster,
 /**
  * Gets the first `most` owners of a key, in order of preference.
  *
- * The list is shorter if there are not enough members. Its first entry is the member that
+ * The list is shorter if there are not enough members, and empty if this node has left, waits for
+ * its name, or has failed to find its cluster. Its first entry is the member that
  * `seafoam_cluster_owner` returns, and the tags select members in the same way as in that call.
  *
  * Ownership: free `*owners` with `seafoam_nodes_free`.
@@ -2236,16 +2260,19 @@ seafoam_code seafoam_cluster_owners(const seafoam_cluster *cluster,
  * The call waits until every member has confirmed the broadcast, has died or has left, or until
  * the timeout. The call considers only the members that are healthy when it begins. The node
  * retransmits the payload directly to members that have not confirmed it. A missing confirmation
- * is not an error, and the member may have received the broadcast nevertheless.
+ * is not an error, and the member may have received the broadcast nevertheless. A new node first
+ * waits until it has found its cluster.
  *
  * A negative `timeout_millis` waits without limit.
  *
  * Ownership: the payload is copied. Free `*receipt` with `seafoam_receipt_free`.
  * Threads: any.
  *
- * Errors: `SEAFOAM_PAYLOAD_TOO_LARGE` if the payload exceeds `max_broadcast_bytes`; `SEAFOAM_BUSY`
- * if the queue is full, or if 64 broadcasts are already waiting for their receipts;
- * `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`. On failure, nothing was sent.
+ * Errors: `SEAFOAM_TIMEOUT` if the node has not found its cluster in time;
+ * `SEAFOAM_PAYLOAD_TOO_LARGE` if the payload exceeds `max_broadcast_bytes`; `SEAFOAM_BUSY` if the
+ * queue is full, or if 64 broadcasts are already waiting for their receipts; `SEAFOAM_CLOSED`,
+ * `SEAFOAM_FORKED`. On failure, nothing was sent, unless the error says that the broadcast is
+ * still queued.
  */
 seafoam_code seafoam_cluster_broadcast_with_receipt(const seafoam_cluster *cluster,
                                                     const void *bytes,
@@ -2474,6 +2501,27 @@ seafoam_code seafoam_cluster_group(const seafoam_cluster *cluster,
                                    seafoam_error **error);
 
 /**
+ * Joins a group with a weight other than 1.
+ *
+ * The other members know the weight from the start, so a node with the weight 0 never owns a key.
+ * See `seafoam_group_set_weight`.
+ *
+ * Note: The other arguments are those of `seafoam_cluster_group`.
+ *
+ * Ownership: free `*group` with `seafoam_group_free`, and `*events` with `seafoam_events_free`.
+ * Threads: any.
+ *
+ * Errors: `SEAFOAM_INVALID_CONFIG` for a weight above 100; those of `seafoam_cluster_group`.
+ */
+seafoam_code seafoam_cluster_group_with_weight(const seafoam_cluster *cluster,
+                                               const char *name,
+                                               bool shares_state,
+                                               uint8_t weight,
+                                               seafoam_group **group,
+                                               seafoam_events **events,
+                                               seafoam_error **error);
+
+/**
  * Joins a group only to send messages and requests.
  *
  * The application never has to read the group's events. The other members send it nothing and do
@@ -2507,7 +2555,8 @@ seafoam_code seafoam_group_members(const seafoam_group *group,
  * Waits until the group has `min_members` members, including this node.
  *
  * If the group shares state and has other members, the call also waits until this application has
- * merged the state of one of those members.
+ * merged the state of one of those members. With a number below 2, it waits until this node has
+ * found its cluster.
  *
  * Before it returns, the call waits up to 1 s for the other members to learn that this node is in
  * the group. After it has returned, this node receives every message, or a `SEAFOAM_EVENT_LAGGED`
@@ -2537,23 +2586,28 @@ seafoam_code seafoam_group_ready(const seafoam_group *group,
  *
  * Threads: any.
  *
- * Errors: `SEAFOAM_TIMEOUT`, `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
+ * Errors: `SEAFOAM_TIMEOUT`, as for `seafoam_cluster_settled`; `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
  */
 seafoam_code seafoam_group_settled(const seafoam_group *group,
                                    int64_t timeout_millis,
                                    seafoam_error **error);
 
 /**
- * Gets the group's member that owns a key, skipping those that do not read events.
+ * Gets the group's member that owns a key.
  *
- * The owner is chosen as in `seafoam_cluster_owner`.
+ * Each member owns keys in proportion to its weight (see `seafoam_group_set_weight`). If members
+ * share keys, the owner is the worker that `seafoam_group_share` chooses, even if this node shares
+ * nothing. A key that no worker lists also gets one of the workers. Otherwise the owner is one of
+ * the members that read. The time of a lookup does not grow with the group.
  *
- * The call succeeds and `*owner` is NULL if the group has no member that reads messages.
+ * The call succeeds and `*owner` is NULL if no member reads with a weight above 0, if all workers
+ * hang, or if this node waits for its name or has failed to find its cluster.
  *
  * Ownership: free `*owner` with `seafoam_node_free`.
  * Threads: any.
  *
- * Errors: `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
+ * Errors: `SEAFOAM_CONFLICT` if a member of the group shares keys exclusively; `SEAFOAM_CLOSED`,
+ * `SEAFOAM_FORKED`.
  */
 seafoam_code seafoam_group_owner(const seafoam_group *group,
                                  const void *key,
@@ -2569,11 +2623,14 @@ seafoam_code seafoam_group_owner(const seafoam_group *group,
  * not reading its messages, and 4 s for a member that this node cannot reach. The receipt lists
  * such a member as missing, and the message stays queued for that member.
  *
+ * The messages and requests of a new node wait, in order, until it has found its cluster.
+ *
  * Ownership: the payload is copied. `receipt` can be NULL. Otherwise, free `*receipt` with
  * `seafoam_receipt_free`.
  * Threads: any.
  *
- * Errors: `SEAFOAM_PAYLOAD_TOO_LARGE`; `SEAFOAM_BUSY` if the send queue for a member is full
+ * Errors: `SEAFOAM_TIMEOUT` if the call waits for that until its timeout, or for 30 s if it has
+ * none; `SEAFOAM_PAYLOAD_TOO_LARGE`; `SEAFOAM_BUSY` if the send queue for a member is full
  * (64 MiB); `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`. Nothing was sent in these cases.
  */
 seafoam_code seafoam_group_publish(const seafoam_group *group,
@@ -2731,6 +2788,37 @@ seafoam_code seafoam_group_request(const seafoam_group *group,
                                    seafoam_error **error);
 
 /**
+ * Sends a request to one member, and yields the parts of its response.
+ *
+ * The parts arrive in order, while the member's handler is still running. That handler waits while
+ * 1 MiB is unread. If it sends no parts, its response is the only one, unless that is empty. The
+ * timeout covers the whole stream.
+ *
+ * A stream ends without an error only if it is complete. Otherwise the error follows the parts
+ * that have arrived.
+ *
+ * The argument `node` is a name or an address. A negative `timeout_millis` waits without limit.
+ *
+ * Note: The handler sends the parts with `seafoam_outcome_send_part`.
+ * `*parts` has one `SEAFOAM_EVENT_ANSWER` for each part, and then `SEAFOAM_EVENT_CLOSED`. The
+ * response is complete only if `seafoam_event_error` of that last event is NULL. Closing or freeing
+ * `*parts` cancels the request.
+ *
+ * Ownership: the payload is copied. Free `*parts` with `seafoam_events_free`.
+ * Threads: any. Does not wait for the parts.
+ *
+ * Errors: `SEAFOAM_NOT_AVAILABLE` if the member runs seafoam 0.6.0; those of
+ * `seafoam_group_request`.
+ */
+seafoam_code seafoam_group_stream(const seafoam_group *group,
+                                  const char *node,
+                                  const void *bytes,
+                                  size_t length,
+                                  int64_t timeout_millis,
+                                  seafoam_events **parts,
+                                  seafoam_error **error);
+
+/**
  * Sends a request to all other members, and yields their responses.
  *
  * The call yields one `SEAFOAM_EVENT_ANSWER` event for each member. That event contains an error
@@ -2807,16 +2895,63 @@ seafoam_code seafoam_group_refuse(const seafoam_group *group,
 void seafoam_group_count_failure(const seafoam_group *group);
 
 /**
+ * Gets the first `most` owners of a key, spread over datacenters.
+ *
+ * The first is the member that `seafoam_group_owner` returns. Each further one is from a
+ * datacenter that has the fewest so far. The list is shorter if there are not enough members, and
+ * empty if the key has no owner.
+ *
+ * With `nearest_first`, the same members are sorted for reading a copy: this node, then its
+ * datacenter, then the others. Suspected members come last.
+ *
+ * Ownership: free `*owners` with `seafoam_nodes_free`.
+ * Threads: any.
+ *
+ * Errors: `SEAFOAM_CONFLICT` if a member of the group shares keys exclusively; `SEAFOAM_CLOSED`,
+ * `SEAFOAM_FORKED`.
+ */
+seafoam_code seafoam_group_owners(const seafoam_group *group,
+                                  const void *key,
+                                  size_t key_length,
+                                  size_t most,
+                                  bool nearest_first,
+                                  seafoam_nodes **owners,
+                                  seafoam_error **error);
+
+/**
+ * Changes the weight of this node in the group.
+ *
+ * The weight is a number from 0 to 100, and is 1 by default. The node gets keys in proportion to
+ * it, from `seafoam_group_owner`, `seafoam_group_owners`, `seafoam_group_share` and
+ * `seafoam_group_share_exclusively` alike. With 0, it still sends and receives, but owns nothing,
+ * as a gateway or a worker that drains. Only keys that this node gains or loses move.
+ *
+ * Threads: any.
+ *
+ * Errors: `SEAFOAM_INVALID_CONFIG` for a weight above 100; `SEAFOAM_CONFLICT` if this node has
+ * joined the group only to send; `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
+ */
+seafoam_code seafoam_group_set_weight(const seafoam_group *group,
+                                      uint8_t weight,
+                                      seafoam_error **error);
+
+/**
  * Divides keys of work among the members that list them.
  *
  * A `SEAFOAM_EVENT_WORK` event reports the keys that this application gains and loses. Each member
- * gets a number of keys in proportion to its weight (1 to 100). The application gets its first
- * keys after one second, which gives the node time to find the other members. When a member joins
- * or leaves, the only keys that move are those that this member gains or loses. During a network
- * partition, both sides work on all keys, so the work must do no harm if it is done twice.
+ * gets a number of keys in proportion to its weight. A weight that you pass has the effect of
+ * `seafoam_group_set_weight`. The application gets its first keys after one second, which gives
+ * the node time to find the other members. When a member joins or leaves, the only keys that move
+ * are those that this member gains or loses. During a network partition, both sides work on all
+ * keys, so the work must do no harm if it is done twice.
+ *
+ * An application that reads no events of the group for `work_timeout_millis` loses its keys, and
+ * gets them back when it reads again.
  *
  * Each call replaces the list of keys from the previous call. With an empty list, this application
  * gives up all its keys.
+ *
+ * Note: With `SEAFOAM_SAME_WEIGHT`, this node keeps its weight.
  *
  * Ownership: the `count` strings in `keys` are copied. `keys` can be NULL if `count` is 0.
  * Threads: any.
@@ -2849,6 +2984,8 @@ seafoam_code seafoam_group_share(const seafoam_group *group,
  * gives up all its keys. When the application leaves, a last `SEAFOAM_EVENT_WORK` event removes
  * all of its keys, and they move to other members when the application has replied to that event.
  * Do not free or drop the group object until the work has stopped.
+ *
+ * Note: With `SEAFOAM_SAME_WEIGHT`, this node keeps its weight.
  *
  * Ownership: the `count` strings in `keys` are copied. `keys` can be NULL if `count` is 0.
  * Threads: any.
@@ -2906,9 +3043,10 @@ seafoam_code seafoam_group_fence(const seafoam_group *group,
  * Leaves the group, without waiting.
  *
  * The other members stop sending to this node. Messages that they have already sent still arrive,
- * and the group's stream of events ends a fraction of a second later. The application has up to
- * 10 s more to respond to the requests that it has received. `seafoam_cluster_leave` waits until
- * all of these steps are complete. It is safe to leave a group more than once.
+ * and the group's stream of events ends when the members have confirmed that. The application can
+ * respond to each request that it has received until that request's timeout, for up to
+ * `work_timeout_millis`. `seafoam_cluster_leave` waits until all of these steps are complete. It
+ * is safe to leave a group more than once.
  *
  * Note: Read the events until `SEAFOAM_EVENT_CLOSED`. The call does nothing for NULL.
  *
@@ -4283,9 +4421,13 @@ void seafoam_callback_remove(seafoam_callback *callback);
  * Claims a name, which only the first caller in the cluster wins.
  *
  * The name has 1 to 1024 bytes. The result is true for the winner. It is false for all other
- * callers for as long as the cluster remembers the claim, by default 35 days. If this call wins,
- * `remember_millis` sets how long the claim is remembered, from 1 s to 3650 days. Two calls in one
- * process count as two callers, so at most one of them wins.
+ * callers for as long as the cluster remembers the claim. Two calls in one process count as two
+ * callers, so at most one of them wins.
+ *
+ * If this call wins, `remember_millis` sets how long the claim is remembered: 1 s to 3650 days, or
+ * forever. It has no default. Choose forever if the work must never run again. Choose a time if
+ * you keep claiming new names, such as one for each order, because each remembered claim takes
+ * space in the store.
  *
  * A store or a majority of the voters decides which caller wins, and remembers that across
  * restarts.
@@ -4295,15 +4437,15 @@ void seafoam_callback_remove(seafoam_callback *callback);
  *
  * A negative `timeout_millis` waits without limit.
  *
- * Note: A `remember_millis` of 0 selects the default.
+ * Note: Forever is `SEAFOAM_REMEMBER_FOREVER`.
  *
  * Threads: any. If another thread calls `seafoam_cluster_close`, the wait ends.
  *
- * Errors: `SEAFOAM_TIMEOUT`; `SEAFOAM_INVALID_CONFIG` for a name or a time that is not accepted,
- * or if `cluster_name` is required; `SEAFOAM_BUSY` if too many claims are remembered or undecided;
- * `SEAFOAM_NOT_VALID` if no store or voters can decide and remember; the message names the setting
- * that is missing; `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`. In these cases the call has not won, and
- * can be retried.
+ * Errors: `SEAFOAM_TIMEOUT`; `SEAFOAM_INVALID_CONFIG` for a name or a time that is missing or not
+ * accepted, or if `cluster_name` is required; `SEAFOAM_BUSY` if too many claims are remembered or
+ * undecided; `SEAFOAM_NOT_VALID` if no store or voters can decide and remember; the message names
+ * the setting that is missing; `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`. In these cases the call has not
+ * won, and can be retried.
  */
 seafoam_code seafoam_cluster_claim(const seafoam_cluster *cluster,
                                    const char *name,
@@ -4524,19 +4666,20 @@ seafoam_code seafoam_cluster_lock(const seafoam_cluster *cluster,
 /**
  * Acquires a lock if it is free, without waiting for its holder.
  *
- * If the lock is held, the result names the member that holds it. The name of a lock has 1 to 1024
- * bytes. While a lock is held, no other call can acquire it, not even a call in the same process.
- * The lock has a lease, which the node renews until the lock is released. If the process dies, the
- * lease expires.
+ * The name of a lock has 1 to 1024 bytes. While a lock is held, no other call can acquire it, not
+ * even a call in the same process. The lock has a lease, which the node renews until the lock is
+ * released. If the process dies, the lease expires. If the lock was lost before its release, the
+ * release fails with `SEAFOAM_NOT_LEADER`.
  *
  * If you set a minimum hold time, the lock stays held for that long, even if it is released or its
  * process exits. If you set a maximum hold time, the lock has no lease: it stays held even if its
  * process exits, and expires after that time.
  *
- * Note: `seafoam_run_token` is 0 if the lock was not acquired, and `seafoam_run_holder` then names the
- * member. `seafoam_run_end` releases it. An `at_most_millis` of 0 stands for no maximum.
+ * Note: If another caller holds the lock, the function fails with `SEAFOAM_CONFLICT`. Otherwise the work
+ * must watch `seafoam_run_is_held` or `seafoam_run_lost`, and end with `seafoam_run_unlock`. An
+ * `at_most_millis` of 0 stands for no maximum.
  *
- * Ownership: free `*run` with `seafoam_run_free`, whether or not the lock was acquired.
+ * Ownership: free `*run` with `seafoam_run_free`.
  * Threads: any. If another thread calls `seafoam_cluster_close`, the wait ends.
  *
  * Errors: `SEAFOAM_TIMEOUT` if the cluster could not decide in time (by default 5 s) whether this
@@ -4557,7 +4700,7 @@ seafoam_code seafoam_cluster_try_lock(const seafoam_cluster *cluster,
 /**
  * Does what `seafoam_cluster_try_lock` does, with a lease of its own: 1 s to 1 h, or 0 for the default.
  *
- * Ownership: free `*run` with `seafoam_run_free`, whether or not the lock was acquired.
+ * Ownership: free `*run` with `seafoam_run_free`.
  * Threads: any. If another thread calls `seafoam_cluster_close`, the wait ends.
  * Errors: those of `seafoam_cluster_try_lock`.
  */
@@ -4571,13 +4714,15 @@ seafoam_code seafoam_cluster_try_lock_with_lease(const seafoam_cluster *cluster,
                                                  seafoam_error **error);
 
 /**
- * Releases a lock, as `seafoam_run_end` does, and checks that it was held until now.
+ * Releases a lock, and checks that it was held until now. Unlike `seafoam_run_end`, it also fails for a
+ * lock that is released already.
  *
  * Threads: any.
  * Errors: `SEAFOAM_NOT_LEADER` if the lock was lost, so that another holder may have begun;
  * `SEAFOAM_FORKED`.
  */
-seafoam_code seafoam_run_unlock(const seafoam_run *run, seafoam_error **error);
+seafoam_code seafoam_run_unlock(const seafoam_run *run,
+                                seafoam_error **error);
 
 /**
  * Replaces the minimum and the maximum hold time of a lock, which then count from now.
@@ -4594,15 +4739,6 @@ seafoam_code seafoam_run_extend(const seafoam_run *run,
                                 uint64_t at_most_millis,
                                 bool *is_held,
                                 seafoam_error **error);
-
-/**
- * Gets the name of the member that holds a lock which was not acquired. Otherwise it is empty.
- *
- * Ownership: free `*holder` with `seafoam_string_free`.
- * Threads: any.
- * Errors: `SEAFOAM_INVALID_CONFIG` if an argument is NULL.
- */
-seafoam_code seafoam_run_holder(const seafoam_run *run, char **holder, seafoam_error **error);
 
 /**
  * Runs one occurrence of a scheduled task in one process of the cluster.
@@ -4709,7 +4845,7 @@ seafoam_code seafoam_run_next(const seafoam_run *run, bool *started, seafoam_err
  * `failure` is NULL or empty if the work has succeeded, and otherwise describes the error for the log.
  *
  * Threads: any.
- * Errors: `SEAFOAM_FORKED`.
+ * Errors: `SEAFOAM_NOT_LEADER` if a lock was lost, so that another holder may have begun; `SEAFOAM_FORKED`.
  */
 seafoam_code seafoam_run_end(const seafoam_run *run,
                              const char *failure,
@@ -4783,11 +4919,22 @@ bool seafoam_run_retries_after_panic(const seafoam_run *run);
 void seafoam_run_free(seafoam_run *run);
 
 /**
+ * Declares that this thread begins (true) or ends (false) a function that does the work of this run or
+ * lock. If that function calls `seafoam_cluster_leave`, or as the leader `seafoam_cluster_resign`, the call
+ * does not wait for it. The node keeps the run until `seafoam_run_end`. Does nothing for NULL.
+ *
+ * Threads: any. End the declaration on the same thread, before the next `seafoam_run_next`.
+ */
+void seafoam_run_set_inside(const seafoam_run *run,
+                            bool is_inside);
+
+/**
  * Calls `handler` for the events of a group, on this thread, until the group or the cluster ends.
  * Nothing else must read the group's events meanwhile.
  *
  * Events are handled in order. A request waits at most 20 ms for a slow handler, and then gets one
- * of up to 64 other threads, so the handling of requests must be thread-safe.
+ * of up to 64 other threads, as a request of `seafoam_group_stream` always does. So the handling of
+ * requests must be thread-safe. A handler that waits for a response or for its reader does not count.
  *
  * Call `seafoam_outcome_respond` for a request, and for a state event that wants the state. When
  * the handler returns, the library sends that response, or confirms a work event. Without a
@@ -4815,6 +4962,34 @@ seafoam_code seafoam_group_serve(const seafoam_group *group,
  * Threads: any, until the handler returns.
  */
 void seafoam_outcome_respond(seafoam_outcome *outcome, const void *bytes, size_t length);
+
+/**
+ * Sends the next part of the response to a caller of `seafoam_group_stream`. Blocks while that
+ * caller has 1 MiB of unread parts.
+ *
+ * End the stream with `seafoam_outcome_respond`, whose bytes are the last part unless they are
+ * empty. Otherwise the caller gets an error after the parts.
+ *
+ * Ownership: the bytes are copied.
+ * Threads: any, until the handler returns.
+ * Errors: `SEAFOAM_CLOSED` if the request has been cancelled or has expired; `SEAFOAM_CONFLICT` if
+ * the event is no request of `seafoam_group_stream`; `SEAFOAM_PAYLOAD_TOO_LARGE`; `SEAFOAM_FORKED`.
+ */
+seafoam_code seafoam_outcome_send_part(seafoam_outcome *outcome,
+                                       const void *bytes,
+                                       size_t length,
+                                       seafoam_error **error);
+
+/**
+ * Waits until the caller of the request has given up: it has cancelled the call, has timed out, or
+ * is gone. Returns false after the timeout. With a `timeout_millis` of 0 it only checks, and with a
+ * negative value it waits without limit. Returns false immediately for NULL and for other events.
+ *
+ * A thread cannot be interrupted, so a long handler must call this. Its response is then discarded.
+ *
+ * Threads: any, until the handler returns.
+ */
+bool seafoam_outcome_wait_cancelled(seafoam_outcome *outcome, int64_t timeout_millis);
 
 /**
  * Reports that the handler has failed. The library logs and counts that, and rejects the event as
@@ -4948,6 +5123,9 @@ void seafoam_tasks_free(seafoam_tasks *tasks);
  * tenures before it. Pass 0 to accept any term: if this node leads already, the function then
  * returns at once. Pass the last term to wait for the next tenure.
  *
+ * Call `seafoam_cluster_leadership_resign` when the work of a tenure has stopped, even if the tenure
+ * has ended. Until then, `seafoam_cluster_leave` and `seafoam_cluster_resign` wait for that work.
+ *
  * `*term` is the fencing token. Write it to the store before you read anything from it, send it
  * with each write, and let the store reject writes with a lower term. `seafoam_cluster_is_leader`
  * alone is not enough, because the lease can expire before a write arrives.
@@ -4995,6 +5173,18 @@ seafoam_code seafoam_cluster_leadership_lost(const seafoam_cluster *cluster,
 seafoam_code seafoam_cluster_leadership_resign(const seafoam_cluster *cluster,
                                                uint64_t term,
                                                seafoam_error **error);
+
+/**
+ * Declares that the work in `term` has stopped, without giving up the lead or the job.
+ * `seafoam_cluster_leave` then does not wait for that work. `job` is NULL for the lead of the cluster.
+ *
+ * Threads: any.
+ * Errors: none for a valid `cluster`.
+ */
+seafoam_code seafoam_cluster_leadership_keep(const seafoam_cluster *cluster,
+                                             const char *job,
+                                             uint64_t term,
+                                             seafoam_error **error);
 
 /**
  * Calls `elected` when this node becomes the leader, or at once if it already is, and `lost` with
@@ -5636,7 +5826,8 @@ seafoam_code seafoam_call_finish_tasks(const seafoam_call *call,
  *
  * Ownership: free `*run` with `seafoam_run_free`.
  * Threads: one at a time for each call.
- * Errors: those of `seafoam_call_finish`.
+ * Errors: those of `seafoam_call_finish`; `SEAFOAM_CONFLICT` if `seafoam_cluster_try_lock_async` has
+ * found the lock held.
  */
 seafoam_code seafoam_call_finish_run(const seafoam_call *call,
                                      seafoam_run **run,

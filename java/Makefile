@@ -1,6 +1,6 @@
 # make jar        target/java/seafoam.jar, with the library of this machine
 # make check      all tests; ARGS='--select-class seafoam.GroupTest' chooses some
-# make check-17   the same on another version of Java, which is installed if it is missing
+# make tck        the TCK of Reactive Streams, for Cluster.publisher
 # make lint       the format, and the Javadoc
 # make fmt        rewrites the sources in the format
 # make bench      how events reach Java, and what 1,000 clusters leave behind; ARGS=events for the first
@@ -17,8 +17,8 @@ include $(TOP)/tools/library.mk
 OUT ?= $(TARGET)/java
 SOURCES := $(shell find src/main src/generated -name '*.java')
 TESTS := $(wildcard src/test/java/seafoam/*.java)
-WRITTEN = $(shell find src/main src/test bench spring/src spring/tests $(TOP)/testing/compat $(addprefix $(TOP)/examples/,java spring fenced/java) \
-  $(TOP)/tools/packaging/trial $(TOP)/testing/lab/agents/java $(TOP)/testing/scenarios -name '*.java' ! -name Manifest.java 2>/dev/null)
+WRITTEN = $(shell find src/main src/test bench tck spring/src spring/tests $(TOP)/testing/compat $(addprefix $(TOP)/examples/,java spring fenced/java) \
+  $(TOP)/tools/packaging/trial $(TOP)/testing/bench/wide $(TOP)/testing/lab/agents/java $(TOP)/testing/scenarios -name '*.java' ! -name Manifest.java 2>/dev/null)
 TEST_PATH := $(OUT)/seafoam.jar:$(TOOLS)/junit-platform-console-standalone.jar:$(TOOLS)/gson.jar
 FORMAT = $(JAVA) $(QUICK) -jar $(TOOLS)/google-java-format-all-deps.jar
 # Names and types say what most @param and @return tags would.
@@ -26,7 +26,7 @@ DOCLINT := -Xdoclint:all,-missing
 SYSTEM := $(if $(filter Darwin,$(shell uname -s)),macos,linux)
 PLATFORM := $(SYSTEM)-$(if $(filter x86_64,$(shell uname -m)),x64,arm64)$(if $(shell ldd /bin/sh 2>/dev/null | grep musl),-musl)
 
-.PHONY: jar classes javadoc check lint fmt bench rival tools library
+.PHONY: jar classes javadoc check tck lint fmt bench rival tools library
 
 jar: $(OUT)/seafoam.jar
 classes: $(OUT)/classes/module-info.class
@@ -70,12 +70,17 @@ check: jar $(OUT)/tests/.ready
 	  $(addprefix --config=junit.jupiter.execution.,timeout.default=60s parallel.enabled=true \
 	    parallel.mode.default=concurrent parallel.config.strategy=fixed parallel.config.fixed.parallelism=8)
 
-# Users compile with that JDK too, but the tests run the jar that this one has built.
-check-%: jar $(OUT)/tests/.ready
-	@bash $(TOP)/tools/setup_jdk.sh $*
-	@home=$$(python3 $(TOP)/tools/jdk.py $* $*); \
-	  $(MAKE) --no-print-directory classes JDK=$$home OUT=$(OUT)/by-$*; \
-	  $(MAKE) --no-print-directory check JDK=$$home
+$(OUT)/tck/.ready: tck/pom.xml
+	@rm -rf $(@D)
+	@JAVA_HOME=$(JDK) MAVEN_OPTS="$(QUICK) $${MAVEN_OPTS:-}" mvn --quiet --batch-mode --strict-checksums --file $< \
+	  -Dmaven.repo.local=$(TOP)/.tools/maven org.apache.maven.plugins:maven-dependency-plugin:3.11.0:copy-dependencies \
+	  -DoutputDirectory=$(@D)
+	@touch $@
+
+tck: jar $(OUT)/tck/.ready
+	@rm -rf $(OUT)/tck/store
+	@$(JAVAC) -Xlint:-classfile -cp '$(OUT)/seafoam.jar:$(OUT)/tck/*' -d $(OUT)/tck tck/PublisherTck.java
+	@$(JAVA) $(QUICK) -Duser.home=$(OUT) -cp '$(OUT)/seafoam.jar:$(OUT)/tck/*:$(OUT)/tck' PublisherTck $(OUT)/tck/store
 
 lint: tools javadoc
 	@$(FORMAT) --dry-run --set-exit-if-changed $(WRITTEN) || { echo 'not formatted: run `make -C java fmt`'; exit 1; }
@@ -90,7 +95,7 @@ $(TARGET)/c-bench/dist/$(LIBRARY): library
 	@cargo build --quiet --locked --profile dist -p seafoam-ffi --features bench --target-dir $(TARGET)/c-bench
 
 bench: classes $(BENCH_LIBRARY)
-	@$(subst --release $(RELEASE),--release 22,$(JAVAC)) -cp $(OUT)/classes -d $(OUT)/bench bench/seafoam/*.java
+	@$(JAVAC) -cp $(OUT)/classes -d $(OUT)/bench bench/seafoam/*.java
 	@$(JAVA) -Xms256m -Xmx256m -XX:+AlwaysPreTouch -Dseafoam.library=$(BENCH_LIBRARY) \
 	  -cp $(OUT)/classes:$(OUT)/bench seafoam.Bench $(ARGS)
 
@@ -101,7 +106,7 @@ OPENED := --add-modules=java.se --add-exports=java.base/jdk.internal.ref=ALL-UNN
     jdk.management/com.sun.management.internal)
 
 $(HAZELCAST):
-	@JAVA_HOME=$(JDK) mvn --quiet --batch-mode --strict-checksums org.apache.maven.plugins:maven-dependency-plugin:3.8.1:copy \
+	@JAVA_HOME=$(JDK) mvn --quiet --batch-mode --strict-checksums org.apache.maven.plugins:maven-dependency-plugin:3.11.0:copy \
 	  -Dartifact=com.hazelcast:hazelcast:5.7.0 -DoutputDirectory=$(@D)
 
 rival: jar $(HAZELCAST)
@@ -109,10 +114,10 @@ rival: jar $(HAZELCAST)
 	@$(JAVA) $(OPENED) -Xmx512m -cp $(OUT)/seafoam.jar:$(HAZELCAST):$(OUT)/rival Rival
 
 $(TOOLS)/.ready: tools.xml
-	@command -v mvn >/dev/null || { echo 'Maven fetches the tools for Java, and is not installed. Run `make setup`.'; exit 1; }
+	@command -v mvn >/dev/null || { echo 'Maven fetches the tools for Java, and is not installed. Install Maven 3.10 or later.'; exit 1; }
 	@rm -rf $(TOOLS) && mkdir -p $(TOOLS)
 	@JAVA_HOME=$(JDK) MAVEN_OPTS="$(QUICK) $${MAVEN_OPTS:-}" mvn --quiet --batch-mode --strict-checksums --file $< \
-	  org.apache.maven.plugins:maven-dependency-plugin:3.8.1:copy-dependencies \
+	  org.apache.maven.plugins:maven-dependency-plugin:3.11.0:copy-dependencies \
 	  -DexcludeTransitive -Dmdep.stripVersion -DoutputDirectory=$(TOOLS) >$(TOOLS)/log 2>&1 || \
 	  { cat $(TOOLS)/log; exit 1; }
 	@touch $@

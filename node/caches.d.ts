@@ -43,8 +43,8 @@ export declare class Invalidator {
   ready(): Promise<void>
   /**
    * Calls `evict` at once in this process, and then in all others. Resolves when they have received the message,
-   * or are gone or too slow, and never rejects. The message waits until the others are found. If it cannot be
-   * sent, the error is logged, and the others empty their caches as soon as messages can be sent again.
+   * or are gone or too slow. Rejects with `timeout` if the node has not found its cluster, and with `conflict` while
+   * it waits for its name; the message then stays queued. A failure is also logged, and is no unhandled rejection.
    *
    * @throws {SeafoamError} `invalid_config` if the key is not a well-formed string.
    */

@@ -118,17 +118,24 @@ class Invalidator {
     }
   }
 
-  async #send(key) {
-    try {
-      if (this.#link !== null) this.#link.send(key)
-      else if (this.#early.push(key) > EARLY_KEYS) this.#early = [null]
-      this.#batch ??= this.#confirm()
-      await this.#batch
-      this.#isFailing = false
-    } catch (error) {
-      if (!this.#isFailing) log('error', `cache ${this.name}: a message was not sent: ${error.message}`)
-      this.#isFailing = true
-    }
+  /** Sends an invalidation. A failure is also logged, so that a caller need not await the result. */
+  #send(key) {
+    const sent = this.#deliver(key)
+    sent.then(
+      () => (this.#isFailing = false),
+      (error) => {
+        if (!this.#isFailing) log('error', `cache ${this.name}: a message was not sent: ${error.message}`)
+        this.#isFailing = true
+      },
+    )
+    return sent
+  }
+
+  async #deliver(key) {
+    if (this.#link !== null) this.#link.send(key)
+    else if (this.#early.push(key) > EARLY_KEYS) this.#early = [null]
+    this.#batch ??= this.#confirm()
+    await this.#batch
   }
 
   #confirm() {

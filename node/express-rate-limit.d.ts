@@ -4,7 +4,10 @@ import type { MapAdapterOptions, SharedMap } from './types/map.js'
 
 /** Options of a `RateLimitStore`. */
 export interface RateLimitStoreOptions extends MapAdapterOptions {
-  /** Limiters with the same prefix share their counts. By default, those with the same `limit` and `windowMs` do. */
+  /**
+   * Limiters with the same prefix share their counts. The default consists of `limit` and `windowMs`, and only one
+   * limiter of a process can have each default.
+   */
   prefix?: string | undefined
 }
 
@@ -27,7 +30,10 @@ export declare class RateLimitStore {
   readonly localKeys: false
   /** The beginning of each key in the map. */
   prefix?: string
-  /** Takes the options of the limiter, which calls this. */
+  /**
+   * Takes the options of the limiter, which calls this. If another limiter has the same default prefix, all calls
+   * of this store fail with `invalid_config`, and so does this one if the cluster has started.
+   */
   init(options: { windowMs: number; limit?: unknown }): void
   /** Loads a copy, or logs a warning after 2 s if the map is unavailable. Await it before the server listens. */
   load(): Promise<void>

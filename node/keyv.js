@@ -30,13 +30,13 @@ class KeyvStore extends EventEmitter {
   }
 
   async get(key) {
-    const stored = this.#stored(key)
-    return (await this.#link.call((map) => map.get(stored)))?.value.toString()
+    return (await this.#link.get(this.#stored(key)))?.value.toString()
   }
 
   /** Without this method, Keyv reports failures as misses even with `throwOnErrors`. */
-  getMany(keys) {
-    return inBatches(keys, (key) => this.get(key))
+  async getMany(keys) {
+    const texts = await this.#link.getTexts(keys.map((key) => this.#stored(key)))
+    return texts.map((text) => text ?? undefined)
   }
 
   async set(key, value, ttl) {
@@ -44,8 +44,7 @@ class KeyvStore extends EventEmitter {
   }
 
   async delete(key) {
-    const stored = this.#stored(key)
-    return (await this.#link.call((map) => map.delete(stored))) !== null
+    return (await this.#link.delete(this.#stored(key))) !== null
   }
 
   async deleteMany(keys) {

@@ -9,8 +9,6 @@ build/bench-bindings.jsonl. The page gets those in ROWS. With --from nothing run
 lines of an earlier run are used.
 """
 
-from __future__ import annotations
-
 import argparse
 import json
 import math
@@ -20,7 +18,7 @@ import statistics
 import subprocess
 import sys
 from collections.abc import Iterable, Iterator
-from datetime import datetime, timezone
+from datetime import UTC, datetime
 from pathlib import Path
 from typing import Any
 
@@ -129,7 +127,7 @@ def main() -> int:
     text = PAGE.read_text(encoding="utf-8")
     if len(BLOCK.findall(text)) != 1:
         raise SystemExit(f"bench: {PAGE.name} has no place for the table")
-    block = table(lines, datetime.now(timezone.utc).date().isoformat())
+    block = table(lines, datetime.now(UTC).date().isoformat())
     PAGE.write_text(BLOCK.sub(lambda at: at[1] + block + at[2], text), encoding="utf-8")
     print(f"bench: {PAGE.relative_to(TREE)} is rewritten")
     return 0

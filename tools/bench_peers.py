@@ -9,8 +9,6 @@ results go to build/peers/results.json, from which the tables and charts are mad
 nothing runs. With --minutes no job begins that would not end in time.
 """
 
-from __future__ import annotations
-
 import argparse
 import json
 import os
@@ -19,7 +17,7 @@ import resource
 import sys
 import time
 from collections.abc import Iterator
-from datetime import datetime, timezone
+from datetime import UTC, datetime
 from typing import Any
 
 from benchpeers import hosts, jobs, report, room
@@ -136,7 +134,7 @@ def main() -> int:
     elif chosen.report:
         raise SystemExit(f"bench-peers: --report needs the results of a run in {report.DATA}")
     if not chosen.report:
-        kept["measured"] = datetime.now(timezone.utc).strftime("%Y-%m-%d")
+        kept["measured"] = datetime.now(UTC).strftime("%Y-%m-%d")
         kept["machine"] = f"{os.cpu_count()} cores, {platform.system()} {platform.machine()}"
         renewed: list[dict[str, Any]] = []
         for found in measure(chosen):

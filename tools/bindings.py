@@ -5,8 +5,7 @@ It calls cargo once. Separate calls would select other features, and compile the
 PROFILE chooses the directory in `target`. BUILT=1 means that the caller has run this already.
 """
 
-from __future__ import annotations
-
+import contextlib
 import filecmp
 import json
 import os
@@ -29,6 +28,8 @@ VARIABLES = {"PYO3_NO_PYTHON": "1", "PYO3_BUILD_EXTENSION_MODULE": "1"}
 LINTING = {**VARIABLES, "RUSTC_WORKSPACE_WRAPPER": "clippy-driver"}
 # Has the file of each Rust library, for programs that are compiled without cargo.
 CRATES_FILE = "crates.json"
+# The directory in which rustc finds the dependencies of those libraries.
+DEPENDENCIES = "deps"
 
 _BINDINGS = "-p seafoam-ffi -p seafoam-py -p seafoam-node -p seafoam-lab -F seafoam-node/bench"
 _OPTIONS = {
@@ -44,19 +45,31 @@ def directory() -> Path:
     return TREE / os.environ.get("CARGO_TARGET_DIR", "target") / os.environ.get("PROFILE", "debug")
 
 
-def _compile(options: str) -> dict[str, str]:
-    """Run cargo, which shows its progress. Return the file of each Rust library."""
+def _compile(options: str) -> list[tuple[str, Path]]:
+    """Run cargo, which shows its progress. Return the files of libraries and macros, by crate."""
     words = f"cargo build --locked --message-format=json-render-diagnostics {options}".split()
     env = {**os.environ, **(LINTING if options == FOR_TESTS else VARIABLES)}
     cargo = subprocess.run(words, cwd=TREE, env=env, stdout=subprocess.PIPE, check=False)
     if cargo.returncode != 0:
         sys.exit(cargo.returncode)
-    return {
-        message["target"]["name"]: file
+    return [
+        (message["target"]["name"], Path(file))
         for message in map(json.loads, cargo.stdout.splitlines())
         for file in message.get("filenames", ())
-        if file.endswith(".rlib")
-    }
+        if {"lib", "proc-macro"} & {*message["target"]["kind"]}
+    ]
+
+
+def _offer_to_rustc(files: list[tuple[str, Path]]) -> None:
+    """List the libraries, and link them from one directory. Cargo gives each its own."""
+    crates = {name: str(file) for name, file in files if file.suffix == ".rlib"}
+    (directory() / CRATES_FILE).write_text(json.dumps(crates))
+    links = directory() / DEPENDENCIES
+    links.mkdir(exist_ok=True)
+    for folder in {file.parent for _, file in files} - {directory()}:
+        for library in folder.glob("lib*"):
+            with contextlib.suppress(FileExistsError):
+                (links / library.name).symlink_to(library)
 
 
 def _place(library: str, place: Path) -> None:
@@ -74,8 +87,7 @@ def main() -> None:
     if profile not in _OPTIONS:
         sys.exit(f"build: PROFILE={profile} is not one of {', '.join(_OPTIONS)}")
     print(f"build: the engine for all languages, with the profile {profile}", flush=True)
-    crates = _compile(_OPTIONS[profile])
-    (directory() / CRATES_FILE).write_text(json.dumps(crates))
+    _offer_to_rustc(_compile(_OPTIONS[profile]))
     ask = ["node", "--print", "require('./node/lib/platform.js').platform()"]
     platform = subprocess.check_output(ask, cwd=TREE, text=True).strip()
     _place("lib_native", TREE / "py" / "python" / "seafoam" / "_native.abi3.so")

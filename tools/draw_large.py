@@ -8,8 +8,6 @@ usage: draw_large.py
 Each size is a run of its own, so the chart is made from the table and not from one run.
 """
 
-from __future__ import annotations
-
 import math
 import re
 import sys

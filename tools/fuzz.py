@@ -5,8 +5,6 @@ libFuzzer is linked by a crate and guided by the coverage that the compiler itse
 a program, by flags of the stable toolchain. So it takes a C++ compiler and nothing else.
 """
 
-from __future__ import annotations
-
 import argparse
 import os
 import re

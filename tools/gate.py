@@ -6,8 +6,6 @@ Python, Node, the C library and, through its choice of memory routines, the proc
 compared with a margin, and written again (BLESS=1) for another toolchain. BUILT=1 skips the build.
 """
 
-from __future__ import annotations
-
 import json
 import os
 import re

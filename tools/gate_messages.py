@@ -1,7 +1,5 @@
 """The part of gate.py that counts all threads of a process while it sends or receives messages."""
 
-from __future__ import annotations
-
 import select
 import shutil
 import subprocess

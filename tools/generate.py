@@ -5,8 +5,6 @@
 and runs it again for the other languages.
 """
 
-from __future__ import annotations
-
 import argparse
 import sys
 from pathlib import Path

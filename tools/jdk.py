@@ -1,10 +1,8 @@
 #!/usr/bin/env python3
-"""Print the directory of a JDK, or say what is missing: jdk.py [OLDEST [NEWEST]].
+"""Print the directory of a JDK, or say what is missing.
 
-The default JDK of a machine is often too old, with a newer one installed beside it.
+The default JDK of a machine can be too old, with a newer one installed beside it.
 """
-
-from __future__ import annotations
 
 import os
 import re
@@ -13,8 +11,7 @@ import sys
 from collections.abc import Iterator, Mapping
 from pathlib import Path
 
-# The jar needs only 17. Some checks call C without JNI.
-OLDEST = 22
+OLDEST = 25
 # `make setup` installs a JDK here if the system has no package of one.
 OWN = Path(__file__).resolve().parents[1] / ".tools" / "jdk" / "lib" / "jvm"
 _USUAL = (
@@ -38,7 +35,6 @@ def candidates(env: Mapping[str, str]) -> Iterator[Path]:
     for pattern in _USUAL:
         yield from sorted(Path("/").glob(str(Path(pattern).expanduser()).lstrip("/")))
     yield OWN
-    yield from sorted(OWN.parents[2].glob("jdk-*/lib/jvm"))
 
 
 def version(home: Path) -> int:
@@ -50,22 +46,20 @@ def version(home: Path) -> int:
     return int(found[1]) if found else 0
 
 
-def find(env: Mapping[str, str], oldest: int = OLDEST, newest: int = sys.maxsize) -> Path | None:
-    """Return the first JDK whose version is in a range."""
-    return next((home for home in candidates(env) if oldest <= version(home) <= newest), None)
+def find(env: Mapping[str, str]) -> Path | None:
+    """Return the first JDK that is new enough."""
+    return next((home for home in candidates(env) if version(home) >= OLDEST), None)
 
 
-def complaint(env: Mapping[str, str], oldest: int = OLDEST, newest: int = sys.maxsize) -> str:
+def complaint(env: Mapping[str, str]) -> str:
     """Return the message for a machine without such a JDK."""
     others = sorted({version(home) for home in candidates(env)} - {0})
     found = f"only JDK {', '.join(map(str, others))}" if others else "none"
     cure = "Run `make setup`, or install one and set JAVA_HOME"
-    wanted = f"{oldest}" if oldest == newest else f"{oldest} or later"
-    return f"Java needs a JDK {wanted}, and this machine has {found}. {cure}"
+    return f"Java needs a JDK {OLDEST} or later, and this machine has {found}. {cure}"
 
 
 if __name__ == "__main__":
-    versions = [int(word) for word in sys.argv[1:]]
-    if (chosen := find(os.environ, *versions)) is None:
-        sys.exit(complaint(os.environ, *versions))
+    if (chosen := find(os.environ)) is None:
+        sys.exit(complaint(os.environ))
     print(chosen)

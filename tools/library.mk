@@ -1,4 +1,4 @@
-# The C library, for each Makefile that uses it. It needs TOP and TARGET.
+# The C library and the flags of its compilers, for each Makefile that uses it. It needs TOP and TARGET.
 
 PROFILE ?= release
 export PROFILE
@@ -29,6 +29,10 @@ endif
 # copy, because running programs can have the old file mapped.
 copy_library = mkdir -p $(2) && ln -sf $(LIBRARY) $(2)/$(SONAME) && \
   { cmp -s $(1)/$(LIBRARY) $(2)/$(LIBRARY) || { cp $(1)/$(LIBRARY) $(2)/new.$$$$ && mv $(2)/new.$$$$ $(2)/$(LIBRARY); }; }
+
+STRICT := -Wall -Wextra -Werror -pedantic -I$(TOP)/include
+STRICT_C := -std=c23 -D_POSIX_C_SOURCE=200809L $(STRICT)
+STRICT_CXX := -std=c++23 $(STRICT) -Wshadow
 
 MEMCHECK := valgrind --quiet --fair-sched=try --leak-check=full --show-leak-kinds=definite,indirect \
   --errors-for-leak-kinds=definite,indirect --error-exitcode=99 --child-silent-after-fork=yes

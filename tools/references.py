@@ -6,8 +6,6 @@
 `make docs` calls it after the pages are built.
 """
 
-from __future__ import annotations
-
 import html
 import json
 import os
@@ -22,7 +20,7 @@ OUT = TREE / "build" / "site" / "html" / "references"
 TOOLS = TREE / ".tools"
 TARGET = Path(os.environ.get("CARGO_TARGET_DIR", TREE / "target"))
 _PDOC = "pdoc==16.0.0"
-_TYPEDOC = ("typedoc@0.28.20", "typescript@5.9.3", "@types/node@20.19.0")
+_TYPEDOC = ("typedoc@0.28.20", "typescript@6.0.3", "@types/node@26.6.13")
 _DOXYFILE = """
 PROJECT_NAME = "seafoam for C and C++"
 INPUT = include/seafoam.h include/seafoam docs/c.dox

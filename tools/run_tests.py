@@ -9,10 +9,10 @@ import signal
 import sys
 from pathlib import Path
 
-# Before the import below, which fails with the Python 3.9 of macOS. Without `tuple`, mypy would
-# evaluate the condition for the oldest Python of the package.
-if tuple(sys.version_info) < (3, 11):
-    sys.exit(f"test: found Python {sys.version.split()[0]}, but 3.11 or later is needed")
+# Before the import below, which fails with an older Python. Without `tuple`, linters would treat
+# the message as unreachable.
+if tuple(sys.version_info) < (3, 15):
+    sys.exit(f"test: found Python {sys.version.split()[0]}, but 3.15 or later is needed")
 
 sys.path.insert(0, str(Path(__file__).resolve().parent))
 

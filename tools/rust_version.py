@@ -3,8 +3,6 @@
 pip and npm have checks of their own, in py/tools/build_backend.py and tools/prepare_npm.mjs.
 """
 
-from __future__ import annotations
-
 import re
 import subprocess
 import sys

@@ -5,14 +5,13 @@
 set -euo pipefail
 
 needed=(cargo cc python3 node npm git)
-# program:package
-wanted=(valgrind:valgrind clang:clang g++:g++ cmake:cmake pkg-config:pkg-config abidw:abigail-tools chromium:chromium mvn:maven)
+# program:package. Debian's CMake and Maven are too old: install CMake 4.4 and Maven 3.10 yourself.
+wanted=(valgrind:valgrind clang-22:clang-22 g++:g++ pkg-config:pkg-config abidw:abigail-tools chromium:chromium)
 wanted+=(ip:iproute2 nft:nftables pgbouncer:pgbouncer redis-server:redis-server openssl:openssl)
 # Only the release check, the explorations and `make packages` use these.
 if [[ -n ${SLOW_TESTS:-} ]]; then
   wanted+=(nginx:nginx-light haproxy:haproxy qemu-aarch64:qemu-user buildah:buildah bwrap:bubblewrap)
   wanted+=(x86_64-w64-mingw32-gcc:gcc-mingw-w64-x86-64 wine:wine wineserver:wine64 gpg:gnupg)
-  wanted+=(uwsgi_python3:uwsgi-plugin-python3)
 fi
 
 absent=()
@@ -24,15 +23,13 @@ if [[ ${#absent[@]} -gt 0 ]]; then
   echo "setup: needed are Rust (https://rustup.rs), a C compiler, Python, Node with npm, and git" >&2
   exit 1
 fi
-# The developers' tools need a newer Python than the package and the demo.
-[[ ${1:-} == --needed-only ]] && minor=10 || minor=11
-if ! "${PYTHON:-python3}" -c "import sys; sys.exit(sys.version_info < (3, $minor))"; then
-  echo "setup: found $("${PYTHON:-python3}" --version), but 3.$minor or later is needed" >&2
+if ! "${PYTHON:-python3}" -c "import sys; sys.exit(sys.version_info < (3, 15))"; then
+  echo "setup: found $("${PYTHON:-python3}" --version), but 3.15 or later is needed" >&2
   exit 1
 fi
 "${PYTHON:-python3}" "$(dirname "${BASH_SOURCE[0]}")/rust_version.py"
-if ! node --eval 'process.exit(Number(parseInt(process.versions.node) < 20))'; then
-  echo "setup: found Node $(node --version), but 20 or later is needed" >&2
+if ! node --eval 'process.exit(Number(parseInt(process.versions.node) < 26))'; then
+  echo "setup: found Node $(node --version), but 26 or later is needed" >&2
   exit 1
 fi
 if [[ ${1:-} == --needed-only ]]; then

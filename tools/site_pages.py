@@ -7,8 +7,6 @@ to the repository, headings keep the anchors that code hosts give them, and the 
 site itself, so that readers' browsers contact no other host.
 """
 
-from __future__ import annotations
-
 import posixpath
 import re
 import shutil

@@ -1,7 +1,5 @@
 """Which files the project consists of, as git sees it."""
 
-from __future__ import annotations
-
 import subprocess
 from functools import cached_property
 from pathlib import Path

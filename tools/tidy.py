@@ -1,8 +1,6 @@
 #!/usr/bin/env python3
 """Finds texts that tie the project to one machine, and private copies of the test harness."""
 
-from __future__ import annotations
-
 import re
 import sys
 from fnmatch import fnmatchcase

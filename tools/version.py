@@ -11,14 +11,12 @@ v0.1.0, is the release itself. Any other commit is a build between releases, suc
 changed since, so later builds have higher versions.
 """
 
-from __future__ import annotations
-
 import argparse
 import re
 import subprocess
 import sys
 from collections.abc import Sequence
-from datetime import datetime, timezone
+from datetime import UTC, datetime
 from pathlib import Path
 
 TREE = Path(__file__).resolve().parents[1]
@@ -30,7 +28,7 @@ PLACES = {
     "core/stores/Cargo.toml": r'^seafoam-.* path = .* version = "(.+?)"',
     "sim/Cargo.toml": r'^seafoam-.* path = .* version = "(.+?)"',
     "cli/Cargo.toml": r'^seafoam.* version = "(.+?)"',
-    "README.md": r"npm install \./seafoam-(.+)\.tgz$",
+    "docs/reference/install.md": r"npm install \./seafoam-(.+)\.tgz$",
     "package.json": r'^  "version": "(.+)"',
     "node/package.json": r'^  "version": "(.+)"',
     "node/package-lock.json": r'^(?:  |      )"version": "(.+)"(?=,\n +"(?:lockfile|license))',
@@ -48,9 +46,9 @@ def current(tree: Path) -> str:
         return version
     if f"v{version}" in _git(tree, "tag", "--points-at", "HEAD").split():
         return version
-    time = datetime.now(timezone.utc)
+    time = datetime.now(UTC)
     if not _git(tree, "status", "--porcelain"):
-        time = datetime.fromtimestamp(int(_git(tree, "log", "-1", "--format=%ct")), timezone.utc)
+        time = datetime.fromtimestamp(int(_git(tree, "log", "-1", "--format=%ct")), UTC)
     major, minor, patch = version.split(".")
     return f"{major}.{minor}.{int(patch) + 1}-dev.{time:%Y%m%d%H%M%S}"
 

@@ -67,9 +67,7 @@ jobs:
         with:
           persist-credentials: false
       - uses: ./.github/actions/rust
-      - uses: actions/setup-python@5fda3b95a4ea91299a34e894583c3862153e4b97 # v7.0.0
-        with:
-          python-version: "3.13"
+      - uses: ./.github/actions/interpreters
       - name: Engine and runtime
         run: cargo test --locked --no-fail-fast -p seafoam-proto -p seafoam
       - name: System calls

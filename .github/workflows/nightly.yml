@@ -28,6 +28,7 @@ jobs:
       - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
         with:
           persist-credentials: false
+      - uses: ./.github/actions/interpreters
       - name: List the parts of the explorations
         id: list
         shell: bash
@@ -105,7 +106,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        scenario: [swarm, programs, leaders, workers, claims, members, regions, deployments, arbiter, tasks, jobs, messages, maps, matrix]
+        scenario: [swarm, programs, leaders, workers, functions, claims, members, regions, deployments, arbiter, tasks, jobs, messages, maps, matrix]
     runs-on: ubuntu-24.04
     timeout-minutes: 180
     steps:
@@ -138,7 +139,7 @@ jobs:
           cache: false
       - name: Check the Go module, which uses its dependency only without cgo
         if: success() || failure()
-        run: CGO_ENABLED=0 go run golang.org/x/vuln/cmd/govulncheck@v1.10.0 ./...
+        run: CGO_ENABLED=0 go run golang.org/x/vuln/cmd/govulncheck@v1.11.0 ./...
         working-directory: go
 
   fuzz:
@@ -149,6 +150,7 @@ jobs:
         with:
           persist-credentials: false
       - uses: ./.github/actions/rust
+      - uses: ./.github/actions/interpreters
       - name: Fuzz for an hour
         run: make fuzz TIME=3600
       - name: Keep the inputs that failed

@@ -31,6 +31,7 @@ jobs:
         with:
           fetch-depth: 0
           persist-credentials: false
+      - uses: ./.github/actions/interpreters
       - name: Compare the tag with the version in Cargo.toml
         run: test "$GITHUB_REF_NAME" = "v$(tools/version.py)"
       - name: Check that no name is a placeholder
@@ -82,9 +83,7 @@ jobs:
         with:
           name: packages
           path: packages
-      - uses: actions/setup-python@5fda3b95a4ea91299a34e894583c3862153e4b97 # v7.0.0
-        with:
-          python-version: "3.13"
+      - uses: ./.github/actions/interpreters
       - name: Python
         run: |
           pip install --no-index --only-binary=:all: --find-links packages "$NAME"
@@ -168,7 +167,7 @@ jobs:
           path: packages
       - uses: actions/setup-node@820762786026740c76f36085b0efc47a31fe5020 # v7.0.0
         with:
-          node-version: 24 # its npm can publish without a password
+          node-version: 26
           package-manager-cache: false
       - name: Publish the addons, and then the package that depends on them
         run: |

@@ -10,7 +10,7 @@ use crate::CommandLine;
 
 /// The headings, with the names of their commands.
 const GROUPS: [(&str, &str); 5] = [
-    ("Common", "status members why doctor agent play"),
+    ("Common", "status members why doctor page agent play"),
     ("Membership", "watch events ping tags leave forget"),
     ("Messaging", "broadcast send groups publish subscribe request ask presence announce"),
     ("Coordination", "lead once work tasks locks claims leader resign maps map"),
@@ -23,6 +23,7 @@ status --admin 127.0.0.1:7373-7404
 members --status alive --tag role=api --only ip
 why west
 doctor --config app.toml
+page
 agent --config app.toml
 play --nodes 20
 watch --tag role=api
@@ -42,6 +43,7 @@ presence chat room.lobby --watch
 announce chat room.lobby ann online
 lead --job beat -- celery -A shop beat
 once migrate-42 --config app.toml -- ./migrate
+once migrate-42 --config app.toml --release
 once backup --task --config app.toml -- ./backup
 work mailer
 tasks

@@ -4,7 +4,7 @@ use std::fs::File;
 use std::io::Read;
 use std::path::Path;
 
-use seafoam::api::text::{bare, trimmed};
+use seafoam::api::text::{bare, decoded, trimmed};
 
 /// Maximum size of a file.
 const MAX_BYTES: u64 = 1 << 20;
@@ -14,8 +14,7 @@ pub fn file(path: &Path) -> Result<String, String> {
     text(File::open(path).map_err(|error| error.to_string())?)
 }
 
-/// Reads UTF-8, or UTF-16 with a byte-order mark, as PowerShell writes it. The line ends of old Macs
-/// become line feeds.
+/// Reads text that is [`decoded`] without an error. The line ends of old Macs become line feeds.
 ///
 /// # Errors
 /// Returns the reason, without the name of the file.
@@ -25,28 +24,12 @@ pub fn text(source: impl Read) -> Result<String, String> {
     if bytes.len() as u64 > MAX_BYTES {
         return Err(format!("it is larger than the limit of {} MiB", MAX_BYTES >> 20));
     }
-    let text = match bytes.as_slice() {
-        [0xff, 0xfe, rest @ ..] => utf16(rest, u16::from_le_bytes),
-        [0xfe, 0xff, rest @ ..] => utf16(rest, u16::from_be_bytes),
-        _ => String::from_utf8(bytes).map_err(|error| {
-            let valid = error.as_bytes().iter().take(error.utf8_error().valid_up_to());
-            let line = 1 + valid.filter(|byte| **byte == b'\n').count();
-            format!("line {line} is not UTF-8")
-        }),
-    };
-    let text = text.and_then(|text| {
-        if text.contains('\0') { Err("it is not text in UTF-8".to_owned()) } else { Ok(text) }
-    });
-    let text = text.map_err(|why| format!("{why}; save the file as UTF-8"))?;
-    let text = text.trim_start_matches('\u{feff}');
-    Ok(if text.contains('\n') { text.to_owned() } else { text.replace('\r', "\n") })
-}
-
-fn utf16(bytes: &[u8], unit: fn([u8; 2]) -> u16) -> Result<String, String> {
-    let (pairs, rest) = bytes.as_chunks();
-    let units: Vec<u16> = pairs.iter().copied().map(unit).collect();
-    let text = String::from_utf16(&units).ok().filter(|_| rest.is_empty());
-    text.ok_or_else(|| "it begins as UTF-16, but is damaged".to_owned())
+    let text = decoded(&bytes);
+    if let Some((valid, _)) = text.split_once([char::REPLACEMENT_CHARACTER, '\0']) {
+        let line = 1 + valid.matches('\n').count();
+        return Err(format!("line {line} is not UTF-8; save the file as UTF-8"));
+    }
+    Ok(if text.contains('\n') { text.to_string() } else { text.replace('\r', "\n") })
 }
 
 /// Returns the lines of a file of keys, without comments, blank lines and quotes.
@@ -79,8 +62,8 @@ mod tests {
     fn other_files_are_refused_with_the_reason() {
         let refused = |bytes: &[u8]| text(bytes).expect_err("no text");
         assert_eq!(refused(b"a\n# caf\xe9"), "line 2 is not UTF-8; save the file as UTF-8");
-        assert!(refused(b"a\0=\0").starts_with("it is not text"));
-        assert!(refused(b"\xff\xfea").contains("damaged"));
+        assert!(refused(b"a\0=\0").starts_with("line 1 is not UTF-8"));
+        assert!(refused(b"\xff\xfea").starts_with("line 1 is not UTF-8"));
         let endless = text(std::io::repeat(b'#'));
         assert_eq!(endless, Err("it is larger than the limit of 1 MiB".to_owned()));
     }

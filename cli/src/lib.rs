@@ -1,6 +1,7 @@
 //! The command `seafoam`: a member of a cluster as a service, and commands that ask a running one.
 
 mod agent;
+mod browser;
 mod child;
 mod client;
 mod config;
@@ -20,6 +21,7 @@ mod once;
 #[cfg_attr(windows, path = "no_orphans.rs")]
 mod orphans;
 mod outcome;
+mod page;
 mod play;
 mod query;
 mod secrets;
@@ -35,7 +37,9 @@ mod tripwire;
 
 use std::ffi::OsString;
 
+use clap::error::ContextValue;
 use clap::{FromArgMatches, Parser, Subcommand};
+use seafoam::api::text::shown;
 
 use outcome::{Failure, Outcome, REFUSED, USAGE};
 
@@ -71,6 +75,9 @@ enum Action {
 
     /// Show the members, and update the table when they change
     Watch(incident::Watch),
+
+    /// Open the live page of a node in the browser
+    Page(page::Page),
 
     /// Print each event as it happens
     Events(query::Events),
@@ -184,6 +191,7 @@ impl Action {
             Self::Forget(command) => command.run().await,
             Self::Members(command) => command.run().await,
             Self::Watch(command) => command.run().await,
+            Self::Page(command) => command.run().await,
             Self::Events(command) => command.run().await,
             Self::Why(command) => command.run().await,
             Self::Ping(command) => command.run().await,
@@ -237,6 +245,19 @@ fn with_target_last(mut words: Vec<OsString>) -> Vec<OsString> {
     words
 }
 
+/// Returns the text of an error in the command line. It quotes a word only as far as that is short and no secret.
+fn usage_error(error: &clap::Error) -> String {
+    let mut text = error.to_string();
+    for (_, value) in error.context() {
+        if let ContextValue::String(word) = value
+            && shown(word) != format!("{word:?}")
+        {
+            text = text.replace(word, &shown(word).replace('"', ""));
+        }
+    }
+    text
+}
+
 fn run(words: Vec<OsString>) -> Outcome {
     // `lead` starts this program again. That is no command for people, so clap does not know it.
     #[cfg(unix)]
@@ -249,7 +270,7 @@ fn run(words: Vec<OsString>) -> Outcome {
     let action = match matches.and_then(|matches| CommandLine::from_arg_matches(&matches)) {
         Ok(line) => line.action,
         Err(error) if error.use_stderr() => {
-            show::complain(&error.to_string());
+            show::complain(&usage_error(&error));
             return Ok(USAGE);
         }
         Err(help) => return show::print(&help.to_string()).map(|()| 0),

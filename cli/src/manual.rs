@@ -27,11 +27,15 @@ pub const AGENT: &str = "\
 An option takes precedence over the environment, the environment over the file, and the file over \
 the default.
 
-Signals: SIGTERM and SIGINT leave the cluster. SIGHUP reads the file and the keys again.
+SIGTERM and SIGINT make the agent leave the cluster and exit, as `seafoam leave` does. SIGHUP reads \
+the file and the keys again.
 
-A program of --on also gets SEAFOAM_EVENT (the kind or status) and SEAFOAM_NODE. Beyond 65,536 \
-waiting runs, the agent keeps the last status of each member and logs the loss. After \
---on-timeout, or 3 s after the agent stops, the process group gets SIGTERM, and SIGKILL 2 s later.
+A program of --on also gets SEAFOAM_EVENT (the kind or status), SEAFOAM_NODE and \
+SEAFOAM_AGENT_NAME, and the command seafoam in it asks this agent. The first events are leader and \
+validity, and the agent's own alive when it has found its cluster. The last ones are the loss of its \
+lead, its own left, and closed. After --on-timeout, the process group gets \
+SIGTERM, and SIGKILL 2 s later. The agent logs the events that it drops: beyond 65,536 waiting runs, \
+it keeps the last state of each member, and 3 s after it has left, only its own last state.
 
 If another node has SEAFOAM_ADMIN_ADDRESS, the agent uses the admin_address of its file, or logs \
 the free port that it takes.";

@@ -93,9 +93,21 @@ pub async fn start_unless<T, E>(
 
 /// Leaves the cluster and stops the member.
 pub async fn stop(cluster: &Cluster) {
-    if let Err(error) = cluster.leave_at_exit(LEAVE_TIMEOUT).await {
-        log(LogLevel::Warn, &format!("left without the acknowledgement of the others: {error}"));
+    leave(cluster).await;
+    close(cluster).await;
+}
+
+/// Leaves the cluster, unless the member has closed.
+pub async fn leave(cluster: &Cluster) {
+    if let Err(error) = cluster.leave_at_exit(LEAVE_TIMEOUT).await
+        && error.code() != ErrorCode::Closed
+    {
+        log(LogLevel::Warn, &format!("the leave is incomplete: {error}"));
     }
+}
+
+/// Stops the member.
+pub async fn close(cluster: &Cluster) {
     let _ = cluster.close().await; // fails only in a forked child
     flush_log();
 }

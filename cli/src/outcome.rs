@@ -44,7 +44,13 @@ impl Failure {
 
     pub fn cannot_run(program: &OsStr, error: &io::Error) -> Self {
         let exit = if error.kind() == io::ErrorKind::NotFound { NOT_FOUND } else { NOT_RUNNABLE };
-        Self::new(exit, format!("cannot run {}: {error}", program.display()))
+        // The kernel gives the same error for a missing interpreter, as after a first line that ends in CRLF.
+        let hint = if exit == NOT_FOUND && std::path::Path::new(program).is_file() {
+            ". The file exists, so check the interpreter in its first line, and that its lines end in LF"
+        } else {
+            ""
+        };
+        Self::new(exit, format!("cannot run {}: {error}{hint}", program.display()))
     }
 }
 

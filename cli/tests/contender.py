@@ -15,8 +15,6 @@ program. With --close, SIGTERM closes the node, but the program goes on with its
 --members=COUNT writes the subject `ready` when the cluster has that many members.
 """
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import os
@@ -115,7 +113,7 @@ async def claim(cluster: seafoam.Cluster, book: int) -> None:
     while True:
         number = int(time.time() / CLAIM_S)
         with contextlib.suppress(seafoam.SeafoamError):
-            if await cluster.claim(str(number), timeout=CLAIM_S):
+            if await cluster.claim(str(number), remember=86_400, timeout=CLAIM_S):
                 os.write(book, f"claim {os.getpid()} {number} 0 {time.time_ns()}\n".encode())
         await asyncio.sleep(CLAIM_S - time.time() % CLAIM_S)
 

@@ -1,7 +1,5 @@
 """Requests to endpoints, and a fake one for clusters that are too large or too sick to start."""
 
-from __future__ import annotations
-
 import contextlib
 import json
 import socket
@@ -31,7 +29,8 @@ def health(state: str, title: str, detail: str = "", leader: str | None = None) 
 
 def cluster(*members: Json, **more: Any) -> Json:  # noqa: ANN401
     """Return the answers of the first member by their paths."""
-    table = {"local": members[0]["name"], "members": members, "links": {}, "stuck_groups": {}}
+    table = {"local": members[0]["name"], "members": members, "links": {}}
+    table |= {"groups": {}, "stuck_groups": {}}
     table |= {"problems": [], "health": health("ok", "All is well"), "is_health_pending": False}
     why = {"since_millis": 12_000, "own_hint": "silent", "witness_hints": ["gone"]}
     return {

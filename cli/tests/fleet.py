@@ -1,7 +1,5 @@
 """Agents of one test, each with a Unix socket as its endpoint."""
 
-from __future__ import annotations
-
 import contextlib
 import os
 from dataclasses import dataclass, field

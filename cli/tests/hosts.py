@@ -3,8 +3,6 @@
 The network is the relay of the lab, on loopback: it needs no root, and can be cut.
 """
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import itertools

@@ -7,8 +7,6 @@ kills the leader, a worker and the member of `seafoam lead` again and again, and
 until another process acts in its place.
 """
 
-from __future__ import annotations
-
 import contextlib
 import itertools
 import statistics

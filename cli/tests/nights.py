@@ -8,8 +8,6 @@ be late. The run fails unless the job ran once in each night and all commands en
 With --control, each host uses another name for the job, and the run must fail.
 """
 
-from __future__ import annotations
-
 import argparse
 import contextlib
 import random

@@ -1,7 +1,5 @@
 """Starts the real program."""
 
-from __future__ import annotations
-
 import base64
 import hashlib
 import os

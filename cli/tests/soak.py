@@ -8,8 +8,6 @@ two commands have run at once, or if no host takes over. It prints for each harm
 happened, the time until the next command began, and the shortest time between two commands.
 """
 
-from __future__ import annotations
-
 import argparse
 import contextlib
 import multiprocessing

@@ -7,8 +7,6 @@ Each trial has three processes, and ends the one that leads. No last will shorte
 With WORD, only the cases whose names contain it run.
 """
 
-from __future__ import annotations
-
 import contextlib
 import random
 import signal

@@ -1,7 +1,5 @@
 """The address that a node with an arbiter advertises, in a network namespace without peers."""
 
-from __future__ import annotations
-
 import re
 import subprocess
 from pathlib import Path

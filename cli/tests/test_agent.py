@@ -1,7 +1,5 @@
 """`seafoam agent`, and the commands that ask it, as a shell script uses them."""
 
-from __future__ import annotations
-
 import json
 import os
 import pty

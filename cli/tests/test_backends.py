@@ -1,8 +1,7 @@
 """The script of examples/deploy keeps the lists of backends current."""
 
-from __future__ import annotations
-
 import os
+import subprocess
 from pathlib import Path
 
 import yaml
@@ -42,3 +41,10 @@ def test_the_lists_follow_the_members(tmp_path: Path) -> None:
             )
     assert (tmp_path / "haproxy.cfg").read_text() == "backend api\n  server api1 127.0.0.2:8080\n"
     assert (tmp_path / "reloaded").read_text() == "reload nginx haproxy\n"
+
+
+def test_the_script_fails_if_no_agent_responds(tmp_path: Path) -> None:
+    path = os.pathsep.join([str(PROGRAM.parent), os.environ["PATH"]])
+    env = environment(PATH=path, SEAFOAM_ADMIN_ADDRESS=f"unix:{tmp_path / 's'}")
+    ran = subprocess.run([SCRIPT, tmp_path], env=env, capture_output=True, check=False)
+    assert (ran.returncode != 0, list(tmp_path.iterdir())) == (True, [])

@@ -1,7 +1,5 @@
 """An agent reports the functions that fail, hang or do not start in other processes."""
 
-from __future__ import annotations
-
 import contextlib
 import json
 import os
@@ -205,8 +203,10 @@ def test_only_a_client_with_a_key_reads_the_error_of_the_leader(tmp_path):
     key = new_key()
     with open_shop(tmp_path, SEAFOAM_KEYS=key) as shop:
         shop.start("north", "fail")
-        shop.await_status("problem: The function of the leader keeps failing on north")
-        for path in ("/status", "/members", "/work", "/metrics"):
-            assert "database" not in shop.get(path)
-        assert "keeps failing on north" in shop.ask("work")[1]
+        until("the report", lambda: "database" in shop.ask("status", SEAFOAM_KEYS=key)[1])
         assert "database" in shop.ask("work", SEAFOAM_KEYS=key)[1]
+        assert shop.ask("work") == (4, "")
+        metrics = shop.get("/metrics")
+        assert 'seafoam_job_failures{name="",member="hidden-' in metrics
+        assert "database" not in metrics
+        assert "north" not in metrics

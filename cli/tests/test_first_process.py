@@ -1,7 +1,5 @@
 """The command as process 1 of a container, which adopts all orphans and gets no default signals."""
 
-from __future__ import annotations
-
 import os
 import signal
 import socket

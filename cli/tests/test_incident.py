@@ -1,7 +1,5 @@
 """An incident with real agents: `status`, `why`, `doctor` and `forget`."""
 
-from __future__ import annotations
-
 import json
 import os
 import signal

@@ -1,9 +1,5 @@
-"""`admin_requires_key` and `--pass-keys`: what a process without the key can do."""
+"""The endpoint of a node with a key, and `--pass-keys`: what a process without the key can do."""
 
-from __future__ import annotations
-
-import contextlib
-import http.client
 import json
 import os
 import re
@@ -11,61 +7,17 @@ import shutil
 import subprocess
 import tempfile
 from collections.abc import Iterator
-from dataclasses import dataclass
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
 
 import pytest
 from endpoint import in_background
-from program import PROGRAM, environment, errors_of, new_key, run, running
+from lone_agent import Agent, agent, key_file
+from program import PROGRAM, environment, errors_of, new_key, run
 
-from harness import LONG_S, until
+from harness import LONG_S, free_port
 
-OPEN = ("/healthz", "/readyz", "/metrics", "/members", "/leader", "/", "/events?kinds=status,node")
-WITH_PAYLOADS = (
-    "/events",
-    "/events?kinds=",
-    "/events?kinds=status&kinds=BROADCAST",
-    "/groups/x/presence",
-)
-
-
-def key_file(path: Path, key: str) -> Path:
-    path.touch(0o600)
-    path.write_text(key)
-    return path
-
-
-@dataclass
-class Agent:
-    address: str
-
-    def ask(self, *words: str, stdin: str = "", **variables: str) -> tuple[int, str, str]:
-        env = environment(SEAFOAM_ADMIN_ADDRESS=self.address, **variables)
-        return run(*words, stdin=stdin, env=env)
-
-    def request(self, method: str, path: str, token: str = "") -> http.client.HTTPResponse:
-        connection = http.client.HTTPConnection(self.address, timeout=LONG_S)
-        headers = {"Authorization": f"Bearer {token}"} if token else {}
-        connection.request(method, path, headers={**headers, "Connection": "close"})
-        return connection.getresponse()
-
-    def status(self, method: str, path: str, token: str = "") -> int:
-        with self.request(method, path, token) as response:
-            return response.status
-
-    def token(self, **variables: str) -> str:
-        code, token, errors = self.ask("keys", "token", **variables)
-        assert code == 0, errors
-        return token.strip()
-
-
-@contextlib.contextmanager
-def agent(log: Path, *options: str, port: int = 0, **variables: str) -> Iterator[Agent]:
-    words = ("agent", "--listen-port=0", f"--admin-address=127.0.0.1:{port}", *options)
-    with running(*words, log=log, env=environment(**variables)):
-        found = until("an endpoint", lambda: re.findall(r"answers on ([\d.:]+)", log.read_text()))
-        yield Agent(found[0])
+OPEN = ("/", "/healthz", "/keys", "/metrics", "/openapi.json", "/page/app.js", "/readyz")
 
 
 @pytest.fixture
@@ -75,21 +27,35 @@ def guarded(tmp_path: Path) -> Iterator[Agent]:
         yield started
 
 
-def test_without_a_token_only_reading_without_payloads_is_allowed(guarded: Agent) -> None:
+def test_without_a_token_only_probes_metrics_and_static_files_are_served(guarded: Agent) -> None:
     assert {path: guarded.status("GET", path) for path in OPEN} == dict.fromkeys(OPEN, 200)
     paths = json.load(guarded.request("GET", "/openapi.json"))["paths"]
-    changes = [
-        (method.upper(), re.sub(r"{\w+}", "x", path))
+    requests = [
+        (method.upper(), re.sub(r"{\w+}", "app.js", path))
         for path, methods in paths.items()
         for method in methods
-        if method != "get"
     ]
-    assert len(changes) > 15
-    reads = [(method, path) for method in ("GET", "HEAD") for path in WITH_PAYLOADS]
-    for method, path in changes + reads:
+    requests += [("HEAD", path) for method, path in requests if method == "GET"]
+    closed = [it for it in requests if it[0] not in ("GET", "HEAD") or it[1] not in OPEN]
+    assert len(closed) > 50
+    for method, path in [*closed, ("GET", "/events?kinds=status,node")]:
         statuses = [guarded.status(method, path, token) for token in ("", "wrong")]
         assert statuses == [401, 401], (method, path)
     assert guarded.status("GET", "/events", guarded.token()) == 200
+
+
+def test_a_probe_names_no_voter_to_strangers(tmp_path: Path) -> None:
+    key, port = new_key(), free_port()
+    voters = f"--lighthouses=north=127.0.0.1:{port},south=127.0.0.1:{free_port()}"
+    token_file = key_file(tmp_path / "token", key)
+    for more in ((), (f"--admin-token-file={token_file}",)):
+        options = ("--name=north", voters, f"--cluster-name=probe-{os.getpid()}-{len(more)}", *more)
+        variables = {"SEAFOAM_KEYS": key, "SEAFOAM_LISTEN_IP": "127.0.0.1"}
+        with agent(tmp_path / f"log-{len(more)}", *options, **variables) as node:
+            token = key if more else node.token(SEAFOAM_KEYS=key)
+            answers = [node.request("GET", "/readyz?quorum=true", it) for it in ("", token)]
+            hidden, shown = (json.load(answer)["error"]["message"] for answer in answers)
+            assert hidden == "this node is not ready" != shown
 
 
 def test_the_command_finds_the_key_without_an_option(guarded: Agent) -> None:
@@ -100,22 +66,54 @@ def test_the_command_finds_the_key_without_an_option(guarded: Agent) -> None:
     assert "has none of the node's keys" in errors_of(
         guarded.ask("tags", "role=other", SEAFOAM_KEYS=new_key()), code=4
     )
-    assert json.load(guarded.request("GET", "/tags")) == {"role": "api"}
+    assert json.load(guarded.request("GET", "/tags", guarded.token())) == {"role": "api"}
 
 
 def test_a_key_from_the_environment_must_be_given_to_the_command(tmp_path: Path) -> None:
     key = new_key()
     with agent(tmp_path / "log", SEAFOAM_KEYS=key) as node:
-        assert "neither SEAFOAM_KEYS nor SEAFOAM_KEYS_FILE" in node.ask("tags", "a=b")[2]
+        for command in ("members", "status", "locks", "page"):
+            code, out, errors = node.ask(command)
+            assert code != 0
+            assert "Set SEAFOAM_KEYS or SEAFOAM_KEYS_FILE as for the node" in out + errors
         code, _, errors = node.ask("tags", "a=b", SEAFOAM_KEYS=f"{new_key()},{key}")
         assert code == 0, errors
         keys = f"--keys-file={key_file(tmp_path / 'keys', key)}"
         assert node.ask("once", "tonight", keys, "--", "echo", "ran")[:2] == (0, "ran\n")
+        shown = json.load(node.request("GET", "/config", node.token(SEAFOAM_KEYS=key)))["keys"]
+        assert json.load(node.request("GET", "/keys"))[0]["id"] in shown
+        assert key not in shown
+        assert "testing the running node" in node.ask("doctor", keys)[1]
+
+
+def test_a_node_is_not_bypassed_for_lack_of_its_key(tmp_path: Path) -> None:
+    name, key = f"shop-{os.getpid()}", new_key()
+    with agent(tmp_path / "log", SEAFOAM_KEYS=key, SEAFOAM_CLUSTER_NAME=name) as node:
+        assert "SEAFOAM_KEYS" in errors_of(node.ask("locks", SEAFOAM_CLUSTER_NAME=name), code=4)
+        # The node of another cluster is no reason to fail.
+        assert node.ask("locks", "--json", SEAFOAM_CLUSTER_NAME=f"{name}-2")[:2] == (0, "[]\n")
+        assert "requires a key" not in node.ask("doctor", "--cluster-name=other", "--json")[1]
+        assert "requires a key" in node.ask("doctor", "--json")[1]
+        config = tmp_path / "app.toml"
+        config.write_text(f'cluster_name = "{name}"\nadmin_address = "{node.address}"\n')
+        words = ("once", "tonight", f"--config={config}", "--", "echo", "ran")
+        assert "SEAFOAM_KEYS" in errors_of(run(*words), code=125)
+
+
+def test_the_token_of_an_agent_goes_only_to_its_endpoint(tmp_path: Path) -> None:
+    key = new_key()
+    with agent(tmp_path / "log", SEAFOAM_KEYS=key) as node:
+        token = node.token(SEAFOAM_KEYS=key)
+        for address, code in ((node.address, 0), ("none", 3)):
+            env = environment(SEAFOAM_AGENT_ADDRESS=address, SEAFOAM_AGENT_TOKEN=token)
+            assert run("members", env=env)[0] == code
+        other = {"SEAFOAM_AGENT_ADDRESS": f"127.0.0.1:{free_port()}", "SEAFOAM_AGENT_TOKEN": token}
+        assert node.ask("members", **other)[0] == 4
 
 
 # Safety test: never retried.
 @pytest.mark.skipif(os.geteuid() != 0, reason="only root can run processes as another user")
-def test_a_user_who_cannot_read_the_key_sees_members_but_changes_nothing(guarded: Agent) -> None:
+def test_a_user_who_cannot_read_the_key_sees_and_changes_nothing(guarded: Agent) -> None:
     with tempfile.TemporaryDirectory() as directory:
         Path(directory).chmod(0o755)
         program = shutil.copy(PROGRAM, directory)
@@ -135,9 +133,8 @@ def test_a_user_who_cannot_read_the_key_sees_members_but_changes_nothing(guarded
                 timeout=LONG_S,
             )
 
-        assert as_other("members").returncode == 0
-        for words in (("events",), ("keys", "install", "-"), ("keys", "token"), ("leave",)):
-            done = as_other(*words)
+        for line in ("members", "locks", "page", "events", "keys install -", "keys token", "leave"):
+            done = as_other(*line.split())
             assert (done.returncode, "Permission denied" in done.stderr) == (4, True), done
     assert len(json.load(guarded.request("GET", "/keys"))) == 1
 
@@ -177,16 +174,29 @@ def test_a_process_on_another_port_gets_no_token_by_repeating_the_challenge(
     assert received == [None]
 
 
-def test_the_endpoint_can_be_opened(tmp_path: Path) -> None:
-    with agent(tmp_path / "log", "--admin-requires-key=false", SEAFOAM_KEYS=new_key()) as node:
-        assert node.status("GET", "/events") == 200
-        assert node.ask("keys", "token")[0] == 1
-        assert "every user of the node's machine" in " ".join(node.ask("doctor")[1].split())
+def test_admin_requires_key_must_agree_with_the_keys(tmp_path: Path) -> None:
+    words = ("agent", "--listen-port=0", "--admin-address=127.0.0.1:0")
+    assert "keys_file" in errors_of(run(*words, "--admin-requires-key=true"), code=2)
+    opened = run(*words, "--admin-requires-key=false", env=environment(SEAFOAM_KEYS=new_key()))
+    assert "admin_token_file" in errors_of(opened, code=2)
+    with agent(tmp_path / "log", "--admin-requires-key=true", SEAFOAM_KEYS=new_key()) as node:
+        assert node.status("GET", "/members") == 401
 
 
-def test_the_setting_needs_a_key() -> None:
-    words = ("agent", "--listen-port=0", "--admin-address=127.0.0.1:0", "--admin-requires-key=true")
-    assert "keys_file" in errors_of(run(*words), code=2)
+def test_a_secret_in_the_wrong_place_is_not_quoted() -> None:
+    key, url = "q3Zx8Lk1Vb7Nw2Rt5Yh9Jm4Pc6Fd0Gs8Ua1Ke3Ho7Xi=", "postgres://shop:s3cret@db/shop"
+    endpoint = ("--listen-port=0", "--admin-address=127.0.0.1:0")
+    for result in (
+        run("members", key),
+        run("members", "--admin", url),
+        run("members", "--token-file", key),
+        run("members", env=environment(SEAFOAM_ADMIN_ADDRESS=url)),
+        run("agent", *endpoint, "--admin-token-file", key),
+    ):
+        errors = errors_of(result, code=2)
+        assert ("(hidden)" in errors, key in errors, "s3cret" in errors) == (True, False, False), (
+            errors
+        )
 
 
 @pytest.mark.parametrize("words", [("lead",), ("once", "tonight")], ids=lambda words: words[0])

@@ -2,12 +2,9 @@
 
 # Safety tests: never retried.
 
-from __future__ import annotations
-
 import base64
 import http.server
 import json
-import re
 import shutil
 import ssl
 import struct
@@ -75,7 +72,7 @@ def once(url: str, timeout: str = "20", **more: str) -> str:
 def test_a_pod_finds_its_server_and_any_cluster_name_works(kubernetes: Kubernetes) -> None:
     pod = {"KUBERNETES_SERVICE_HOST": "127.0.0.1", "KUBERNETES_SERVICE_PORT": str(kubernetes.port)}
     url = f"kubernetes://?account={kubernetes.account}"
-    for name in ("shop", "Shop", "../pods?x", 'ü"', "a" * 255):
+    for name in ("shop", "Shop", "../pods?x", 'ü"x', "a" * 255):
         assert [once(url, SEAFOAM_CLUSTER_NAME=name, **pod) for _ in range(2)] == ["ran", ""], name
 
 
@@ -159,9 +156,6 @@ def test_the_metadata_of_others_survives(kubernetes: Kubernetes) -> None:
 
 
 def test_new_processes_share_the_write_budget(kubernetes: Kubernetes) -> None:
-    def claim() -> str:
-        return once(kubernetes.url(), "5", SEAFOAM_CLUSTER_NAME="budget", SEAFOAM_LOG_LEVEL="warn")
-
     def replace_rows() -> None:
         """Replace the claim by 2,000 others, and keep the other fields of its record."""
         expiry = int(time.time() + 3600) * 1000
@@ -176,11 +170,12 @@ def test_new_processes_share_the_write_budget(kubernetes: Kubernetes) -> None:
 
     # A claim in such a record takes the budget of 43 s, and 60 s are saved up.
     for _ in range(3):
-        assert re.fullmatch(r"ran(\n.*the claim table is .* full.*)?", claim())
+        with node(kubernetes.url(), "budget") as cluster:
+            assert cluster.claim("job", remember=86_400, timeout=5)
         replace_rows()
     with node(kubernetes.url(), "budget") as cluster:
         with pytest.raises(seafoam.SeafoamError, match="etcd") as caught:
-            cluster.claim("job", timeout=2)
+            cluster.claim("job", remember=86_400, timeout=2)
         assert str(caught.value.code) == "busy"
 
 
@@ -229,11 +224,11 @@ def test_a_rejected_token_is_retried_rarely_until_its_file_changes(
         counts = []
         for seconds in (20, 25):
             with pytest.raises(TimeoutError, match="401 Unauthorized"):
-                cluster.claim("invoices", timeout=seconds)
+                cluster.claim("invoices", remember=86_400, timeout=seconds)
             counts.append(rejections())
         assert 0 < counts[1] - counts[0] <= 3
         shutil.copy(kubernetes.account / "token", tmp_path / "account")
-        assert cluster.claim("invoices", timeout=20)
+        assert cluster.claim("invoices", remember=86_400, timeout=20)
 
 
 def test_an_untrusted_certificate_is_reported_while_the_connection_works(

@@ -4,8 +4,6 @@ same time as that of another host.
 
 # Safety tests: never retried.
 
-from __future__ import annotations
-
 import os
 import re
 import shutil
@@ -66,6 +64,13 @@ def test_input_and_exit_codes_pass_through() -> None:
     assert (code, bool(re.fullmatch(r"text \d{14,}\n", out))) == (7, True), errors
     assert alone("--", "sh", "-c", "kill -9 $$")[0] == 137
     assert "cannot run /no/such/program: " in errors_of(alone("--", "/no/such/program"), code=127)
+
+
+def test_a_script_with_windows_line_ends_is_not_just_missing(tmp_path: Path) -> None:
+    script = tmp_path / "script"
+    script.write_bytes(b"#!/bin/sh\r\ntrue\r\n")
+    script.chmod(0o700)
+    assert "its lines end in LF" in errors_of(alone("--", str(script)), code=127)
 
 
 def test_the_first_process_of_a_container_ends_with_the_code_of_the_signal() -> None:

@@ -2,8 +2,6 @@
 
 # Safety tests: never retried.
 
-from __future__ import annotations
-
 import itertools
 import os
 import signal

@@ -1,7 +1,5 @@
 """`seafoam map`, `seafoam maps`, the metrics of maps, and a paused process."""
 
-from __future__ import annotations
-
 import json
 import os
 import signal

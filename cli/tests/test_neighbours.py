@@ -2,8 +2,6 @@
 
 # Safety tests: never retried.
 
-from __future__ import annotations
-
 import contextlib
 import os
 import shutil
@@ -15,9 +13,9 @@ from pathlib import Path
 
 import pytest
 import seafoam
-from program import environment
+from program import environment, run
 
-from harness import LONG_S, Process
+from harness import LONG_S, Process, free_port, until
 
 # Evaluates each line of its input, and prints the result or the error.
 NODE = """
@@ -32,7 +30,7 @@ for line in sys.stdin:
         print(repr(error), flush=True)
 os._exit(0)
 """
-CLAIM = f"cluster.claim('report', timeout={LONG_S})"
+CLAIM = f"cluster.claim('report', remember=86_400, timeout={LONG_S})"
 LEAD = "(tenure := cluster.leadership()).__enter__().held()"
 OTHER_STORE = "uses another store"
 NOBODY = 65534
@@ -94,6 +92,14 @@ def test_a_suspended_process_stops_only_those_with_another_store(start):
     assert "store_dir" in error
 
 
+def test_a_job_that_no_leader_can_assign_is_a_problem(start):
+    port = free_port()
+    node = start(SEAFOAM_LEADER_ELIGIBLE="false", SEAFOAM_ADMIN_ADDRESS=f"127.0.0.1:{port}")
+    node.ask("(worker := cluster.run_as_leader(print, job='job')) and 0")
+    env = environment(SEAFOAM_ADMIN_ADDRESS=f"127.0.0.1:{port}")
+    until("the problem", lambda: "No node of this machine leads" in run("status", env=env)[1])
+
+
 def test_the_failure_ends_with_the_process_even_if_its_forked_child_remains(start):
     first = winner(start)
     child = int(first.ask(f"os.fork() or time.sleep({2 * LONG_S}) or os._exit(0)"))
@@ -126,7 +132,7 @@ def test_a_key_that_is_installed_later_counts_too(start):
     old, new = seafoam.generate_key(), seafoam.generate_key()
     first = winner(start, SEAFOAM_KEYS=old)
     assert "Error" not in first.ask(f"cluster.keyring().install({new!r})")
-    assert first.ask("cluster.claim('other')") == "True"
+    assert first.ask("cluster.claim('other', remember=86_400)") == "True"
     assert OTHER_STORE in start("second", SEAFOAM_KEYS=new).ask(CLAIM)
 
 

@@ -2,8 +2,6 @@
 
 # Safety tests: never retried.
 
-from __future__ import annotations
-
 import contextlib
 import os
 import shutil
@@ -16,13 +14,21 @@ import pytest
 from nights import NAMES, Hosts, ends, no_agent
 from program import environment, run, running, without_arbiter
 
-from harness import free_port, until
+from harness import Process, free_port, until
 
 
 @pytest.fixture
 def hosts(tmp_path: Path) -> Iterator[Hosts]:
     with contextlib.closing(Hosts(tmp_path)) as made:
         yield made
+
+
+def codes(calls: list[Process]) -> list[int | None]:
+    """Return the exit codes of calls that report nothing but their wait."""
+    results = ends(calls)
+    lines = [line for _, errors in results for line in errors.splitlines()]
+    assert all("waiting for the outcome" in line for line in lines), results
+    return [code for code, _ in results]
 
 
 def home(folder: Path) -> dict[str, str]:
@@ -32,25 +38,24 @@ def home(folder: Path) -> dict[str, str]:
 
 def test_late_hosts_learn_that_two_jobs_have_run(hosts: Hosts) -> None:
     # A voter with an empty directory decides nothing while an absent one may store claims.
-    assert ends([hosts.start(host, "first") for host in NAMES]) == [(0, "")] * 3
+    assert codes([hosts.start(host, "first") for host in NAMES]) == [0] * 3
     jobs = ("report", "backup")
     started = [hosts.start(host, job) for host in NAMES[:2] for job in jobs]
     until("both jobs have run", lambda: all(hosts.runs(job) for job in jobs))
     started.append(hosts.start("c", "report"))
-    assert [code for code, _ in ends(started)] == [0] * 5
-    # Now the others have ended. The host remembers one job, and cannot decide a new one alone.
-    assert ends([hosts.start("c", "report", "--linger=0")]) == [(0, "")]
+    assert codes(started) == [0] * 5
+    # Now the others have ended, and the host cannot decide alone.
     [(code, errors)] = ends([hosts.start("c", "cleanup", "--timeout=0.2")])
     assert (code, "a was not found" in errors, "did not run" in errors) == (124, True, True), errors
     assert [hosts.runs(job) for job in ("first", *jobs, "cleanup")] == [1, 1, 1, 0]
 
 
 def test_a_host_with_a_new_directory_votes_from_the_next_call_on(hosts: Hosts) -> None:
-    assert ends([hosts.start(host, "first") for host in NAMES]) == [(0, "")] * 3
+    assert codes([hosts.start(host, "first") for host in NAMES]) == [0] * 3
     shutil.rmtree(hosts.folder / "c")
-    assert ends([hosts.start(host, "second") for host in NAMES]) == [(0, "")] * 3
+    assert codes([hosts.start(host, "second") for host in NAMES]) == [0] * 3
     started = [hosts.start(host, "third", "--linger=0", "--timeout=20") for host in ("b", "c")]
-    assert ends(started) == [(0, "")] * 2
+    assert codes(started) == [0] * 2
     assert [hosts.runs(job) for job in ("first", "second", "third")] == [1, 1, 1]
 
 
@@ -60,14 +65,14 @@ def test_hosts_that_vote_stay_until_a_task_has_ended(hosts: Hosts) -> None:
     started = [hosts.start(host, "report", *options, work="sleep 6") for host in NAMES]
     until("a host has exited", lambda: any(host.poll() is not None for host in started))
     assert hosts.runs("report") == 1
-    assert [code for code, _ in ends(started)] == [0] * 3
+    assert codes(started) == [0] * 3
 
 
 def test_one_machine_remembers_without_a_member_that_stays(tmp_path: Path) -> None:
     env = home(tmp_path)
     words = (no_agent(tmp_path), "--", "sh", "-c", "cat; exit 7")
     assert run("once", "job", *words, stdin="text", env=env) == (7, "text", "")
-    assert run("once", "job", *words, stdin="text", env=env) == (0, "", "")
+    assert run("once", "job", *words, stdin="text", env=env)[:2] == (123, "")
     assert (
         run("once", "killed", no_agent(tmp_path), "--", "sh", "-c", "kill -9 $$", env=env)[0] == 137
     )
@@ -94,9 +99,9 @@ class Unconfigured:
         self.env = environment(XDG_STATE_HOME=str(folder / user))
         del self.env["SEAFOAM_MULTICAST_ENABLED"]
 
-    def once(self, name: str) -> tuple[int, str]:
+    def once(self, name: str, *words: str) -> tuple[int, str]:
         endpoint = f"--admin-address=unix:{self.socket}"
-        return run("once", name, endpoint, "--", "echo", "ran", env=self.env)[:2]
+        return run("once", name, endpoint, *(words or ["--", "echo", "ran"]), env=self.env)[:2]
 
     @contextlib.contextmanager
     def agent(self, *options: str) -> Iterator[None]:
@@ -135,6 +140,36 @@ def test_a_node_beyond_loopback_also_decides_and_is_then_required(tmp_path: Path
     assert one.once("after") == (125, "")
     with one.agent():
         assert one.once("after") == (125, "")
+
+
+@pytest.mark.parametrize("first", ["true", "false"])
+def test_a_release_through_a_node_frees_the_name_on_each_host(tmp_path: Path, first: str) -> None:
+    one, other = Unconfigured(tmp_path, "one"), Unconfigured(tmp_path, "other")
+    with one.agent(*voter_beyond_loopback()):
+        one.once("migrate", "--", first)
+        assert other.once("migrate", "--release") == (0, "released\n")
+        assert [one.once("migrate"), other.once("migrate")] == [RAN, SKIPPED]
+
+
+def test_an_earlier_record_counts_until_the_cluster_releases_its_name(tmp_path: Path) -> None:
+    one, other = Unconfigured(tmp_path, "one"), Unconfigured(tmp_path, "other")
+    assert [one.once(name, "--", "false") for name in ("here", "both")] == [(1, "")] * 2
+    with one.agent(*voter_beyond_loopback()):
+        assert one.once("here") == (123, "")
+        assert one.once("here", "--release") == (0, "released\n")
+        assert one.once("here") == RAN
+        assert [other.once("both"), one.once("both")] == [RAN, SKIPPED]
+        assert other.once("both", "--release") == (0, "released\n")
+        assert one.once("both") == RAN
+
+
+def test_a_user_without_a_home_does_not_repeat_what_a_node_has_decided(tmp_path: Path) -> None:
+    host, user = Unconfigured(tmp_path, "host"), Unconfigured(tmp_path, "file/home")
+    (tmp_path / "file").touch()
+    words = (f"--store-dir={tmp_path / 'store'}", "--", "echo", "ran")
+    with host.agent(*voter_beyond_loopback()):
+        assert user.once("nightly", *words) == RAN
+    assert user.once("nightly", *words) == (125, "")
 
 
 def test_a_container_runs_the_command_that_a_node_beyond_loopback_grants(tmp_path: Path) -> None:
@@ -207,7 +242,7 @@ def test_a_call_works_beside_the_node_whose_configuration_it_has(tmp_path: Path)
 def test_a_voter_keeps_the_directory_of_earlier_releases(hosts: Hosts) -> None:
     earlier = hosts.folder / "a" / "seafoam" / "once-seafoam" / "node-a"
     earlier.mkdir(parents=True)
-    assert ends([hosts.start(host, "first") for host in NAMES]) == [(0, "")] * 3
+    assert codes([hosts.start(host, "first") for host in NAMES]) == [0] * 3
     assert (earlier / "claims").exists()
 
 

@@ -1,7 +1,5 @@
 """Maintenance with real agents: changes of voters, reloads, and the rotation of keys."""
 
-from __future__ import annotations
-
 import json
 import shutil
 import signal
@@ -174,6 +172,8 @@ def test_a_rollout_waits_for_a_voter_that_misses_the_quorum(voters: Voters) -> N
     keys = {"keys_file": key_file("keys")}
     processes = {name: voters.start(name, "abc", **keys) for name in "abc"}
     voters.wait_until_ok("c", 3)
+    # Without its term, c could not vote after a restart apart from the others.
+    until("c has stored its term", lambda: any(voters.agents.folder.glob("c*/**/term")))
     processes["c"].close()
     with voters.start("c", "abc", keys_file=key_file("other")):
         until("c could vote", lambda: voters.get("c", "/readyz?voting=true")[0] == 200)

@@ -1,7 +1,5 @@
 """What `status`, `members` and `watch` print, on terminals and into pipes."""
 
-from __future__ import annotations
-
 import fcntl
 import functools
 import json

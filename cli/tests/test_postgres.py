@@ -1,7 +1,5 @@
 """PostgreSQL as the arbiter, with a real server."""
 
-from __future__ import annotations
-
 import json
 import re
 import socket

@@ -1,7 +1,5 @@
 """A PostgreSQL that a provider runs: changing passwords, other roles and slow commits."""
 
-from __future__ import annotations
-
 import itertools
 import shutil
 import socket
@@ -110,7 +108,7 @@ def test_a_new_cluster_has_rows_that_outlast_its_first_login(
     postgres.ask(setup)
     for user, wins in ((first, True), (second, False)):
         with node(postgres.url(user=user)) as cluster:
-            assert cluster.claim("invoices", timeout=40) == wins
+            assert cluster.claim("invoices", remember=86_400, timeout=40) == wins
     assert postgres.ask(OWNERS) == owner
     assert postgres.ask("SELECT name FROM seafoam_names WHERE kind = 'claim'") == "invoices"
 
@@ -124,7 +122,7 @@ def test_a_backup_can_read_by_the_default_privileges_of_the_login_or_the_owner(
         f"ALTER DEFAULT PRIVILEGES FOR ROLE {creator} GRANT ALL ON TABLES TO provider_replica, anon"
     )
     with node(postgres.url(user="leased_1")) as cluster:
-        assert cluster.claim("invoices", timeout=40)
+        assert cluster.claim("invoices", remember=86_400, timeout=40)
     assert postgres.ask(OWNERS) == "app"
     for table in ("seafoam_records", "seafoam_names"):
         assert privileges(postgres, "provider_replica", table) == ["SELECT"]
@@ -140,7 +138,7 @@ def test_a_lock_timeout_at_the_first_start_does_not_omit_the_function(postgres: 
         END $$;
         CREATE EVENT TRIGGER fail_once ON ddl_command_start EXECUTE FUNCTION fail_once()""")
     with node(postgres.url()) as cluster:
-        assert cluster.claim("invoices", timeout=40)
+        assert cluster.claim("invoices", remember=86_400, timeout=40)
     assert postgres.ask("SELECT count(*) FROM pg_proc WHERE proname = 'seafoam_copy_grants'") == "1"
 
 
@@ -150,7 +148,7 @@ def test_a_missing_password_is_paced_like_a_wrong_one(postgres: Postgres) -> Non
 
         def is_paced() -> bool:
             with pytest.raises(TimeoutError) as caught:
-                cluster.claim("invoices", timeout=0.5)
+                cluster.claim("invoices", remember=86_400, timeout=0.5)
             return "the next login is due in" in str(caught.value)
 
         until("the pause", is_paced)
@@ -161,20 +159,19 @@ def test_the_log_explains_why_a_new_cluster_uses_records(
 ) -> None:
     postgres.ask("SET ROLE shop;" + run("sql")[1])
     with node(postgres.url()) as cluster:
-        assert cluster.claim("invoices", timeout=40)
+        assert cluster.claim("invoices", remember=86_400, timeout=40)
         until("the warning", lambda: "this cluster uses records" in caplog.text)
     assert "seafoam_names does not exist" in caplog.text
 
 
 def test_a_locked_table_causes_no_error_about_prepared_statements(postgres: Postgres) -> None:
     with node(postgres.url()) as cluster, session(postgres) as execute:
-        assert cluster.claim("first", timeout=40)
+        assert cluster.claim("first", remember=86_400, timeout=40)
         before = logged(postgres, "lock timeout")
         execute("BEGIN; LOCK seafoam_records, seafoam_names")
         with ThreadPoolExecutor() as pool:
-            claim, lock = (
-                pool.submit(call, "order", timeout=60) for call in (cluster.claim, cluster.try_lock)
-            )
+            claim = pool.submit(cluster.claim, "order", remember=86_400, timeout=60)
+            lock = pool.submit(cluster.try_lock, "order", timeout=60)
             until("requests fail", lambda: logged(postgres, "lock timeout") > before + 8)
             execute("COMMIT")
             assert claim.result()
@@ -195,10 +192,10 @@ def test_a_rejected_password_is_retried_rarely_until_its_file_changes(
     began = time.monotonic()
     with node(url, arbiter_password_file=str(file)) as cluster:
         with pytest.raises(TimeoutError, match="authentication failed"):
-            cluster.claim("invoices", timeout=35)
+            cluster.claim("invoices", remember=86_400, timeout=35)
         assert 0 < logged(postgres, text, server) - before <= 7
         file.write_text(PASSWORD)
-        assert cluster.claim("invoices", timeout=40)
+        assert cluster.claim("invoices", remember=86_400, timeout=40)
     assert time.monotonic() - began < 64, "the pause would have ended then"
 
 
@@ -263,7 +260,8 @@ def test_slow_commits_are_shared_on_one_connection(
         term = cluster.lease().term
         with cluster.lock("migrate", timeout=60) as held:
             postgres.ask(SLOW_COMMITS.format(seconds=1.8))
-            loops = [pool.submit(repeat, it) for it in (lock, partial(cluster.claim, timeout=60))]
+            claim = partial(cluster.claim, remember=86_400, timeout=60)
+            loops = [pool.submit(repeat, it) for it in (lock, claim)]
             try:
                 claims = "SELECT count(*) FROM seafoam_names WHERE kind = 'claim'"
                 until("claims succeed", lambda: int(postgres.ask(claims)) > 5, 120)

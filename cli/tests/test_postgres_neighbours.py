@@ -1,7 +1,5 @@
 """What nodes do to a database that has other users, and what those do to the nodes."""
 
-from __future__ import annotations
-
 import contextlib
 import os
 import signal
@@ -113,7 +111,7 @@ def use_locks(cluster: Cluster) -> None:
 
     def use(name: str) -> None:
         with cluster.lock(name, timeout=60):
-            assert cluster.claim(name, timeout=60)
+            assert cluster.claim(name, remember=86_400, timeout=60)
 
     with ThreadPoolExecutor(10) as pool:
         list(pool.map(use, (str(uuid.uuid4()) for _ in range(30))))

@@ -2,8 +2,6 @@
 
 # Safety tests: never retried.
 
-from __future__ import annotations
-
 import json
 import threading
 import time
@@ -65,7 +63,7 @@ def wins_the_first_claim(url: str) -> bool:
     ) as cluster:
         with cluster.try_lock(cluster.local_node().name, timeout=40) as lock:
             assert lock
-        return cluster.claim("first", timeout=40)
+        return cluster.claim("first", remember=86_400, timeout=40)
 
 
 def doctor(url: str) -> str:
@@ -96,7 +94,7 @@ def test_a_cluster_stays_with_records_and_doctor_recommends_rows(
     postgres.ask("SET ROLE shop;" + run("sql")[1])
     if cause == "existing cluster":
         with node(url, "north") as north:
-            assert north.claim("earlier")
+            assert north.claim("earlier", remember=86_400)
     postgres.ask(f"SET ROLE shop;{names}")
     if cause == "missing grants":
         postgres.ask("CREATE ROLE cron LOGIN;" + run("sql", "--role=cron")[1])
@@ -157,11 +155,11 @@ def test_claims_tasks_and_locks_become_readable_rows_and_return(postgres: Postgr
     url, scheduled, odd = postgres.url(), time.time(), "caf\u00e9 \"'\\{,}"
     assert "uses records" in store(url, "records")
     with node(url, "north") as north, node(url, "south") as south:
-        assert north.claim("before")
+        assert north.claim("before", remember=86_400)
         assert north.run_task("report", scheduled, lambda _: None)
         with north.lock(odd) as held:
             assert "100 % converted" in store(url, "rows")
-            assert north.claim("after")
+            assert north.claim("after", remember=86_400)
             named = "SELECT json_agg(ARRAY[kind, name, holder] ORDER BY kind) FROM seafoam_names"
             assert json.loads(postgres.ask(f"{named} WHERE name <> ''")) == [
                 ["claim", "after", "north"],
@@ -172,8 +170,8 @@ def test_claims_tasks_and_locks_become_readable_rows_and_return(postgres: Postgr
             assert postgres.ask(token) == str(held.token)
             for target in ("rows", "records"):
                 assert f"uses {target}" in store(url, target)
-                assert not south.claim("before")
-                assert not south.claim("after")
+                assert not south.claim("before", remember=86_400)
+                assert not south.claim("after", remember=86_400)
                 assert not south.run_task("report", scheduled, lambda _: None)
                 assert south.try_lock(odd).holder == "north"
                 assert [task.name for task in south.tasks()] == ["report"]
@@ -252,6 +250,7 @@ def test_the_holder_of_a_lost_row_keeps_its_lock(postgres: Postgres, loss: str) 
     postgres.ask("CREATE TABLE backup AS TABLE seafoam_names")
     with node(url, "north") as north, node(url, "south") as south:
         with north.try_lock("migrate", at_most=600) as held:
+            assert held
             assert not south.try_lock("migrate")
             postgres.ask(loss)
             assert south.try_lock("migrate", timeout=30).holder == "north"
@@ -346,7 +345,8 @@ def test_a_busy_node_follows_its_url_to_another_writable_server(
         link.symlink_to(sockets / f".s.PGSQL.{copy.port}")
 
         def has_left_the_old_server() -> bool:
-            with north.try_lock("order", timeout=60):
+            with north.try_lock("order", timeout=60) as lock:
+                assert lock
                 return not postgres.ask("SELECT pid FROM pg_stat_activity WHERE usename = 'shop'")
 
         until("the node moves", has_left_the_old_server, 120)

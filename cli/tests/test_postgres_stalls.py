@@ -1,7 +1,5 @@
 """Nodes that vanish in the middle of a request, while a pooler keeps their session open."""
 
-from __future__ import annotations
-
 import contextlib
 import select
 import socket

@@ -1,7 +1,5 @@
 """Connection URLs of PostgreSQL, compared with psql and pgjdbc on a real server."""
 
-from __future__ import annotations
-
 import contextlib
 import os
 import pwd
@@ -300,7 +298,6 @@ def test_urls_of_frameworks_work(postgres: Postgres) -> None:
         ("replaced.test", "replaced.test", "verify-full", "ca", "not valid for name"),
         ("outside.test", "outside.test", "verify-full", "limited", "not valid for name"),
         ("by_cert", "db.test", "require", "", ""),
-        ("p521", "db.test", "prefer", "", ""),
     ],
 )
 def test_certificates_are_judged_as_in_psql(
@@ -335,6 +332,18 @@ def test_files_with_several_entries_are_judged_as_in_psql(
             url += f"&{parameter}={directory / parameter}"
     with presenting(postgres, certificate):
         assert_like_psql(postgres, url, cause)
+
+
+def test_a_failed_handshake_does_not_end_in_plain_text(postgres: Postgres) -> None:
+    for newest in ("TLSv1.3", "TLSv1.2"):
+        with presenting(postgres, "p521", newest):
+            for cause in ("P-256, P-384 or Ed25519", "or set sslmode=disable"):
+                assert_rejects(postgres.url(""), cause)
+    with presenting(postgres, "p521"):
+        words = ("once", "job", "--timeout=3", "--", "echo", "ran")
+        code, output, _ = run(*words, env=variables(postgres.url("")))
+        assert (code != 0, output) == (True, "")
+        assert_connects(postgres.url("sslmode=disable"))
 
 
 def test_a_protection_is_obeyed_or_rejected(postgres: Postgres) -> None:

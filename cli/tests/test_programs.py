@@ -1,12 +1,12 @@
 """The life of the agent's process, and of the programs that it runs on events."""
 
-from __future__ import annotations
-
+import json
 import os
 import re
 import signal
 import socket
 import subprocess
+import time
 import uuid
 from pathlib import Path
 
@@ -15,15 +15,14 @@ from fleet import Agents
 from program import PROGRAM, errors_of, run, running
 from seafoam import blocking
 
-from harness import LONG_S, Process, is_running, until
+from harness import LONG_S, Process, free_port, is_running, until
 
 # Leaves a process in its group, and prints the ids of both.
 FAMILY = "sh -c 'sleep 600 & echo ids $$ $!; {}'"
 
 
 def family(made: Agents) -> list[int]:
-    """Cause an event at the first agent, and return the processes of its program."""
-    made.start("south")
+    """Return the processes of the program that the first agent runs at its start."""
     found = until("the program", lambda: re.search(r"ids (.*)\n", made.log("north")))
     assert found is not None
     return [int(pid) for pid in found[1].split()]
@@ -43,26 +42,183 @@ def test_no_event_is_skipped_while_programs_are_busy(made: Agents) -> None:
     until("all runs", lambda: made.log("north").count("ran\n") == 300)
 
 
-def test_the_programs_for_one_member_run_in_order(made: Agents) -> None:
-    gate = made.folder / "gate"
-    remove = f"sh -c 'echo removing; until [ -e {gate} ]; do sleep 0.05; done; echo removed'"
-    made.start("north", "--on", "left", remove, "--on", "alive", "sh -c 'echo added $SEAFOAM_NODE'")
+def test_programs_run_one_at_a_time_in_the_order_of_the_events(made: Agents) -> None:
+    gate, record = made.folder / "gate", made.folder / "record"
+    wait = f"until [ -e {gate} ]; do sleep 0.05; done"
+    script = f"sh -c 'echo $SEAFOAM_NODE >>{record}; {wait}; echo $SEAFOAM_EVENT >>{record}'"
+    made.start("north", "--on", "alive,left", script)
     options = {"listen_port": 0, "multicast_enabled": False}
-    for name in ("web", "web", "other"):
+    for name in ("web", "other"):
         with blocking.Cluster(name=name, initial_hosts=[made.addresses["north"]], **options) as it:
             it.ready(2)
-    made.await_log("north", "added other")  # another member does not wait
-    assert made.log("north").count("added web") == 1
+    assert record.read_text() == "north\n"
     gate.touch()
-    until("the addition", lambda: made.log("north").count("added web") == 2)
+    expected = ["north", "alive", "web", "alive", "web", "left", "other", "alive", "other", "left"]
+    until("all runs", lambda: record.read_text().split() == expected)
 
 
-@pytest.mark.parametrize("signals", [[signal.SIGTERM, signal.SIGINT], [signal.SIGKILL]], ids=str)
-def test_programs_end_with_the_agent(made: Agents, signals: list[signal.Signals]) -> None:
+@pytest.mark.parametrize("how", ["signal", "leave"])
+def test_programs_get_a_line_for_each_state_from_first_to_last(made: Agents, how: str) -> None:
+    record = made.folder / "record"
+    script = f'sh -c \'while read -r line; do printf "%s\\n" "$line" >>{record}; done\''
+    agent = made.start("north", "--arbiter=in-process", "--on", "status,leader,closed", script)
+    until("its first states", lambda: record.exists() and record.read_text().count("\n") == 3)
+    if how == "leave":
+        assert made.ask("leave")[0] == 0
+    else:
+        agent.terminate()
+    assert agent.wait(LONG_S) == 0
+
+    def summary(event):
+        if event["kind"] == "leader":
+            return f"leader {event['leader'] and event['leader']['name']}"
+        return event.get("status", event["kind"])
+
+    seen = [summary(json.loads(line)) for line in record.read_text().splitlines()]
+    assert (seen[0], sorted(seen[1:3])) == ("leader None", ["alive", "leader north"])
+    assert seen[3:] == ["leader None", "left", "closed"]
+
+
+def test_a_backlog_does_not_keep_the_last_state_from_its_programs(made: Agents) -> None:
+    role = "sh -c 'sleep 0.2; echo leader is \"[$SEAFOAM_NODE]\"'"
+    programs = ("--on-timeout=600", "--on", "broadcast", "sleep 600", "--on", "leader", role)
+    agent = made.start("north", "--arbiter=in-process", *programs)
+    made.await_log("north", "leader is [north]")
+    options = {"listen_port": 0, "multicast_enabled": False, "arbiter": "in-process"}
+    with blocking.Cluster(initial_hosts=[made.addresses["north"]], **options) as sender:
+        sender.ready(2)
+        for _ in range(100):
+            sender.broadcast(b"x")
+        time.sleep(1)
+        agent.terminate()
+        assert agent.wait(LONG_S) == 0
+    assert re.findall(r"leader is (.*)", made.log("north"))[-1] != "[north]"
+    assert re.search(r"skips \d\d runs of programs", made.log("north"))
+
+
+def test_signals_after_a_leave_end_no_program_for_the_last_state(made: Agents) -> None:
+    gate = made.folder / "gate"
+    script = f"sh -c 'echo began; until [ -e {gate} ]; do sleep 0.05; done; echo completed'"
+    agent = made.start("north", "--on", "left", script)
+    made.ask("leave")
+    made.await_log("north", "began\n")
+    for _ in range(3):
+        agent.terminate()
+        time.sleep(0.2)
+    gate.touch()
+    assert (agent.wait(LONG_S), "completed\n" in made.log("north")) == (0, True)
+
+
+@pytest.mark.parametrize("is_voter", [False, True])
+def test_no_program_lists_the_members_before_the_agent_has_found_them(made, is_voter) -> None:
+    port, own = free_port(), free_port()
+    voters = {"lighthouses": f"north=127.0.0.1:{port},south=127.0.0.1:{own}"} if is_voter else {}
+    settings = {f"SEAFOAM_{key.upper()}": value for key, value in voters.items()}
+    programs = ("--on", "alive", f"{PROGRAM} members --only=name", "--on", "leader", "echo first")
+    made.start("south", f"--initial-hosts=127.0.0.1:{port}", *programs, **settings)
+    made.await_log("south", "first\n")
+    time.sleep(4 if is_voter else 0)  # a lone voter is ready after 3 s
+    with blocking.Cluster(name="north", listen_port=port, multicast_enabled=False, **voters):
+        until("two lists", lambda: made.log("south").count("north\nsouth\n") == 2)
+        assert len(re.findall("^south$", made.log("south"), re.MULTILINE)) == 2
+
+
+def test_no_program_lists_the_members_while_the_agent_waits_for_its_name(made: Agents) -> None:
+    first, log = made.start("north"), made.folder / "twin"
+    made.start("south")
+    words = (
+        "agent",
+        "--name=north",
+        "--listen-port=0",
+        f"--initial-hosts={made.addresses['south']}",
+    )
+    program = ("--on", "alive", f"{PROGRAM} members --status=alive --only=name")
+    with running(*words, *program, log=log, env=made.environment("twin")):
+        until("its warning", lambda: "outside the cluster" in log.read_text())
+        assert "\nnorth\n" not in log.read_text()
+        first.terminate()
+        until("two lists", lambda: log.read_text().count("north\nsouth\n") == 2)
+
+
+def test_an_agent_fails_if_it_ends_with_a_broadcast_that_was_never_sent(made: Agents) -> None:
+    agent = made.start("north", f"--initial-hosts=127.0.0.1:{free_port()}")
+    assert made.ask("broadcast", "deploy")[0] == 0
+    agent.terminate()
+    assert (agent.wait(LONG_S) != 0, "were not sent" in made.log("north")) == (True, True)
+
+
+def test_a_program_that_hangs_is_reported_and_the_next_one_runs(made: Agents) -> None:
+    programs = ("--on", "alive", "sleep 600", "--on", "alive", "echo next")
+    made.start("north", "--on-timeout=0.5", *programs)
+    made.await_log("north", "next\n")
+    made.await_log("north", "sleep 600 (on status): was ended, because it took longer than 0.5 s")
+
+
+@pytest.mark.parametrize("secret", ["keys", "admin_token_file"])
+def test_the_command_in_a_program_asks_its_own_agent(tmp_path: Path, secret: str) -> None:
+    file, token, log = tmp_path / "agent.toml", tmp_path / "token", tmp_path / "log"
+    key = run("keys", "generate")[1].strip()
+    token.write_text(key)
+    value = key if secret == "keys" else token
+    file.write_text(f'admin_address = "127.0.0.1:0"\n{secret} = "{value}"\n')
+    for each in (file, token):
+        each.chmod(0o600)
+    program = ("--on", "alive", f"sh -c '{PROGRAM} tags seen=yes && {PROGRAM} tags'")
+    with running("agent", f"--config={file}", "--listen-port=0", *program, log=log):
+        until("its answer", lambda: "seen=yes\n" in log.read_text())
+
+
+def test_the_command_in_a_program_asks_no_other_node(tmp_path: Path) -> None:
+    log = tmp_path / "log"
+    program = ("--on", "alive", f"{PROGRAM} members")
+    with running("agent", "--admin-address=", "--listen-port=0", *program, log=log):
+        until("its failure", lambda: "failed with exit code 3" in log.read_text())
+    assert "7373" not in log.read_text()
+
+
+def test_a_reload_applies_new_seeds(made: Agents) -> None:
+    made.start("north")
+    seed, file = made.addresses.pop("north"), made.folder / "agent.toml"
+    file.write_text("")
+    agent = made.start("south", f"--config={file}")
+    assert made.ask("members", "--only=name")[1] == "north\n"
+    file.write_text(f'initial_hosts = ["{seed}"]\n')
+    agent.send_signal(signal.SIGHUP)
+    made.await_output("south", "members", "--only=name")
+    assert "needs a restart" not in made.log("south")
+
+
+def test_only_a_program_that_a_reload_adds_gets_the_present_state(made: Agents) -> None:
+    file = made.folder / "agent.toml"
+    line = '"{}" = "sh -c \'echo {} $SEAFOAM_EVENT $SEAFOAM_NODE\'"\n'
+    file.write_text("[on]\n" + line.format("leader", "old"))
+    agent = made.start("north", "--arbiter=in-process", f"--config={file}")
+    made.await_log("north", "old leader north")
+    file.write_text(file.read_text() + line.format("alive,leader", "new"))
+    agent.send_signal(signal.SIGHUP)
+    made.await_log("north", "new leader north")
+    made.await_log("north", "new alive north")
+    assert made.log("north").count("old leader north") == 1
+
+
+def test_a_postponed_start_has_the_present_tags(made: Agents) -> None:
+    port = free_port()
+    made.start("south", f"--initial-hosts=127.0.0.1:{port}", "--on", "alive", "grep -o zone")
+    made.ask("tags", "zone=b", node="south")
+    with blocking.Cluster(listen_port=port, multicast_enabled=False):
+        made.await_log("south", "zone\n")
+
+
+def test_the_log_escapes_what_changes_the_direction_of_text(made: Agents) -> None:
+    made.start("north", "--on", "alive", "missing\u202e\u2028program")
+    made.await_log("north", "missing\\u{202e}\\u{2028}program")
+
+
+@pytest.mark.parametrize("ending", [signal.SIGTERM, signal.SIGKILL], ids=str)
+def test_programs_end_with_the_agent(made: Agents, ending: signal.Signals) -> None:
     agent = made.start("north", "--on", "alive", FAMILY.format("wait"))
     pids = family(made)
-    for each in signals:
-        agent.send_signal(each)
+    agent.send_signal(ending)
     assert agent.wait(LONG_S) in (0, -signal.SIGKILL)
     until("their end", lambda: not any(map(is_running, pids)), within_s=15)
 

@@ -1,7 +1,5 @@
 """Errors of the operating system that no call returns are written to the log."""
 
-from __future__ import annotations
-
 import resource
 import shutil
 import signal

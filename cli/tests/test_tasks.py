@@ -2,8 +2,6 @@
 
 # Safety tests: never retried.
 
-from __future__ import annotations
-
 import json
 import signal
 import socket
@@ -45,13 +43,13 @@ def agent(request: pytest.FixtureRequest, tmp_path: Path) -> Iterator[dict[str, 
 
 def test_a_claim_is_looked_up_and_released(agent: dict[str, str]) -> None:
     def claim() -> bool:
-        url = f"http://{agent['SEAFOAM_ADMIN_ADDRESS']}/claims"
+        url = f"http://{agent['SEAFOAM_ADMIN_ADDRESS']}/claims?remember=600"
         with urllib.request.urlopen(url, b"a b&c") as response:
             return bool(json.load(response)["claimed"])
 
     assert run("claims", "a b&c", env=agent)[:2] == (1, "not claimed\n")
     assert claim()
-    assert run("claims", "a b&c", env=agent)[1].startswith("claimed for another 3")
+    assert run("claims", "a b&c", env=agent)[1].startswith("claimed for another ")
     assert run("claims", "a b&c", "--release", env=agent)[:2] == (0, "released\n")
     assert (claim(), claim()) == (True, False)
     assert run("tasks", "--json", env=agent)[:2] == (1, "[]\n")
@@ -146,7 +144,9 @@ def test_one_machine_remembers_a_task_in_its_directory(tmp_path: Path) -> None:
         )
 
     ran, skipped = (0, "ran\n", ""), (0, "", "")
-    assert [once(at) for at in (now, now, now - 1, now - 600)] == [ran, skipped, ran, skipped]
+    assert [once(at) for at in (now, now, now - 1)] == [ran, skipped, ran]
+    code, out, errors = once(now - 600)
+    assert (code, out, "was missed" in errors) == (123, "", True), errors
     assert run("once", "job", "--retries=1", "--", "true", env=env)[0] == 2
 
 
@@ -157,7 +157,7 @@ def test_the_store_of_the_machine_is_read_without_a_node(tmp_path: Path) -> None
     assert run("once", "--task", "report", store, no_agent(tmp_path), "--", "true")[0] == 0
     assert [task["name"] for task in json.loads(run("tasks", store, "--json")[1])] == ["report"]
     assert run("locks", store, "--json")[:2] == (0, "[]\n")
-    assert run("claims", "job", store)[1].startswith("claimed for another 3")
+    assert run("claims", "job", store)[1] == "claimed forever\n"
     assert run("claims", "job", store, f"--cluster-name={free_port()}")[:2] == (1, "not claimed\n")
     assert run("claims", store)[0] == 2
     assert run("claims", "job", store, "--release")[:2] == (0, "released\n")

@@ -1,7 +1,5 @@
 """Setups that would weaken a guarantee or expose a secret."""
 
-from __future__ import annotations
-
 import json
 import re
 import socket
@@ -125,6 +123,5 @@ def test_commands_inherit_no_secrets(tmp_path: Path, command: list[str], arbiter
     child = ("sh", "-c", 'env; exec "$0" agent', str(PROGRAM))
     code, out, errors = run(*words, f"--store-dir={tmp_path / 'first'}", "--", *child, env=env)
     assert (code, KEY in out, "--pass-keys" in errors) == (2, False, True), errors
-    assert "SEAFOAM_DEFAULTS=0.6" in out.split(), "a child of version 0.6.0 would lead alone"
     options = (f"--store-dir={tmp_path / 'second'}", "--pass-keys")
     assert KEY in run(*words, *options, "--", "env", env=env)[1]

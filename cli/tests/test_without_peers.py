@@ -2,8 +2,6 @@
 
 # Safety tests: never retried.
 
-from __future__ import annotations
-
 import json
 import os
 import signal
@@ -34,7 +32,8 @@ with Cluster.start() as cluster:
     for line in sys.stdin:
         with cluster.try_lock("order") as lock:
             ran = cluster.run_task("report", None, lambda run: None)
-            print(bool(lock), ran, cluster.claim(line.strip()), flush=True)
+            results = bool(lock), ran, cluster.claim(line.strip(), remember=86_400)
+        print(*results, flush=True)
 """
 
 
@@ -112,6 +111,7 @@ def test_the_commands_need_no_running_node(url: str) -> None:
         assert open_ports(os.getpid()), "a node with peers has ports"
         assert cluster.run_task("report", None, lambda _run: None)
         lock = cluster.try_lock("migrate", at_most=600)
+        assert lock
         _, table, errors = run("tasks", f"--arbiter={url}", f"--cluster-name={name}")
         assert "report" in table, errors
         (listed,) = json.loads(run("locks", "--json", env=env)[1])

@@ -10,8 +10,6 @@ A stubborn worker ignores SIGTERM. A scattered one starts two more processes tha
 in a process group of its own, and one that has left its session and its parent, as a daemon does.
 """
 
-from __future__ import annotations
-
 import fcntl
 import os
 import signal

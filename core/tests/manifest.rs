@@ -273,6 +273,7 @@ fn the_tables_list_every_public_method() {
         "on_leadership",
         "settled",
         "group_for_sending",
+        "group_with_weight",
         "group_for_observing",
         "map_for_observing",
         "group_with_all_subjects",
@@ -296,7 +297,18 @@ fn the_table_of_maps_lists_every_public_method() {
     compare(
         MAP_CALLS,
         &[of_map],
-        &["name", "serve_as_cache", "may_be_held", "watch", "changes", "recv", "next_timeout"],
+        &[
+            "name",
+            "serve_as_cache",
+            "may_be_held",
+            "get_each",
+            "set_each",
+            "delete_each",
+            "watch",
+            "changes",
+            "recv",
+            "next_timeout",
+        ],
     );
 }
 
@@ -307,11 +319,25 @@ fn the_table_of_groups_lists_every_public_method() {
     // Other languages have optional arguments instead of these.
     let within = ["publish_within", "send_within", "publish_to", "post_to", "settled"];
     let beside = ["name", "events", "any_events", "ask_some", "publish_all"];
-    let for_bindings =
-        ["leave_unconfirmed", "garbage_collected", "is_read_elsewhere", "request_event"];
+    let for_bindings = [
+        "hash_members",
+        "owner_reference",
+        "leave_unconfirmed",
+        "garbage_collected",
+        "request_event",
+        "stream_events",
+        "queue_during_name_wait",
+    ];
     let of_subjects =
         ["publish_subject", "post_subject", "request_subject_event", "presence_events"];
-    let sources = [of_group, include_str!("../src/messaging/subjects.rs")];
+    let (of_streams, _) =
+        include_str!("../src/messaging/parts.rs").split_once("impl Parts {").expect("streams");
+    let sources = [
+        of_group,
+        of_streams,
+        include_str!("../src/messaging/subjects.rs"),
+        include_str!("../src/messaging/owners.rs"),
+    ];
     compare(GROUP_CALLS, &sources, &[&beside[..], &within, &for_bindings, &of_subjects].concat());
 }
 

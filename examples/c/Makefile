@@ -11,7 +11,6 @@ OUT := $(TARGET)/examples-c
 
 CC ?= cc
 CFLAGS ?= -g -O2
-STRICT := -std=c11 -D_POSIX_C_SOURCE=200809L -Wall -Wextra -Werror -pedantic -I$(TOP)/include
 LINK = -L$(OUT) -Wl,-rpath,$(abspath $(OUT)) -lseafoam
 
 # Where libuv is, if it is installed.
@@ -40,7 +39,7 @@ library:
 	@$(call copy_library,$(LIBRARY_DIR),$(OUT))
 
 $(OUT)/%: %.c $(wildcard *.h) $(TOP)/include/seafoam.h Makefile | library
-	@$(CC) $(STRICT) $(CFLAGS) $< -o $@ $(LINK)
+	@$(CC) $(STRICT_C) $(CFLAGS) $< -o $@ $(LINK)
 
 clean:
 	@rm -rf $(OUT)

@@ -88,8 +88,8 @@ void lead(const seafoam_cluster* cluster, seafoam_error** error) {
 seafoam_code claim(const seafoam_cluster* cluster, seafoam_error** error) {
   /* snippet claim */
   bool won = false;
-  seafoam_code code =
-      seafoam_cluster_claim(cluster, "send invoices 2026-12", 0, 30000, &won, error);
+  seafoam_code code = seafoam_cluster_claim(cluster, "send invoices 2026-12",
+                                            SEAFOAM_REMEMBER_FOREVER, 30000, &won, error);
   if (code == SEAFOAM_OK && won)
     send_invoices();
   /* end */

@@ -17,10 +17,9 @@ static void stop(struct watch* watch) {
 }
 
 /* Reads what waits. What is left would call again at once: the descriptor is level-triggered. */
-static void on_readable(uv_poll_t* poll, int status, int ready) {
+static void on_readable(uv_poll_t* poll, int, int) {
   struct watch* watch = poll->data;
   const seafoam_event* event = NULL;
-  (void)status, (void)ready;
   while (!watch->done && seafoam_events_next(watch->events, 0, &event, NULL) == SEAFOAM_OK) {
     watch->done = told(event, watch->other);
   }

@@ -136,8 +136,6 @@ int main(void) {
   int events_fd = -1;
   /* Each call returns SEAFOAM_OK, which is 0, or an error code. */
   bool failed = seafoam_config_set(config, SEAFOAM_KEY_TAGS, "role=cache", &error) ||
-                /* A duplicate that waited for its name would own every key meanwhile. */
-                seafoam_config_set(config, SEAFOAM_KEY_WAIT_FOR_NAME, "false", &error) ||
                 seafoam_cluster_start(config, &cluster, &error) ||
                 seafoam_cluster_events(cluster, 0, 0, /* initial */ true, &events, &error) ||
                 seafoam_events_fd(events, &events_fd, &error) ||

@@ -2,7 +2,6 @@
  *
  * Prints what each node sees; ends with 0 only where everything was seen in time. Shows how to wait
  * for the events of many streams with poll. */
-#include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>

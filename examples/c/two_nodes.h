@@ -2,7 +2,6 @@
 #ifndef TWO_NODES_H
 #define TWO_NODES_H
 
-#include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>

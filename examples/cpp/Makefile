@@ -9,7 +9,6 @@ OUT := $(TARGET)/examples-cpp
 
 CXX ?= c++
 CXXFLAGS ?= -g -O2
-STRICT := -std=c++17 -Wall -Wextra -Werror -pedantic -Wshadow -I$(TOP)/include
 LINK = -L$(OUT) -Wl,-rpath,$(abspath $(OUT)) -lseafoam
 HEADERS := $(wildcard $(TOP)/include/*.h $(TOP)/include/*.hpp $(TOP)/include/seafoam/*.hpp)
 
@@ -25,7 +24,7 @@ library:
 	@$(call copy_library,$(LIBRARY_DIR),$(OUT))
 
 $(OUT)/%: %.cpp $(HEADERS) Makefile | library
-	@$(CXX) $(STRICT) $(CXXFLAGS) $< -o $@ $(LINK)
+	@$(CXX) $(STRICT_CXX) $(CXXFLAGS) $< -o $@ $(LINK)
 
 clean:
 	@rm -rf $(OUT)

@@ -62,7 +62,7 @@ void lead(const seafoam::Cluster& cluster) {
 
 void claim(const seafoam::Cluster& cluster) {
   // snippet claim
-  if (cluster.claim("send invoices 2026-12"))
+  if (cluster.claim("send invoices 2026-12", seafoam::remember_forever))
     send_invoices();
   // end
 }

@@ -25,7 +25,7 @@ static std::string get(const seafoam::Cluster& cluster, const std::string& key) 
   if (!owner || owner->name() != cluster.local_node().name()) {
     return key + " belongs to " + std::string(owner ? owner->name() : "nobody");
   }
-  if (entries.count(key) == 0) {
+  if (!entries.contains(key)) {
     entries[key] = load(key);
   }
   return key + " = " + std::to_string(entries[key]);
@@ -66,8 +66,7 @@ int main() try {
   }
   std::setvbuf(stdin, nullptr, _IONBF, 0); // poll does not see lines in a buffer
   // It also reads SEAFOAM_..., and leaves at the end of its scope.
-  // A duplicate that waited for its name would own every key meanwhile.
-  const seafoam::Cluster cluster(seafoam::Config().tags(shard).wait_for_name(false));
+  const seafoam::Cluster cluster(seafoam::Config().tags(shard));
   seafoam::Events events = cluster.events({}, std::nullopt, /* initial */ true);
   cluster.ready(); // until then, this node would own every key
   pollfd inputs[] = {{events.fd(), POLLIN, 0}, {0, POLLIN, 0}};

@@ -122,7 +122,7 @@ static void run() {
   const std::string last = members.back().name;
   members.back().cluster.leave(step);
   until(members, "the others saw it leave",
-        [&](const Member& member) { return member.name == last || member.left.count(last) == 1; });
+        [&](const Member& member) { return member.name == last || member.left.contains(last); });
 } // each cluster leaves and closes here
 
 int main() {

@@ -1,7 +1,7 @@
 # A web service that is a member: examples/python/fastapi_app.py. From the top of the repository:
 #   make wheels && docker build -f examples/deploy/Dockerfile -t shop .
 
-FROM python:3.12-slim
+FROM python:3.15-slim
 COPY dist/*.whl /tmp/wheels/
 RUN pip install --no-cache-dir --no-index --find-links /tmp/wheels seafoam \
     && pip install --no-cache-dir fastapi uvicorn

@@ -1,4 +1,5 @@
 # Rules for Prometheus. `for` is longer than what a restart or an election takes.
+# If a node has a key and Prometheus sends no token, the names in labels are pseudonyms.
 groups:
   - name: seafoam
     rules:
@@ -59,13 +60,13 @@ groups:
         for: 2m
         annotations:
           summary: "{{ $value }} keys of the group {{ $labels.group }} have no worker"
-          description: "`seafoam work {{ $labels.group }}` or the live page lists them, with the reason."
+          description: "`seafoam work` or the live page lists them, with the reason."
       - alert: SeafoamJobWithoutWorker
         expr: max by (job, name) (seafoam_job_idle) > 0
         for: 1m
         annotations:
           summary: "the job {{ $labels.name }} has had no worker for a minute"
-          description: "`seafoam work {{ $labels.name }}` or the live page gives the reason."
+          description: "`seafoam work` or the live page gives the reason."
       # The name is empty for the function of the cluster's leader. The range bridges the moves between replicas.
       - alert: SeafoamJobFailing
         expr: max by (job, name) (max_over_time(seafoam_job_failing[1m])) > 0
@@ -74,7 +75,7 @@ groups:
           summary: 'the job {{ or $labels.name "of the leader" }} keeps failing, hangs or does not start'
           description: "`seafoam work` or the live page names the members and the error."
       # A new leader has no record of a job without candidates, so this rule uses the history instead.
-      # It also fires for an hour after you have ended a job on purpose.
+      # It also fires for an hour after you have ended a job on purpose, and with pseudonyms after a key rotation.
       - alert: SeafoamJobVanished
         expr: >-
           max by (job, name) (max_over_time(seafoam_job_held[1h])) > 0

@@ -6,7 +6,6 @@ apiVersion: batch/v1
 kind: Job
 metadata: { generateName: announce- }
 spec:
-  backoffLimit: 0 # after a failed command, a second pod would find the name claimed and report success
   template:
     spec:
       restartPolicy: Never

@@ -1,5 +1,5 @@
 # Three members that are also voters, so that they can have a leader and jobs. With more replicas, the
-# first three remain the voters. Do not scale below three. docs/reference/deployment.md explains this file.
+# first three remain the voters. Do not scale below three. docs/reference/kubernetes.md explains this file.
 #   kubectl create secret generic shop-keys --from-literal=keys="$(openssl rand -base64 32)" \
 #     --from-literal=token="$(openssl rand -hex 16)"
 #   kubectl apply -f examples/deploy/kubernetes.yaml

@@ -20,7 +20,6 @@ CLIENT := $(OUT)/python
 
 CC ?= cc
 CXX ?= c++
-WARN := -g -O1 -Wall -Wextra -Werror -pedantic -I$(TOP)/include
 LINK = -L$(OUT) -Wl,-rpath,$(OUT) -lseafoam
 
 # Where libpq is, if it is installed; Go takes part where it is not too old for the package.
@@ -58,10 +57,10 @@ c: $(OUT)/job-c $(OUT)/crawler-c
 cpp: $(OUT)/job-cpp $(OUT)/crawler-cpp
 
 $(OUT)/%-c: c/%.c $(TOP)/include/seafoam.h Makefile | library
-	@$(CC) -std=c11 -D_POSIX_C_SOURCE=200809L $(WARN) $< -o $@ $(LINK) $(PQ)
+	@$(CC) $(STRICT_C) -g -O1 $< -o $@ $(LINK) $(PQ)
 
 $(OUT)/%-cpp: cpp/%.cpp $(wildcard $(TOP)/include/*.hpp $(TOP)/include/seafoam/*.hpp) Makefile | library
-	@$(CXX) -std=c++17 $(WARN) $< -o $@ $(LINK) $(PQ)
+	@$(CXX) $(STRICT_CXX) -g -O1 $< -o $@ $(LINK) $(PQ)
 
 go: library
 	@cd go && export CGO_LDFLAGS="-L$(OUT) -Wl,-rpath,$(OUT)" CGO_ENABLED=1 GOTOOLCHAIN=local GOWORK=off && \

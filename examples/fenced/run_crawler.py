@@ -9,8 +9,6 @@ token must lose one, which proves that the check sees it. The last line counts: 
 skipped.
 """
 
-from __future__ import annotations
-
 import os
 import signal
 import subprocess

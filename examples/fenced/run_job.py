@@ -8,8 +8,6 @@ again, with a higher term. No update may be lost. The same story with a job that
 must lose one, which proves that the check sees it. The last line counts: passed, failed, skipped.
 """
 
-from __future__ import annotations
-
 import json
 import os
 import signal

@@ -1,7 +1,5 @@
 """What the checks of these programs share: a database, a lighthouse, and a report."""
 
-from __future__ import annotations
-
 import os
 import subprocess
 import sys

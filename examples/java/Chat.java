@@ -8,12 +8,11 @@ public class Chat {
     var group = Seafoam.shared(new Config().clusterName("chat")).group("chat");
     group.serve(
         new Handlers()
-            .onMember(
-                member -> {
-                  if (member.joined()) {
-                    group.post("hello");
-                  }
-                })
+            .onMember(member -> {
+              if (member.joined()) {
+                group.post("hello");
+              }
+            })
             .onMessage(
                 message -> System.out.println(message.sender().name() + ": " + message.text()))
             .onRequest(request -> request.bytes())); // responds with an echo

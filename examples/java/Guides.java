@@ -59,7 +59,7 @@ abstract class Guides {
 
   void claim(Cluster cluster) throws InterruptedException {
     // snippet claim
-    if (cluster.claim("send invoices 2026-12", Duration.ofSeconds(30))) {
+    if (cluster.claim("send invoices 2026-12", Cluster.REMEMBER_FOREVER, Duration.ofSeconds(30))) {
       sendInvoices();
     }
     // end

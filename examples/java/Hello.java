@@ -13,13 +13,15 @@ public class Hello {
       cluster.ready(2, Duration.ofMinutes(1));
       cluster.broadcast("hello");
       for (var event : events) {
-        if (event instanceof StatusEvent change) {
-          System.out.println(change.node().name() + " is " + change.status());
-        } else if (event instanceof BroadcastEvent broadcast) {
-          System.out.println(broadcast.origin().name() + " says " + broadcast.text());
-          return;
-        } else if (event instanceof ClosedEvent closed) {
-          throw closed.error().orElseThrow();
+        switch (event) {
+          case StatusEvent change ->
+              System.out.println(change.node().name() + " is " + change.status());
+          case BroadcastEvent broadcast -> {
+            System.out.println(broadcast.origin().name() + " says " + broadcast.text());
+            return;
+          }
+          case ClosedEvent closed -> throw closed.error().orElseThrow();
+          default -> {}
         }
       }
     }

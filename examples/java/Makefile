@@ -20,8 +20,6 @@ run: all
 FENCED := $(TARGET)/examples-fenced
 DRIVER := $(TOOLS)/postgresql.jar:$(TOOLS)/junixsocket-common.jar:$(TOOLS)/junixsocket-native-common.jar
 
-# It sends itself a signal through the foreign function API.
-fenced: RELEASE := 22
 fenced: jar
 	@$(MAKE) --no-print-directory -C $(TOP)/java tools
 	@$(JAVAC) -cp $(JAR) -d $(FENCED)/java ../fenced/java/FencedJob.java

@@ -35,10 +35,10 @@ public class ThreeNodes {
       while (!seen.contains(wanted)) {
         var next = events.poll(PATIENCE);
         var event = next.orElseThrow(() -> new IllegalStateException(name + " misses: " + wanted));
-        if (event instanceof StatusEvent change) {
-          note("sees " + change.node().name() + " " + change.status());
-        } else if (event instanceof BroadcastEvent broadcast) {
-          note("hears " + broadcast.text());
+        switch (event) {
+          case StatusEvent change -> note("sees " + change.node().name() + " " + change.status());
+          case BroadcastEvent broadcast -> note("hears " + broadcast.text());
+          default -> {}
         }
       }
     }

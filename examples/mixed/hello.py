@@ -4,8 +4,6 @@
 Each must meet the host, say hello, receive a broadcast, and leave.
 """
 
-from __future__ import annotations
-
 import asyncio
 import os
 import sys
@@ -44,7 +42,7 @@ async def greet(host: seafoam.Cluster, cluster_name: str, guest: Language) -> st
     with Process(guest.command, env=variables) as process:
         try:
             await asyncio.wait_for(answer(), DEADLINE_S)
-        except asyncio.TimeoutError:
+        except TimeoutError:
             return f"the host saw only {steps} in {DEADLINE_S:.0f} s; exit code {process.poll()}"
         text, _ = process.communicate(timeout=DEADLINE_S)
     if process.returncode != 0 or steps != ["hello", "left"]:

@@ -1,7 +1,5 @@
 """How the example programs of each language are started."""
 
-from __future__ import annotations
-
 import os
 import sys
 from dataclasses import dataclass

@@ -4,8 +4,6 @@ A block `sh` is typed into both. Adjacent blocks `console` are the first and the
 lines with `$` are typed, `^C` interrupts, and all other lines must be printed.
 """
 
-from __future__ import annotations
-
 import os
 import re
 import shlex
@@ -123,7 +121,7 @@ def two_terminals(directory: Path) -> Iterator[list[Terminal]]:
 
 def pages() -> Iterator[tuple[str, str]]:
     """Return the name and the text of each page, in the order of their links "Next"."""
-    names = ["members.md"]
+    names = ["jobs.md"]
     while names:
         text = (GUIDE / names[0]).read_text(encoding="utf-8")
         yield names[0], text

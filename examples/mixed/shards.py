@@ -5,8 +5,6 @@ The checks read only what the applications print. This file does not import seaf
 runs programs that were built elsewhere: pass `NAME=COMMAND` for each.
 """
 
-from __future__ import annotations
-
 import argparse
 import itertools
 import os
@@ -213,8 +211,10 @@ def pause(cache: Cache, language: Language) -> None:
 
 
 def duplicate(cache: Cache, language: Language) -> None:
-    """Start a second process with the name of a shard. It must fail, and print the reason."""
-    second = cache.start(language, SEAFOAM_LISTEN_PORT="0", SEAFOAM_LOG_LEVEL="off")
+    """Start a second process that does not wait for a shard's name. It must fail, and say why."""
+    second = cache.start(
+        language, SEAFOAM_LISTEN_PORT="0", SEAFOAM_LOG_LEVEL="off", SEAFOAM_WAIT_FOR_NAME="false"
+    )
     code = second.process.wait(LONG_S)
     assert code == 1, f"the second {second.name} exits with {code}"
     (reason,) = second.errors().splitlines()

@@ -4,8 +4,6 @@
 Each feed must be polled by its owner, and by nobody else.
 """
 
-from __future__ import annotations
-
 import os
 import sys
 import time
@@ -37,7 +35,7 @@ def round_of(wanted: Polls, lines: Lines) -> Polls:
     while not wanted <= seen:
         try:
             name, _, feed = lines.next(within_s=deadline - time.monotonic())[1].split()
-        except (StuckError, ValueError):
+        except StuckError, ValueError:
             sys.exit(f"sharing: nobody polled {sorted(wanted - seen)}")
         seen.add((name, feed))
     return seen

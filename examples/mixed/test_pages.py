@@ -1,7 +1,5 @@
 """The programs of the README and the guide print what the pages show; axum's replicas meet."""
 
-from __future__ import annotations
-
 import os
 import re
 import signal
@@ -95,7 +93,7 @@ def test_guide_control(tmp_path: Path) -> None:
     """The reader notices a variable that an earlier page has left set."""
     pages = dict(reader.pages())
     with reader.two_terminals(tmp_path) as terminals:
-        reader.follow(terminals, "members.md", pages["members.md"])
+        reader.follow(terminals, "jobs.md", pages["jobs.md"])
         reader.follow(terminals, "control", "```sh\nexport SEAFOAM_PEERS_ENABLED=false\n```")
         with pytest.raises(AssertionError, match="Traceback"):
             reader.follow(terminals, "messages.md", pages["messages.md"])

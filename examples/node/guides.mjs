@@ -49,7 +49,7 @@ export async function lead(cluster, sendMails) {
  */
 export async function claim(cluster, sendInvoices) {
   // snippet claim
-  if (await cluster.claim('send invoices 2026-12')) await sendInvoices()
+  if (await cluster.claim('send invoices 2026-12', { rememberMillis: Infinity })) await sendInvoices()
   // end
 }
 

@@ -22,7 +22,7 @@ const member = ({ name, address, status, pingMillis, ageMillis }) => ({ name, ad
 
 /** The statistics in the text format of Prometheus; `membersAlive` is `members_alive` in every language. */
 function metrics(_, response) {
-  const snake = (name) => name.replace(/[A-Z]/g, (letter) => `_${letter.toLowerCase()}`)
+  const snake = (name) => name.replace(/[A-Z]|\d+/g, (letter) => `_${letter.toLowerCase()}`)
   const lines = Object.entries(cluster.stats()).map(([name, value]) => `seafoam_${snake(name)} ${value}\n`)
   response.writeHead(200, { 'content-type': 'text/plain; version=0.0.4' }).end(lines.join(''))
 }

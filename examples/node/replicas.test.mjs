@@ -25,6 +25,6 @@ async function startNodes(t) {
 test('a lock has one holder', async (t) => {
   const [first, second] = await startNodes(t)
   await first.lock('migrate', async () => {
-    assert.equal((await second.tryLock('migrate')).acquired, false)
+    assert.equal(await second.tryLock('migrate'), null)
   })
 })

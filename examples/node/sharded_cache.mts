@@ -39,8 +39,7 @@ function execute(cluster: Cluster, line: string): void {
 
 async function serve(signal: AbortSignal): Promise<void> {
   // It also reads SEAFOAM_..., and leaves at the end.
-  // A duplicate that waited for its name would own every key meanwhile.
-  await using cluster = await Cluster.start({ tags: shard, waitForName: false })
+  await using cluster = await Cluster.start({ tags: shard })
   const events = cluster.events({ initial: true, signal })
   await cluster.ready({ signal }) // until then, this node would own every key
   createInterface(process.stdin).on('line', (line) => execute(cluster, line))

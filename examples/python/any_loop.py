@@ -6,22 +6,17 @@ calls that do not wait are made as they are, the others in a worker thread. A wa
 limit, so that a cancelled task is not held up by it for longer.
 """
 
-from __future__ import annotations
-
 import sys
 from collections.abc import AsyncGenerator, AsyncIterator
 from contextlib import aclosing, asynccontextmanager
 from functools import partial
-from typing import TYPE_CHECKING
+from typing import Unpack
 from uuid import uuid4
 
 import anyio
 import seafoam
 from anyio import to_thread
 from seafoam import blocking
-
-if TYPE_CHECKING:
-    from typing_extensions import Unpack
 
 SLICE_SECONDS = 0.2
 """The longest that a cancelled task waits for its thread."""
@@ -39,7 +34,7 @@ async def member(**config: Unpack[seafoam.Options]) -> AsyncIterator[blocking.Cl
             await to_thread.run_sync(cluster.__exit__, None, None, None)
 
 
-async def each(events: blocking.Events) -> AsyncGenerator[seafoam.Event, None]:
+async def each(events: blocking.Events) -> AsyncGenerator[seafoam.Event]:
     """Yield what happens, until the cluster is closed."""
     while True:
         for event in await to_thread.run_sync(events.next_batch, SLICE_SECONDS):

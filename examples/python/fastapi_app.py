@@ -5,8 +5,6 @@ SEAFOAM_...; it starts and leaves with the service. Behind several workers each 
 of its own.
 """
 
-from __future__ import annotations
-
 from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager
 

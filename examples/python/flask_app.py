@@ -8,8 +8,6 @@ request, such as a health check, and leaves when it ends. So neither Flask's rel
 master becomes a member.
 """
 
-from __future__ import annotations
-
 import seafoam
 from flask import Flask, Response
 

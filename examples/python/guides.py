@@ -46,7 +46,7 @@ async def lead(cluster: seafoam.Cluster, send_mails: FencedWork) -> None:
 async def claim(cluster: seafoam.Cluster, send_invoices: Callable[[], Awaitable[None]]) -> None:
     """Do something once."""
     # snippet claim
-    if await cluster.claim("send invoices 2026-12"):
+    if await cluster.claim("send invoices 2026-12", remember="forever"):
         await send_invoices()
     # end
 

@@ -1,7 +1,5 @@
 """Two clusters in one process, each with a logger of its own."""
 
-from __future__ import annotations
-
 import logging
 import sys
 

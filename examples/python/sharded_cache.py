@@ -59,8 +59,7 @@ async def serve() -> None:
     for number in (signal.SIGTERM, signal.SIGINT):
         signal.signal(number, lambda *_: loop.call_soon_threadsafe(task.cancel))
     # It also reads SEAFOAM_..., and leaves at the end.
-    # A duplicate that waited for its name would own every key meanwhile.
-    async with seafoam.Cluster(tags=SHARD, wait_for_name=False) as cluster:
+    async with seafoam.Cluster(tags=SHARD) as cluster:
         events = cluster.events(initial=True)
         await cluster.ready()  # until then, this node would own every key
         threading.Thread(target=read_input, args=(cluster, loop), daemon=True).start()

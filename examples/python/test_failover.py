@@ -3,8 +3,6 @@
 `Worker` is such a program: whoever leads runs the jobs, and stamps each with the term of its lease.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 import pytest

@@ -1,7 +1,5 @@
 """How work is shared when members join, die or lose each other, in virtual time."""
 
-from __future__ import annotations
-
 from collections import Counter
 
 import pytest

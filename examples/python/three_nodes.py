@@ -4,8 +4,6 @@
 It exits with 0 only if all of that was seen in time.
 """
 
-from __future__ import annotations
-
 import asyncio
 import sys
 from collections.abc import Callable
@@ -38,7 +36,7 @@ async def expect(
 
     try:
         await asyncio.wait_for(read(), SECONDS)
-    except asyncio.TimeoutError:
+    except TimeoutError:
         raise RuntimeError(f"{reader} did not see {what} within {SECONDS} s") from None
 
 

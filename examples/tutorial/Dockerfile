@@ -1,6 +1,6 @@
 # The image of docs/guide/tutorial.md, whose first step builds the package that it installs.
 
-FROM python:3.12-slim
+FROM python:3.15-slim
 COPY --from=wheels . /tmp/wheels
 RUN pip install --no-cache-dir --no-index --find-links /tmp/wheels seafoam \
     && pip install --no-cache-dir "psycopg[binary]"

@@ -6,8 +6,6 @@ Compiled with debug information, it is the header's interface and nothing else: 
 tools are asked to look at. The library's own debug information has all of Rust in it.
 """
 
-from __future__ import annotations
-
 import re
 import sys
 from pathlib import Path

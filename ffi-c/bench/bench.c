@@ -71,10 +71,7 @@ static void start(void) {
 }
 
 /* The peer: nothing but the call. The pointer is volatile, so that it is one. */
-static void nothing(void* user_data, const seafoam_node* origin, const uint8_t* bytes,
-                    size_t length) {
-  (void)user_data, (void)origin, (void)bytes, (void)length;
-}
+static void nothing(void*, const seafoam_node*, const uint8_t*, size_t) {}
 
 static double nanoseconds_of_nothing(void) {
   seafoam_broadcast_function volatile function = nothing;
@@ -189,9 +186,7 @@ static void count_call(struct counter* counter) {
   clock_gettime(CLOCK_THREAD_CPUTIME_ID, &counter->begun);
 }
 
-static void on_broadcast(void* counter, const seafoam_node* origin, const uint8_t* bytes,
-                         size_t length) {
-  (void)origin, (void)bytes, (void)length;
+static void on_broadcast(void* counter, const seafoam_node*, const uint8_t*, size_t) {
   count_call(counter);
 }
 

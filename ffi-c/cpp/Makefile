@@ -16,7 +16,7 @@ RUN := $(C_TESTS)/run.sh
 
 CXX ?= c++
 CXXFLAGS ?= -g1 -O0
-STRICT := -std=c++17 -Wall -Wextra -Werror -pedantic -Wshadow -Wconversion -I$(TOP)/include -I$(C_TESTS) -I$(OUT)
+STRICT_CXX += -Wconversion -I$(C_TESTS) -I$(OUT)
 SANITIZE := -fsanitize=address,undefined -fno-sanitize-recover=all -fno-omit-frame-pointer
 LINK = -L$(OUT) -Wl,-rpath,$(abspath $(OUT)) -lseafoam -lpthread
 
@@ -54,16 +54,16 @@ library:
 
 $(OUT)/all: $(PROGRAMS:%=%.cpp) combine.sh $(OUT)/scenarios_table.h $(HEADERS) Makefile | library
 	@./combine.sh $(PROGRAMS) > $@.cpp
-	@$(CXX) $(STRICT) $(CXXFLAGS) -I. $@.cpp -o $@ $(LINK)
+	@$(CXX) $(STRICT_CXX) $(CXXFLAGS) -I. $@.cpp -o $@ $(LINK)
 
 $(PROGRAMS:%=$(OUT)/combined/%): | $(OUT)/all
 	@mkdir -p $(@D) && ln -sf ../all $@
 
 $(OUT)/%-sanitized: %.cpp $(HEADERS) Makefile | library
-	@$(CXX) $(STRICT) $(CXXFLAGS) $(SANITIZE) $< -o $@ $(LINK)
+	@$(CXX) $(STRICT_CXX) $(CXXFLAGS) $(SANITIZE) $< -o $@ $(LINK)
 
 $(OUT)/%: %.cpp $(HEADERS) Makefile | library
-	@$(CXX) $(STRICT) $(CXXFLAGS) $< -o $@ $(LINK)
+	@$(CXX) $(STRICT_CXX) $(CXXFLAGS) $< -o $@ $(LINK)
 
 # Floods come through a door that the library itself does not have; its build is that of C's tests.
 DOOR := $(TARGET)/c-tests/$(PROFILE)/door
@@ -74,7 +74,7 @@ door:
 	@$(MAKE) --no-print-directory -C $(C_TESTS) PROFILE=$(PROFILE) door
 
 $(OUT)/parity: $(PARITY) $(HEADERS) Makefile | library
-	@$(CXX) $(STRICT) $(CXXFLAGS) -I. $< -o $@ $(LINK)
+	@$(CXX) $(STRICT_CXX) $(CXXFLAGS) -I. $< -o $@ $(LINK)
 
 $(OUT)/scenarios $(OUT)/scenarios-sanitized: $(OUT)/scenarios_table.h
 

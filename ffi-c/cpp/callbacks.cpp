@@ -35,7 +35,7 @@ static void a_callback_that_throws_is_logged_and_stays_installed() {
   const Pair pair("throw");
   check::Latch calls, lines;
   seafoam::set_logger([&](seafoam::LogLevel level, std::string_view line) {
-    if (level == seafoam::LogLevel::error && line.find("expected") != std::string_view::npos) {
+    if (level == seafoam::LogLevel::error && line.contains("expected")) {
       lines.up();
     }
   });

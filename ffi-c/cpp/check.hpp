@@ -48,7 +48,7 @@ template <class Call> bool throws(seafoam::ErrorCode code, const char* fragment,
   try {
     call();
   } catch (const seafoam::Error& error) {
-    if (error.code() == code && error.message().find(fragment) != std::string_view::npos) {
+    if (error.code() == code && error.message().contains(fragment)) {
       return true;
     }
     std::cerr << "  got " << error.code() << " \"" << error.message() << "\"\n";

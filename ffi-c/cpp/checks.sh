@@ -1,31 +1,28 @@
 # For run.sh of the tests in C: the headers compile with strict warnings.
 # shellcheck shell=bash disable=SC2154
 
-compiles() { # compiler, standard, header
-  printf '#include "%s"\n#include "%s"\nint main() {}\n' "$3" "$3" |
-    "$1" -x c++ "-std=$2" -Wall -Wextra -Werror -pedantic -Wshadow -Wconversion -Wold-style-cast \
+compiles() { # compiler, header
+  {
+    [[ $2 != seafoam.hpp ]] || cat foreign_macros.hpp
+    printf '#include "%s"\n#include "%s"\nint main() {}\n' "$2" "$2"
+  } |
+    "$1" -x c++ -std=c++23 -Wall -Wextra -Werror -pedantic -Wshadow -Wconversion -Wold-style-cast \
       -Wnon-virtual-dtor -fsyntax-only -I../../include - && echo "well: $*"
 }
 
 compilations() {
-  local compiler standard part
-  if [[ ${SLOW_TESTS:-} != 1 ]]; then
-    echo "${CXX:-c++} c++17 seafoam.hpp"
-    return
-  fi
-  for compiler in g++ clang++; do
-    command -v "$compiler" >/dev/null || continue
-    # Some compilers of today know C++23 by its working name alone.
-    for standard in c++17 c++20 c++2b; do echo "$compiler $standard seafoam.hpp"; done
-  done
+  local part
+  echo "${CXX:-c++} seafoam.hpp"
+  [[ ${SLOW_TESTS:-} == 1 ]] || return 0
+  ! command -v clang++-22 >/dev/null || echo "clang++-22 seafoam.hpp"
   # Each part can be included alone.
-  for part in ../../include/seafoam/*.hpp; do echo "${CXX:-c++} c++17 seafoam/${part##*/}"; done
+  for part in ../../include/seafoam/*.hpp; do echo "${CXX:-c++} seafoam/${part##*/}"; done
 }
 
 if [[ ${SLOW_TESTS:-} != 1 ]]; then
-  skip "slow; each header compiles alone and in each standard with SLOW_TESTS=1"
+  skip "slow; each header compiles alone and with clang with SLOW_TESTS=1"
 else
-  for compiler in g++ clang++; do command -v "$compiler" >/dev/null || skip "$compiler is not installed"; done
+  command -v clang++-22 >/dev/null || skip "clang++-22 is not installed"
 fi
 
 export -f compiles

@@ -45,6 +45,18 @@ static void snapshots_are_values() {
   CHECK(node.name() == "a" && copy.name() == "a");
 }
 
+static void a_listed_node_outlives_its_vector() {
+  Pair pair("listed");
+  auto listed = pair.a.healthy_nodes();
+  seafoam::Node moved = std::move(listed.at(1));
+  const seafoam::Node copied = listed.at(0);
+  CHECK(listed.at(1).name().empty());
+  listed.clear();
+  CHECK(moved.name() == "b" && copied.name() == "a");
+  moved = copied;
+  CHECK(moved.name() == "a");
+}
+
 static void errors_of_calls_have_their_codes() {
   const Cluster cluster = start("errors", "a");
   THROWS(unknown_node, "nobody", cluster.ping_node("nobody"));
@@ -283,6 +295,7 @@ static void calls_in_a_forked_child_throw() {
 int main() {
   RUN(a_node_has_all_fields);
   RUN(snapshots_are_values);
+  RUN(a_listed_node_outlives_its_vector);
   RUN(errors_of_calls_have_their_codes);
   RUN(calls_without_keys_or_a_leader_fail_or_are_empty);
   RUN(ready_needs_no_timeout);

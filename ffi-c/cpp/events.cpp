@@ -132,7 +132,7 @@ static void a_loop_ends_with_the_cluster() {
   }
   REQUIRE(!kinds.empty());
   CHECK(kinds.front() == EventKind::status && kinds.back() == EventKind::closed);
-  CHECK(std::count(kinds.begin(), kinds.end(), EventKind::closed) == 1);
+  CHECK(std::ranges::count(kinds, EventKind::closed) == 1);
 }
 
 static void a_loop_can_end_at_a_timeout() {
@@ -171,7 +171,7 @@ static void batches_keep_the_order() {
       texts.emplace_back(event.bytes().value());
     }
   }
-  std::sort(texts.begin(), texts.end());
+  std::ranges::sort(texts);
   CHECK(std::unique(texts.begin(), texts.end()) == texts.end() && texts.size() == many);
 }
 

@@ -141,10 +141,36 @@ static void serve_calls_the_handlers_of_subjects_and_presence() {
   THROWS(invalid_config, "subject", a.post_subject(std::string_view("room\0.1", 7), ""));
   b.leave();
   server.join();
-  CHECK(messages == "aroom.2!" && entries.rfind("room.1+bob=1", 0) == 0);
+  CHECK(messages == "aroom.2!" && entries.starts_with("room.1+bob=1"));
+}
+
+static void a_loop_over_parts_ends_only_if_the_response_is_complete() {
+  Pair pair("group-stream");
+  const Group a = pair.a.group("chat"), b = pair.b.group("chat");
+  seafoam::Handlers handlers;
+  handlers.any_request = [](const seafoam::Request& request) {
+    request.send_part(request.sender().name());
+    return request.bytes() == "wait" && request.wait_cancelled(check::deadline) ? "" : "!";
+  };
+  std::thread server([&] { b.serve(handlers); });
+  a.ready(2, check::deadline);
+  std::string all;
+  for (const std::string_view part : a.stream("b", {}, check::deadline)) {
+    all += part;
+  }
+  CHECK(all == "a!");
+  seafoam::Parts parts = a.stream("b", "wait", check::deadline);
+  CHECK(parts.next() == "a");
+  std::thread canceller([&] { parts.cancel(); });
+  THROWS(closed, "cancelled", parts.next());
+  THROWS(closed, "cancelled", parts.begin());
+  canceller.join();
+  b.leave();
+  server.join();
 }
 
 int main() {
+  RUN(a_loop_over_parts_ends_only_if_the_response_is_complete);
   RUN(serve_calls_the_handlers_of_subjects_and_presence);
   RUN(serve_calls_each_handler_and_survives_exceptions);
   RUN(members_exchange_messages_and_requests);

@@ -58,8 +58,11 @@ static void a_transfer_ends_a_tenure() {
   CHECK(nodes[0].leader().value().rank() == seafoam::NodeRank::leader);
   Tenure tenure = leader.leadership().next(check::deadline).value();
   CHECK(tenure.term() == term && tenure.is_held() && !tenure.wait_lost(Millis(0)));
+  std::thread work([tenure = std::move(tenure)] {
+    CHECK(tenure.wait_lost(check::deadline) && !tenure.is_held());
+  });
   leader.transfer_leadership(names.substr(1 - *first, 1));
-  CHECK(tenure.wait_lost(check::deadline) && !tenure.is_held());
+  work.join();
 }
 
 static void the_loss_of_lighthouses_ends_a_tenure_and_validity() {
@@ -169,8 +172,8 @@ static void a_tenure_of_a_job_ends_with_its_scope() {
     CHECK(elected.wait(1));
   }
   THROWS(invalid_config, "two words", nodes[0].job("two words"));
-  THROWS(invalid_config, "NUL", nodes[0].claim(std::string("a\0b", 3)));
-  THROWS(invalid_config, "remember", nodes[0].claim("nightly", Millis(0)));
+  THROWS(invalid_config, "NUL", nodes[0].claim(std::string("a\0b", 3), seafoam::remember_forever));
+  THROWS(invalid_config, "remember", nodes[0].claim("nightly", Millis(-1)));
 }
 
 static void leaving_waits_for_a_tenure_that_has_moved_to_another_thread() {
@@ -193,6 +196,25 @@ static void leaving_waits_for_a_tenure_that_has_moved_to_another_thread() {
   worker.join();
 }
 
+static void leaving_waits_neither_for_its_own_function_nor_for_a_kept_tenure() {
+  Config settings = config("leaves-inside", "a", "");
+  settings.set("lighthouses", "a=127.0.0.1:1");
+  settings.set("work_timeout_millis", "600000");
+  const Cluster node(settings.leader_lease_millis(3000));
+  node.job("kept").leadership().next(check::deadline).value().keep();
+  auto called = std::async(std::launch::async, [&] {
+    node.run_as_leader([&](const seafoam::Run& run) {
+      seafoam_run_cancel(run.raw());
+      node.lock("inner", [&](const seafoam::Lock& lock) {
+        node.leave();
+        CHECK(lock.is_held());
+      });
+    });
+  });
+  CHECK(called.wait_for(check::deadline) == std::future_status::ready);
+  node.close();
+}
+
 int main() {
   RUN(a_transfer_ends_a_tenure);
   RUN(the_loss_of_lighthouses_ends_a_tenure_and_validity);
@@ -200,6 +222,7 @@ int main() {
   RUN(elected_and_lost_are_called_alternately);
   RUN(a_tenure_of_a_job_ends_with_its_scope);
   RUN(leaving_waits_for_a_tenure_that_has_moved_to_another_thread);
+  RUN(leaving_waits_neither_for_its_own_function_nor_for_a_kept_tenure);
   RUN(leadership_is_refused_without_a_leader_or_a_function);
   return check::report();
 }

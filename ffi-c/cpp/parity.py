@@ -5,8 +5,6 @@ Each call, setter, field, number and name of the manifest must be there with its
 compiler tells; what the headers have beyond it must be named here.
 """
 
-from __future__ import annotations
-
 import json
 import re
 import sys
@@ -30,6 +28,7 @@ ARGUMENTS = {
     "u8 or none": "std::optional<std::uint8_t>()",
     "bool": "true",
     "duration": "std::chrono::seconds(1)",
+    "duration or forever": "seafoam::remember_forever",
     "duration or none": "std::chrono::seconds(1)",
     "time or none": "std::chrono::system_clock::now()",
     "function of Run": "any<void (*)(const Run&)>()",
@@ -66,6 +65,7 @@ RESULTS = {
     "u64 or none": "std::optional<std::uint64_t>",
     "Node or none": "std::optional<Node>",
     "Lease or none": "std::optional<Lease>",
+    "Lock or none": "std::optional<Lock>",
     "list of Node": "std::vector<Node>",
     "list of PresenceEntry": "std::vector<PresenceEntry>",
     "list of TaskRecord": "std::vector<TaskRecord>",
@@ -80,6 +80,7 @@ RESULTS = {
     "map of text to text": "Tags",
     "bytes": "std::string_view",
     "answers": "Events",
+    "parts": "Parts",
     "idiom of the language": "Leadership",
 }
 # Texts are views where the library keeps them, on the thing that they are asked of.
@@ -236,7 +237,7 @@ def public_names(header: str, opening: str) -> set[str]:
     body = body[: body.index("\n}")]
     if "public:" in body:
         body = body[body.index("public:") :].split("\nprivate:")[0]
-    body = re.sub(r"//.*", "", body)
+    body = re.sub(r"//.*", "", body).replace("[[nodiscard]] ", "")
     # Members stand two blanks deep, and what is inside of them deeper; a constructor has no type.
     found = re.findall(r"^  (?! )(?!explicit)[\w:<>,&* ]+[ &*](\w+)\(", body, re.MULTILINE)
     return set(found)

@@ -11,6 +11,7 @@
 
 #include "nodes.hpp"
 #include "scenarios_table.h"
+#include "story_server.hpp"
 
 using namespace nodes;
 
@@ -229,8 +230,8 @@ public:
 
   void check_end(const std::string& name) {
     until([] { return false; });
-    const auto closes = [](const std::string& line) { return line.rfind("closed", 0) == 0; };
-    if (std::count_if(lines_.begin(), lines_.end(), closes) != 1 || !closes(lines_.back())) {
+    const auto closes = [](const std::string& line) { return line.starts_with("closed"); };
+    if (std::ranges::count_if(lines_, closes) != 1 || !closes(lines_.back())) {
       throw Wrong{text_of(name, " did not end with one `closed`: ", joined(lines_))};
     }
   }
@@ -282,7 +283,9 @@ private:
 
   void check_ends() {
     for (auto& [name, stream] : streams_) {
-      stream.check_end(name);
+      if (!servers_.contains(name)) {
+        stream.check_end(name);
+      }
     }
     for (auto group = written_.same; group != nullptr && *group != nullptr; group++) {
       const Lines names = lines_of(*group);
@@ -311,7 +314,7 @@ private:
                           "\" instead of ", wanted)};
     }
     for (const std::string& text : lines_of(step.says)) {
-      if (failure.message().find(text) == std::string_view::npos) {
+      if (!failure.message().contains(text)) {
         throw Wrong{text_of("step ", number + 1, ": ", failure.message(), " does not say ", text)};
       }
     }
@@ -416,6 +419,17 @@ private:
       return streams_.at(step.stream).await(step.text);
     case DO_ANSWER:
       return answer(step);
+    case DO_HANDLER:
+      if (!servers_.at(step.stream).reaches(payload_of(step), step.value)) {
+        throw Wrong{text_of("the handler has not reached the state ", step.value), true};
+      }
+      return;
+    case DO_RELEASE:
+      return servers_.at(step.stream).release();
+    case DO_PARTS:
+      return read_parts(step);
+    case DO_CANCEL:
+      return parts_.at(step.stream).cancel();
     case DO_STEP_DOWN:
       return tenures_.at(step.stream).resign();
     case DO_CLAIM:
@@ -423,6 +437,7 @@ private:
     case DO_TRY_LOCK:
     case DO_LOCK:
     case DO_LOSE_LOCK:
+    case DO_LOSE_TRY_LOCK:
     case DO_FIND_TASK:
       return claim(step);
     case DO_SET_LIGHTHOUSES:
@@ -475,12 +490,10 @@ private:
     case DO_SEND:
       return group.send(step.text, payload_of(step));
     case DO_REQUEST:
-      requests_[step.value] = std::async(std::launch::async, [&step, &group] {
-        return step.subject != nullptr
-                   ? group.request_subject(step.subject, payload_of(step), limit_of(step))
-                   : group.request(step.text, payload_of(step), limit_of(step));
-      });
-      return;
+    case DO_STREAM:
+      return begin_request(step, group);
+    case DO_SERVE:
+      return static_cast<void>(servers_.try_emplace(step.stream, group, Millis(DEADLINE_MILLIS)));
     case DO_ASK:
       return static_cast<void>(streams_.insert_or_assign(
           step.value, Stream(group.ask(payload_of(step), limit_of(step)))));
@@ -488,6 +501,12 @@ private:
       return group.reply(stream.asked(), payload_of(step));
     case DO_REFUSE:
       return group.refuse(stream.asked(), payload_of(step));
+    case DO_GROUP_OWNERS:
+      return check_names(
+          step.names,
+          group.owners(step.text, static_cast<std::uint32_t>(step.number), step.flag == 1));
+    case DO_SET_WEIGHT:
+      return group.set_weight(step.weight);
     case DO_SHARE:
       return group.share(lines_of(step.texts));
     case DO_SHARE_EXCLUSIVELY:
@@ -531,10 +550,11 @@ private:
       return cluster.send(step.text, payload_of(step));
     case DO_JOIN_GROUP:
       return static_cast<void>(streams_.insert_or_assign(
-          step.stream, Stream(step.only_sends ? cluster.group_for_sending(step.text)
-                                              : cluster.group(step.text, step.flag == 1))));
+          step.stream,
+          Stream(step.only_sends ? cluster.group_for_sending(step.text)
+                                 : cluster.group(step.text, step.flag == 1, step.weight))));
     case DO_LEAD:
-      return lead(step, cluster.job(step.text));
+      return lead(step, cluster);
     case DO_LEADS:
       return leads(step, cluster.job(step.text));
     case DO_SET_TAGS:
@@ -695,6 +715,38 @@ private:
     }
   }
 
+  void begin_request(const step& step, const seafoam::Group& group) {
+    const auto cancels = [&](const struct step& later) {
+      return later.action == DO_CANCEL && std::string_view(later.stream) == step.value;
+    };
+    // `request` blocks, so a caller that may cancel uses `stream`.
+    if (step.action == DO_STREAM ||
+        std::any_of(&step, written_.steps + written_.step_count, cancels)) {
+      parts_.emplace(step.value, group.stream(step.text, payload_of(step), limit_of(step)));
+      return;
+    }
+    requests_[step.value] = std::async(std::launch::async, [&step, &group] {
+      return step.subject != nullptr
+                 ? group.request_subject(step.subject, payload_of(step), limit_of(step))
+                 : group.request(step.text, payload_of(step), limit_of(step));
+    });
+  }
+
+  void read_parts(const step& step) {
+    seafoam::Parts& parts = parts_.at(step.stream);
+    for (const std::string& entry : lines_of(step.texts)) {
+      try {
+        const auto part = parts.next();
+        expect(entry == (part ? digits_of(*part) : "end"), "another part");
+      } catch (const seafoam::Error& error) {
+        throw Wrong{text_of(error.message(), " instead of ", entry)};
+      }
+    }
+    if (step.error != SEAFOAM_OK) {
+      parts.next();
+    }
+  }
+
   void answer(const step& step) {
     const std::string answer = requests_.at(step.stream).get();
     if (answer != payload_of(step)) {
@@ -724,8 +776,8 @@ private:
     }
   }
 
-  void lead(const step& step, const seafoam::Job& job) {
-    auto tenure = job.leadership().next(limit_of(step));
+  void lead(const step& step, const Cluster& cluster) {
+    auto tenure = cluster.job(step.text).leadership().next(limit_of(step));
     if (!tenure && step.error == SEAFOAM_OK) {
       throw Wrong{"the tenure did not come", true};
     }
@@ -733,6 +785,8 @@ private:
       throw seafoam::Error(seafoam::ErrorCode::timeout, "no tenure began");
     }
     check_number(step, step.stream, tenure->term());
+    // A story does no work in a tenure, but may resign it later.
+    seafoam_cluster_leadership_keep(cluster.raw(), step.text, tenure->term(), nullptr);
     tenures_.insert_or_assign(step.stream, std::move(*tenure));
   }
 
@@ -744,8 +798,9 @@ private:
   }
 
   void claim(const step& step) {
-    const auto remember =
-        step.remember_millis < 0 ? std::nullopt : std::optional(Millis(step.remember_millis));
+    const auto remember = step.remember_millis == SEAFOAM_REMEMBER_FOREVER
+                              ? seafoam::remember_forever
+                              : Millis(step.remember_millis);
     std::vector<std::future<bool>> claims;
     for (const std::string& name : lines_of(step.names)) {
       claims.push_back(std::async(std::launch::async, [&, cluster = &clusters_.at(name)] {
@@ -756,7 +811,10 @@ private:
         }
         if (step.action == DO_TRY_LOCK) {
           const seafoam::LockOptions options{std::chrono::hours(1), {}, Millis(DEADLINE_MILLIS)};
-          return static_cast<bool>(cluster->try_lock(step.text, options));
+          return cluster->try_lock(step.text, options).has_value();
+        }
+        if (step.action == DO_LOSE_TRY_LOCK) {
+          return lose_tried_lock(*cluster, step);
         }
         if (step.action == DO_LOCK || step.action == DO_LOSE_LOCK) {
           return lock(*cluster, step);
@@ -767,8 +825,7 @@ private:
         return cluster->claim(step.text, remember, Millis(DEADLINE_MILLIS));
       }));
     }
-    const auto winners =
-        std::count_if(claims.begin(), claims.end(), [](auto& each) { return each.get(); });
+    const auto winners = std::ranges::count_if(claims, [](auto& each) { return each.get(); });
     if (winners != step.number) {
       throw Wrong{text_of(winners, " claims have won")};
     }
@@ -795,9 +852,18 @@ private:
     return was_held;
   }
 
+  static bool lose_tried_lock(const seafoam::Cluster& cluster, const step& step) {
+    const seafoam::LockOptions options{Millis(0), std::chrono::hours(1), Millis(DEADLINE_MILLIS)};
+    const seafoam::Lock lock = cluster.try_lock(step.text, options).value();
+    lock.extend(Millis(0), Millis(50));
+    lock.wait_lost(Millis(DEADLINE_MILLIS));
+    lock.release();
+    return true;
+  }
+
   static bool find_task(const seafoam::Cluster& cluster, const step& step) {
     const auto tasks = cluster.tasks();
-    return std::any_of(tasks.begin(), tasks.end(), [&](const seafoam::TaskRecord& task) {
+    return std::ranges::any_of(tasks, [&](const seafoam::TaskRecord& task) {
       const auto& run = task.last_run;
       return task.name == step.text && !task.last_failure_millis && run && run->outcome == "done" &&
              run->attempt == 1 && run->scheduled_millis == task.last_success_millis;
@@ -860,7 +926,9 @@ private:
   std::map<std::string, std::string> addresses_;
   std::map<std::string, Stream> streams_;
   std::map<std::string, std::future<std::string>> requests_; // they use the groups
-  std::map<std::string, seafoam::Tenure> tenures_;           // they use the clusters
+  std::map<std::string, StoryServer> servers_;               // they use the groups
+  std::map<std::string, seafoam::Parts> parts_;
+  std::map<std::string, seafoam::Tenure> tenures_; // they use the clusters
   std::map<std::string, std::uint64_t> numbers_;
   std::map<std::string, seafoam::Map> maps_;
   std::map<std::string, seafoam::MapWatch> watches_;

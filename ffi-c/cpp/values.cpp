@@ -30,6 +30,7 @@ static_assert(value<seafoam::Why> && value<seafoam::Validity> && value<seafoam::
 static_assert(!std::is_convertible_v<const char*, seafoam::detail::Flag>);
 static_assert(EventKinds().bits() == 0);
 static_assert(EventKinds({EventKind::status, EventKind::lagged}).bits() == (1U << 1 | 1U << 11));
+static_assert((EventKind::status | EventKind::lagged).bits() == (1U << 1 | 1U << 11));
 static_assert(seafoam::detail::millis(seafoam::forever) == -1);
 // A time that has run out while it was computed waits no longer, and not for ever.
 static_assert(seafoam::detail::millis(-1ms) == 0 && seafoam::detail::millis(2s) == 2000);
@@ -129,9 +130,9 @@ static void the_log_has_one_logger() {
   seafoam::flush_log(check::deadline);
   seafoam::set_logger(nullptr);
   CHECK(guard.use_count() == 1);
-  CHECK(lines.find("warn:") != std::string::npos);
-  CHECK(lines.find("from the program") != std::string::npos);
-  CHECK(lines.find("below") == std::string::npos);
+  CHECK(lines.contains("warn:"));
+  CHECK(lines.contains("from the program"));
+  CHECK(!lines.contains("below"));
   seafoam::set_log_level(before);
   THROWS(invalid_config, "level", seafoam::set_log_level(static_cast<seafoam::LogLevel>(9)));
   THROWS(invalid_config, "NUL",

@@ -6,6 +6,7 @@ use seafoam_core::{Cluster, Group, Map, Result, limits};
 
 use crate::abi::{Out, Texts};
 use crate::call::{WithoutValue, seafoam_call};
+use crate::claim::remembered;
 use crate::group::MOST_NAMES;
 use crate::invalidator::{cache_key, seafoam_invalidator};
 use crate::job::job_deposed;
@@ -21,12 +22,12 @@ use crate::run::seafoam_run;
 pub(crate) fn seafoam_cluster_claim_async(
     cluster: &Cluster,
     name: &str,
-    remember: Option<Duration>,
+    remember_millis: u64,
     timeout: Duration,
     call: Out<*mut seafoam_call>,
 ) -> Result<()> {
     let out = call;
-    let call = cluster.claim_with(name, remember, Some(timeout));
+    let call = cluster.claim_with(name, remembered(remember_millis), Some(timeout));
     out.give(seafoam_call::new(call));
     Ok(())
 }
@@ -91,19 +92,19 @@ pub(crate) fn seafoam_cluster_close_async(
     call: Out<*mut seafoam_call>,
 ) -> Result<()> {
     let out = call;
-    let call = cluster.close();
+    let call = WithoutValue::after(cluster.check_delivery_at_close(), cluster.close());
     out.give(seafoam_call::new(call));
     Ok(())
 }
 
-/// Starts `seafoam_flat_leave`, whose result `seafoam_call_finish` gets.
-pub(crate) fn seafoam_flat_leave_async(
-    cluster: &Cluster,
-    timeout: Duration,
+/// Starts `seafoam_flat_serve_room`, whose result `seafoam_call_finish` gets.
+pub(crate) fn seafoam_flat_serve_room_async(
+    group: &Group,
+    id: u64,
     call: Out<*mut seafoam_call>,
 ) -> Result<()> {
     let out = call;
-    let call = cluster.leave_from_task(timeout);
+    let call = group.dispatcher().room(id);
     out.give(seafoam_call::new(call));
     Ok(())
 }

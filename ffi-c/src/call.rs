@@ -63,24 +63,29 @@ impl<T: Send + 'static> Operation for Pending<T> {
     }
 }
 
-/// An operation of the core whose truth value means nothing to C.
-pub(crate) struct WithoutValue {
-    inner: Pending<bool>,
-    /// Success, until `poll` finds that `inner` has failed.
+/// An operation of the core whose value means nothing to C.
+pub(crate) struct WithoutValue<T> {
+    inner: Pending<T>,
+    /// The result of an earlier step, until `poll` finds that `inner` has failed.
     result: Pending<()>,
 }
 
-impl WithoutValue {
-    pub(crate) fn new(pending: Pending<bool>) -> Self {
-        Self { inner: pending, result: Pending::ready(Ok(())) }
+impl<T> WithoutValue<T> {
+    pub(crate) fn new(pending: Pending<T>) -> Self {
+        Self::after(Ok(()), pending)
     }
 
-    pub(crate) const fn inner(&self) -> &Pending<bool> {
+    /// Returns an operation that waits for `pending`, and then also fails if `earlier` is an error.
+    pub(crate) fn after(earlier: Result<()>, pending: Pending<T>) -> Self {
+        Self { inner: pending, result: Pending::ready(earlier) }
+    }
+
+    pub(crate) const fn inner(&self) -> &Pending<T> {
         &self.inner
     }
 }
 
-impl Operation for WithoutValue {
+impl<T: Send + 'static> Operation for WithoutValue<T> {
     fn poll(&mut self, timeout: Duration) -> Progress {
         let progress = Operation::poll(&mut self.inner, timeout);
         if let Some(Err(error)) = self.inner.try_take() {
@@ -288,12 +293,13 @@ pub(crate) fn seafoam_call_finish_tasks(
 ///
 /// Ownership: free `*run` with `seafoam_run_free`.
 /// Threads: one at a time for each call.
-/// Errors: those of `seafoam_call_finish`.
+/// Errors: those of `seafoam_call_finish`; `SEAFOAM_CONFLICT` if `seafoam_cluster_try_lock_async` has
+/// found the lock held.
 pub(crate) fn seafoam_call_finish_run(
     call: &seafoam_call,
     run: Out<*mut seafoam_run>,
 ) -> Result<()> {
-    run.give(call.finish::<Locked>()?.keep());
+    run.give(Locked::keep(call.finish())?);
     Ok(())
 }
 

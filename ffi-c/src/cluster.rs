@@ -9,6 +9,7 @@ use seafoam_core::{
 };
 
 use crate::abi::Out;
+use crate::call::{WithoutValue, seafoam_call};
 use crate::config::seafoam_config;
 use crate::version::set_default_language;
 
@@ -138,10 +139,12 @@ pub(crate) fn seafoam_cluster_start_prepared(cluster: &seafoam_cluster) -> Resul
 /// Waits until the cluster has `min_members` healthy members, including this node.
 ///
 /// With `valid`, the call also waits until this node has a quorum (see `seafoam_cluster_is_valid`).
+/// With a number below 2, it waits until this node has found the other members, or knows that there
+/// are none.
 ///
 /// Before it returns, the call waits up to 1 s for the other members to learn of this node. After
 /// it has returned, this node receives every broadcast, or a `SEAFOAM_EVENT_LAGGED` event reports
-/// that some are missing.
+/// that some are missing. After `seafoam_cluster_leave`, the call fails with `SEAFOAM_CLOSED`.
 ///
 /// A negative `timeout_millis` waits without limit.
 ///
@@ -162,18 +165,23 @@ pub(crate) fn seafoam_cluster_ready(
 
 /// Waits until the other members are found, or it is clear that there are none.
 ///
-/// Use this call instead of `seafoam_cluster_ready` if the number of members is not known. The wait
-/// ends when each seed (an address in `initial_hosts`) has responded or refused the connection,
-/// which usually takes milliseconds. If a seed does not respond, a host name cannot be resolved or
-/// the arbiter fails, the call waits until 1 s after the node has started. That limit is 3 s if the
-/// node has found no other member. With multicast, the search for members lasts `heartbeat_millis`
-/// plus 0.1 s, unless the node finds a member that has been running for longer.
+/// Use this call instead of `seafoam_cluster_ready` if the number of members is not known. It waits
+/// for the node's first search, which usually takes milliseconds. A node that has found a member
+/// waits for further seeds (the addresses in `initial_hosts`) until 1 s after its start. With
+/// multicast, the search lasts `heartbeat_millis` plus 0.1 s, unless the node finds a member that
+/// has been running for longer.
+///
+/// A node that finds no member starts the cluster alone if its arbiter shows that no other member
+/// runs. Without an arbiter, it does so if it is a voter, is one of its own seeds, or has no seeds.
+/// It first waits up to 3 s for addresses that do not respond. Any other node keeps searching, so a
+/// call that has failed can succeed later.
 ///
 /// A negative `timeout_millis` waits without limit.
 ///
 /// Threads: any. If another thread calls `seafoam_cluster_close`, the wait ends.
 ///
-/// Errors: `SEAFOAM_TIMEOUT` if the search is not complete in time; `SEAFOAM_CLOSED`,
+/// Errors: `SEAFOAM_TIMEOUT` if the search is not complete in time, or after 30 s if the call has
+/// no limit; the message gives the state of the arbiter and of each seed; `SEAFOAM_CLOSED`,
 /// `SEAFOAM_FORKED`.
 pub(crate) fn seafoam_cluster_settled(cluster: &Cluster, timeout: Duration) -> Result<()> {
     let call = cluster.settled(timeout);
@@ -186,22 +194,22 @@ pub(crate) fn seafoam_cluster_settled(cluster: &Cluster, timeout: Duration) -> R
 /// leader of the cluster or of a job), and takes away the keys of work that groups have assigned to
 /// it. Its leadership, jobs and exclusive keys move to other nodes when the application has stopped
 /// that work. The call waits for the work, and for running tasks and locks, for up to
-/// `work_timeout_millis`. Its own timeout begins only after this wait. The exception is a timeout
-/// of 0: the call then does not wait for the work, and the node continues to leave in the
-/// background.
+/// `work_timeout_millis`, and then as long again for open requests. Its own timeout begins only
+/// after these waits. The exception is a timeout of 0: the call then does not wait for the work,
+/// and the node continues to leave in the background.
 ///
-/// If work has not stopped by then, the node logs a warning. It keeps the lead, job, task or lock
-/// of that work, and stays a member, until the work has ended or the process exits. Exclusive keys
-/// move anyway.
+/// Work has stopped only when its tenure, run or lock is given back, so do that before you make
+/// this call. If work has not stopped in time, the node logs a warning. It keeps the lead, job,
+/// exclusive keys, task or lock of that work, and stays a member, until the work has ended or the
+/// process exits.
 ///
-/// Groups and locks remain usable while the node waits for the work. There is one exception: if the
-/// work runs a group's `serve` and has never checked whether its tenure has ended, the node leaves
-/// that group first.
+/// Groups and locks remain usable while the node waits for the work.
 ///
 /// The node delivers its queued broadcasts and messages until the timeout expires, and logs a
-/// warning about any that remain. The call completes when enough members have acknowledged that
-/// this node leaves, or if no other member is reachable. It is safe to make this call more than
-/// once. Read-only calls work until `seafoam_cluster_close`.
+/// warning about any that remain. That includes those that wait for its first search for members.
+/// The call completes when enough members have acknowledged that this node leaves, or if no other
+/// member is reachable. It is safe to make this call more than once. Read-only calls work until
+/// `seafoam_cluster_close`.
 ///
 /// A negative `timeout_millis` waits without limit.
 ///
@@ -209,7 +217,9 @@ pub(crate) fn seafoam_cluster_settled(cluster: &Cluster, timeout: Duration) -> R
 ///
 /// Errors: `SEAFOAM_TIMEOUT` if too few members acknowledged the announcement in time;
 /// `SEAFOAM_TIMEOUT` if some members of a group have not received all of this node's messages;
-/// `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`. After a timeout, the node has left nevertheless.
+/// `SEAFOAM_TIMEOUT` if messages still wait because the node has not found its cluster;
+/// `SEAFOAM_TIMEOUT` if it has cut off a request whose caller still waited; `SEAFOAM_CLOSED`,
+/// `SEAFOAM_FORKED`. After a timeout, the node has left nevertheless.
 pub(crate) fn seafoam_cluster_leave(cluster: &Cluster, timeout: Duration) -> Result<()> {
     let call = cluster.leave(timeout);
     call.wait()
@@ -219,12 +229,13 @@ pub(crate) fn seafoam_cluster_leave(cluster: &Cluster, timeout: Duration) -> Res
 ///
 /// Without an earlier `seafoam_cluster_leave`, the other members report the node as
 /// `SEAFOAM_STATUS_DEAD`. If a leave is still in progress, the node takes up to 500 ms more to
-/// announce it to the members. Broadcasts that were sent after the leave are delivered within the
-/// same 500 ms.
+/// announce it to the members. Broadcasts that were sent after the leave, and releases of locks
+/// that nobody has waited for, are delivered within the same 500 ms.
 ///
-/// The call does not wait for the application's work to stop. A node whose lead, job, task or lock
-/// is still in use keeps renewing it in the background, and leaves when that work has ended. Until
-/// then it keeps its port and `state_dir`, but never keeps the process from exiting.
+/// The call does not wait for the application's work to stop. A node whose lead, job, exclusive
+/// key, task or lock is still in use keeps renewing it in the background, and leaves when that work
+/// has ended. Until then it keeps its port and `state_dir`, but never keeps the process from
+/// exiting.
 ///
 /// Closing takes much less than a second, or up to 2 s if the disk of `state_dir` does not respond.
 /// Calls that are still waiting, and all later calls, fail with `SEAFOAM_CLOSED`. Subscriptions end
@@ -232,15 +243,16 @@ pub(crate) fn seafoam_cluster_leave(cluster: &Cluster, timeout: Duration) -> Res
 /// still queued, and are not called afterwards. It is safe to close the cluster more than once, and
 /// to close it from a callback.
 ///
-/// Note: The call does not wait for a callback that makes it.
+/// Note: The call does not wait for a callback that makes it. It fails with `SEAFOAM_TIMEOUT` if it
+/// drops messages that wait for the node to find its cluster. The cluster is closed nevertheless.
 ///
 /// Ownership: the handle must still be freed with `seafoam_cluster_free`.
 /// Threads: any. Waits up to 1 s for a running callback, unless that callback makes this call.
 ///
 /// Errors: `SEAFOAM_FORKED`.
 pub(crate) fn seafoam_cluster_close(cluster: &Cluster) -> Result<()> {
-    let call = cluster.close();
-    call.wait()
+    let call = WithoutValue::after(cluster.check_delivery_at_close(), cluster.close());
+    seafoam_call::new(call).finish()
 }
 
 /// Returns whether the cluster is closed, by the application or by itself.

@@ -530,10 +530,12 @@ pub unsafe extern "C" fn seafoam_cluster_start_prepared(
 /// Waits until the cluster has `min_members` healthy members, including this node.
 ///
 /// With `valid`, the call also waits until this node has a quorum (see `seafoam_cluster_is_valid`).
+/// With a number below 2, it waits until this node has found the other members, or knows that there
+/// are none.
 ///
 /// Before it returns, the call waits up to 1 s for the other members to learn of this node. After
 /// it has returned, this node receives every broadcast, or a `SEAFOAM_EVENT_LAGGED` event reports
-/// that some are missing.
+/// that some are missing. After `seafoam_cluster_leave`, the call fails with `SEAFOAM_CLOSED`.
 ///
 /// A negative `timeout_millis` waits without limit.
 ///
@@ -558,18 +560,23 @@ pub unsafe extern "C" fn seafoam_cluster_ready(
 
 /// Waits until the other members are found, or it is clear that there are none.
 ///
-/// Use this call instead of `seafoam_cluster_ready` if the number of members is not known. The wait
-/// ends when each seed (an address in `initial_hosts`) has responded or refused the connection,
-/// which usually takes milliseconds. If a seed does not respond, a host name cannot be resolved or
-/// the arbiter fails, the call waits until 1 s after the node has started. That limit is 3 s if the
-/// node has found no other member. With multicast, the search for members lasts `heartbeat_millis`
-/// plus 0.1 s, unless the node finds a member that has been running for longer.
+/// Use this call instead of `seafoam_cluster_ready` if the number of members is not known. It waits
+/// for the node's first search, which usually takes milliseconds. A node that has found a member
+/// waits for further seeds (the addresses in `initial_hosts`) until 1 s after its start. With
+/// multicast, the search lasts `heartbeat_millis` plus 0.1 s, unless the node finds a member that
+/// has been running for longer.
+///
+/// A node that finds no member starts the cluster alone if its arbiter shows that no other member
+/// runs. Without an arbiter, it does so if it is a voter, is one of its own seeds, or has no seeds.
+/// It first waits up to 3 s for addresses that do not respond. Any other node keeps searching, so a
+/// call that has failed can succeed later.
 ///
 /// A negative `timeout_millis` waits without limit.
 ///
 /// Threads: any. If another thread calls `seafoam_cluster_close`, the wait ends.
 ///
-/// Errors: `SEAFOAM_TIMEOUT` if the search is not complete in time; `SEAFOAM_CLOSED`,
+/// Errors: `SEAFOAM_TIMEOUT` if the search is not complete in time, or after 30 s if the call has
+/// no limit; the message gives the state of the arbiter and of each seed; `SEAFOAM_CLOSED`,
 /// `SEAFOAM_FORKED`.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn seafoam_cluster_settled(
@@ -589,22 +596,22 @@ pub unsafe extern "C" fn seafoam_cluster_settled(
 /// leader of the cluster or of a job), and takes away the keys of work that groups have assigned to
 /// it. Its leadership, jobs and exclusive keys move to other nodes when the application has stopped
 /// that work. The call waits for the work, and for running tasks and locks, for up to
-/// `work_timeout_millis`. Its own timeout begins only after this wait. The exception is a timeout
-/// of 0: the call then does not wait for the work, and the node continues to leave in the
-/// background.
+/// `work_timeout_millis`, and then as long again for open requests. Its own timeout begins only
+/// after these waits. The exception is a timeout of 0: the call then does not wait for the work,
+/// and the node continues to leave in the background.
 ///
-/// If work has not stopped by then, the node logs a warning. It keeps the lead, job, task or lock
-/// of that work, and stays a member, until the work has ended or the process exits. Exclusive keys
-/// move anyway.
+/// Work has stopped only when its tenure, run or lock is given back, so do that before you make
+/// this call. If work has not stopped in time, the node logs a warning. It keeps the lead, job,
+/// exclusive keys, task or lock of that work, and stays a member, until the work has ended or the
+/// process exits.
 ///
-/// Groups and locks remain usable while the node waits for the work. There is one exception: if the
-/// work runs a group's `serve` and has never checked whether its tenure has ended, the node leaves
-/// that group first.
+/// Groups and locks remain usable while the node waits for the work.
 ///
 /// The node delivers its queued broadcasts and messages until the timeout expires, and logs a
-/// warning about any that remain. The call completes when enough members have acknowledged that
-/// this node leaves, or if no other member is reachable. It is safe to make this call more than
-/// once. Read-only calls work until `seafoam_cluster_close`.
+/// warning about any that remain. That includes those that wait for its first search for members.
+/// The call completes when enough members have acknowledged that this node leaves, or if no other
+/// member is reachable. It is safe to make this call more than once. Read-only calls work until
+/// `seafoam_cluster_close`.
 ///
 /// A negative `timeout_millis` waits without limit.
 ///
@@ -612,7 +619,9 @@ pub unsafe extern "C" fn seafoam_cluster_settled(
 ///
 /// Errors: `SEAFOAM_TIMEOUT` if too few members acknowledged the announcement in time;
 /// `SEAFOAM_TIMEOUT` if some members of a group have not received all of this node's messages;
-/// `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`. After a timeout, the node has left nevertheless.
+/// `SEAFOAM_TIMEOUT` if messages still wait because the node has not found its cluster;
+/// `SEAFOAM_TIMEOUT` if it has cut off a request whose caller still waited; `SEAFOAM_CLOSED`,
+/// `SEAFOAM_FORKED`. After a timeout, the node has left nevertheless.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn seafoam_cluster_leave(
     cluster: *const seafoam_cluster,
@@ -629,12 +638,13 @@ pub unsafe extern "C" fn seafoam_cluster_leave(
 ///
 /// Without an earlier `seafoam_cluster_leave`, the other members report the node as
 /// `SEAFOAM_STATUS_DEAD`. If a leave is still in progress, the node takes up to 500 ms more to
-/// announce it to the members. Broadcasts that were sent after the leave are delivered within the
-/// same 500 ms.
+/// announce it to the members. Broadcasts that were sent after the leave, and releases of locks
+/// that nobody has waited for, are delivered within the same 500 ms.
 ///
-/// The call does not wait for the application's work to stop. A node whose lead, job, task or lock
-/// is still in use keeps renewing it in the background, and leaves when that work has ended. Until
-/// then it keeps its port and `state_dir`, but never keeps the process from exiting.
+/// The call does not wait for the application's work to stop. A node whose lead, job, exclusive
+/// key, task or lock is still in use keeps renewing it in the background, and leaves when that work
+/// has ended. Until then it keeps its port and `state_dir`, but never keeps the process from
+/// exiting.
 ///
 /// Closing takes much less than a second, or up to 2 s if the disk of `state_dir` does not respond.
 /// Calls that are still waiting, and all later calls, fail with `SEAFOAM_CLOSED`. Subscriptions end
@@ -642,7 +652,8 @@ pub unsafe extern "C" fn seafoam_cluster_leave(
 /// still queued, and are not called afterwards. It is safe to close the cluster more than once, and
 /// to close it from a callback.
 ///
-/// Note: The call does not wait for a callback that makes it.
+/// Note: The call does not wait for a callback that makes it. It fails with `SEAFOAM_TIMEOUT` if it
+/// drops messages that wait for the node to find its cluster. The cluster is closed nevertheless.
 ///
 /// Ownership: the handle must still be freed with `seafoam_cluster_free`.
 /// Threads: any. Waits up to 1 s for a running callback, unless that callback makes this call.
@@ -1385,7 +1396,8 @@ pub unsafe extern "C" fn seafoam_cluster_why(
 /// Sends a short payload to every other healthy member, and returns its label.
 ///
 /// The label identifies the broadcast. It has the form `ip:port:index`, and is unique until this
-/// node restarts. The call does not wait for the network.
+/// node restarts. The call does not wait for the network. A new node queues the broadcast until it
+/// has found its cluster.
 ///
 /// Each member receives the broadcast at most once, as a `SEAFOAM_EVENT_BROADCAST` event. Members
 /// that join later do not receive it. Broadcasts can arrive out of order; the index in the event
@@ -1571,7 +1583,8 @@ pub unsafe extern "C" fn seafoam_cluster_set_meta(
 /// Nodes that see the same members get the same owner, in every language. Only members that have
 /// all of the given tags are considered.
 ///
-/// The call succeeds and `*owner` is NULL if there is no such member.
+/// The call succeeds and `*owner` is NULL if there is no such member, or if this node has left,
+/// waits for its name, or has failed to find its cluster.
 ///
 /// Note: The tags are the `count` strings in `names` and in `values`.
 ///
@@ -1599,7 +1612,8 @@ pub unsafe extern "C" fn seafoam_cluster_owner(
 
 /// Gets the first `most` owners of a key, in order of preference.
 ///
-/// The list is shorter if there are not enough members. Its first entry is the member that
+/// The list is shorter if there are not enough members, and empty if this node has left, waits for
+/// its name, or has failed to find its cluster. Its first entry is the member that
 /// `seafoam_cluster_owner` returns, and the tags select members in the same way as in that call.
 ///
 /// Ownership: free `*owners` with `seafoam_nodes_free`.
@@ -1630,16 +1644,19 @@ pub unsafe extern "C" fn seafoam_cluster_owners(
 /// The call waits until every member has confirmed the broadcast, has died or has left, or until
 /// the timeout. The call considers only the members that are healthy when it begins. The node
 /// retransmits the payload directly to members that have not confirmed it. A missing confirmation
-/// is not an error, and the member may have received the broadcast nevertheless.
+/// is not an error, and the member may have received the broadcast nevertheless. A new node first
+/// waits until it has found its cluster.
 ///
 /// A negative `timeout_millis` waits without limit.
 ///
 /// Ownership: the payload is copied. Free `*receipt` with `seafoam_receipt_free`.
 /// Threads: any.
 ///
-/// Errors: `SEAFOAM_PAYLOAD_TOO_LARGE` if the payload exceeds `max_broadcast_bytes`; `SEAFOAM_BUSY`
-/// if the queue is full, or if 64 broadcasts are already waiting for their receipts;
-/// `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`. On failure, nothing was sent.
+/// Errors: `SEAFOAM_TIMEOUT` if the node has not found its cluster in time;
+/// `SEAFOAM_PAYLOAD_TOO_LARGE` if the payload exceeds `max_broadcast_bytes`; `SEAFOAM_BUSY` if the
+/// queue is full, or if 64 broadcasts are already waiting for their receipts; `SEAFOAM_CLOSED`,
+/// `SEAFOAM_FORKED`. On failure, nothing was sent, unless the error says that the broadcast is
+/// still queued.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn seafoam_cluster_broadcast_with_receipt(
     cluster: *const seafoam_cluster,
@@ -1994,6 +2011,35 @@ pub unsafe extern "C" fn seafoam_cluster_group(
     }) }
 }
 
+/// Joins a group with a weight other than 1.
+///
+/// The other members know the weight from the start, so a node with the weight 0 never owns a key.
+/// See `seafoam_group_set_weight`.
+///
+/// Note: The other arguments are those of `seafoam_cluster_group`.
+///
+/// Ownership: free `*group` with `seafoam_group_free`, and `*events` with `seafoam_events_free`.
+/// Threads: any.
+///
+/// Errors: `SEAFOAM_INVALID_CONFIG` for a weight above 100; those of `seafoam_cluster_group`.
+#[unsafe(no_mangle)]
+pub unsafe extern "C" fn seafoam_cluster_group_with_weight(
+    cluster: *const seafoam_cluster,
+    name: *const c_char,
+    shares_state: bool,
+    weight: u8,
+    group: *mut *mut seafoam_group,
+    events: *mut *mut seafoam_events,
+    error: *mut *mut seafoam_error,
+) -> seafoam_code {
+    // SAFETY: the caller passes the pointers that the header describes.
+    unsafe { abi::run_fallible(error, || {
+        let group = Out::new(group).required("group")?;
+        let events = Out::new(events).required("events")?;
+        crate::group::seafoam_cluster_group_with_weight(abi::borrow(cluster, "cluster")?.running()?, abi::read_text(name, "name")?, shares_state, weight, group, events)
+    }) }
+}
+
 /// Joins a group only to send messages and requests.
 ///
 /// The application never has to read the group's events. The other members send it nothing and do
@@ -2042,7 +2088,8 @@ pub unsafe extern "C" fn seafoam_group_members(
 /// Waits until the group has `min_members` members, including this node.
 ///
 /// If the group shares state and has other members, the call also waits until this application has
-/// merged the state of one of those members.
+/// merged the state of one of those members. With a number below 2, it waits until this node has
+/// found its cluster.
 ///
 /// Before it returns, the call waits up to 1 s for the other members to learn that this node is in
 /// the group. After it has returned, this node receives every message, or a `SEAFOAM_EVENT_LAGGED`
@@ -2078,7 +2125,7 @@ pub unsafe extern "C" fn seafoam_group_ready(
 ///
 /// Threads: any.
 ///
-/// Errors: `SEAFOAM_TIMEOUT`, `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
+/// Errors: `SEAFOAM_TIMEOUT`, as for `seafoam_cluster_settled`; `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn seafoam_group_settled(
     group: *const seafoam_group,
@@ -2091,16 +2138,21 @@ pub unsafe extern "C" fn seafoam_group_settled(
     }) }
 }
 
-/// Gets the group's member that owns a key, skipping those that do not read events.
+/// Gets the group's member that owns a key.
 ///
-/// The owner is chosen as in `seafoam_cluster_owner`.
+/// Each member owns keys in proportion to its weight (see `seafoam_group_set_weight`). If members
+/// share keys, the owner is the worker that `seafoam_group_share` chooses, even if this node shares
+/// nothing. A key that no worker lists also gets one of the workers. Otherwise the owner is one of
+/// the members that read. The time of a lookup does not grow with the group.
 ///
-/// The call succeeds and `*owner` is NULL if the group has no member that reads messages.
+/// The call succeeds and `*owner` is NULL if no member reads with a weight above 0, if all workers
+/// hang, or if this node waits for its name or has failed to find its cluster.
 ///
 /// Ownership: free `*owner` with `seafoam_node_free`.
 /// Threads: any.
 ///
-/// Errors: `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
+/// Errors: `SEAFOAM_CONFLICT` if a member of the group shares keys exclusively; `SEAFOAM_CLOSED`,
+/// `SEAFOAM_FORKED`.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn seafoam_group_owner(
     group: *const seafoam_group,
@@ -2123,11 +2175,14 @@ pub unsafe extern "C" fn seafoam_group_owner(
 /// not reading its messages, and 4 s for a member that this node cannot reach. The receipt lists
 /// such a member as missing, and the message stays queued for that member.
 ///
+/// The messages and requests of a new node wait, in order, until it has found its cluster.
+///
 /// Ownership: the payload is copied. `receipt` can be NULL. Otherwise, free `*receipt` with
 /// `seafoam_receipt_free`.
 /// Threads: any.
 ///
-/// Errors: `SEAFOAM_PAYLOAD_TOO_LARGE`; `SEAFOAM_BUSY` if the send queue for a member is full
+/// Errors: `SEAFOAM_TIMEOUT` if the call waits for that until its timeout, or for 30 s if it has
+/// none; `SEAFOAM_PAYLOAD_TOO_LARGE`; `SEAFOAM_BUSY` if the send queue for a member is full
 /// (64 MiB); `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`. Nothing was sent in these cases.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn seafoam_group_publish(
@@ -2344,6 +2399,44 @@ pub unsafe extern "C" fn seafoam_group_request(
     }) }
 }
 
+/// Sends a request to one member, and yields the parts of its response.
+///
+/// The parts arrive in order, while the member's handler is still running. That handler waits while
+/// 1 MiB is unread. If it sends no parts, its response is the only one, unless that is empty. The
+/// timeout covers the whole stream.
+///
+/// A stream ends without an error only if it is complete. Otherwise the error follows the parts
+/// that have arrived.
+///
+/// The argument `node` is a name or an address. A negative `timeout_millis` waits without limit.
+///
+/// Note: The handler sends the parts with `seafoam_outcome_send_part`.
+/// `*parts` has one `SEAFOAM_EVENT_ANSWER` for each part, and then `SEAFOAM_EVENT_CLOSED`. The
+/// response is complete only if `seafoam_event_error` of that last event is NULL. Closing or freeing
+/// `*parts` cancels the request.
+///
+/// Ownership: the payload is copied. Free `*parts` with `seafoam_events_free`.
+/// Threads: any. Does not wait for the parts.
+///
+/// Errors: `SEAFOAM_NOT_AVAILABLE` if the member runs seafoam 0.6.0; those of
+/// `seafoam_group_request`.
+#[unsafe(no_mangle)]
+pub unsafe extern "C" fn seafoam_group_stream(
+    group: *const seafoam_group,
+    node: *const c_char,
+    bytes: *const c_void,
+    length: usize,
+    timeout_millis: i64,
+    parts: *mut *mut seafoam_events,
+    error: *mut *mut seafoam_error,
+) -> seafoam_code {
+    // SAFETY: the caller passes the pointers that the header describes.
+    unsafe { abi::run_fallible(error, || {
+        let parts = Out::new(parts).required("parts")?;
+        crate::group::seafoam_group_stream(&abi::borrow(group, "group")?.0, abi::read_text(node, "node")?, abi::read_bytes(bytes, length, "bytes")?, abi::timeout(timeout_millis), parts)
+    }) }
+}
+
 /// Sends a request to all other members, and yields their responses.
 ///
 /// The call yields one `SEAFOAM_EVENT_ANSWER` event for each member. That event contains an error
@@ -2445,16 +2538,76 @@ pub unsafe extern "C" fn seafoam_group_count_failure(
     }) }
 }
 
+/// Gets the first `most` owners of a key, spread over datacenters.
+///
+/// The first is the member that `seafoam_group_owner` returns. Each further one is from a
+/// datacenter that has the fewest so far. The list is shorter if there are not enough members, and
+/// empty if the key has no owner.
+///
+/// With `nearest_first`, the same members are sorted for reading a copy: this node, then its
+/// datacenter, then the others. Suspected members come last.
+///
+/// Ownership: free `*owners` with `seafoam_nodes_free`.
+/// Threads: any.
+///
+/// Errors: `SEAFOAM_CONFLICT` if a member of the group shares keys exclusively; `SEAFOAM_CLOSED`,
+/// `SEAFOAM_FORKED`.
+#[unsafe(no_mangle)]
+pub unsafe extern "C" fn seafoam_group_owners(
+    group: *const seafoam_group,
+    key: *const c_void,
+    key_length: usize,
+    most: usize,
+    nearest_first: bool,
+    owners: *mut *mut seafoam_nodes,
+    error: *mut *mut seafoam_error,
+) -> seafoam_code {
+    // SAFETY: the caller passes the pointers that the header describes.
+    unsafe { abi::run_fallible(error, || {
+        let owners = Out::new(owners).required("owners")?;
+        crate::group::seafoam_group_owners(&abi::borrow(group, "group")?.0, abi::read_bytes(key, key_length, "key")?, most, nearest_first, owners)
+    }) }
+}
+
+/// Changes the weight of this node in the group.
+///
+/// The weight is a number from 0 to 100, and is 1 by default. The node gets keys in proportion to
+/// it, from `seafoam_group_owner`, `seafoam_group_owners`, `seafoam_group_share` and
+/// `seafoam_group_share_exclusively` alike. With 0, it still sends and receives, but owns nothing,
+/// as a gateway or a worker that drains. Only keys that this node gains or loses move.
+///
+/// Threads: any.
+///
+/// Errors: `SEAFOAM_INVALID_CONFIG` for a weight above 100; `SEAFOAM_CONFLICT` if this node has
+/// joined the group only to send; `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
+#[unsafe(no_mangle)]
+pub unsafe extern "C" fn seafoam_group_set_weight(
+    group: *const seafoam_group,
+    weight: u8,
+    error: *mut *mut seafoam_error,
+) -> seafoam_code {
+    // SAFETY: the caller passes the pointers that the header describes.
+    unsafe { abi::run_fallible(error, || {
+        crate::group::seafoam_group_set_weight(&abi::borrow(group, "group")?.0, weight)
+    }) }
+}
+
 /// Divides keys of work among the members that list them.
 ///
 /// A `SEAFOAM_EVENT_WORK` event reports the keys that this application gains and loses. Each member
-/// gets a number of keys in proportion to its weight (1 to 100). The application gets its first
-/// keys after one second, which gives the node time to find the other members. When a member joins
-/// or leaves, the only keys that move are those that this member gains or loses. During a network
-/// partition, both sides work on all keys, so the work must do no harm if it is done twice.
+/// gets a number of keys in proportion to its weight. A weight that you pass has the effect of
+/// `seafoam_group_set_weight`. The application gets its first keys after one second, which gives
+/// the node time to find the other members. When a member joins or leaves, the only keys that move
+/// are those that this member gains or loses. During a network partition, both sides work on all
+/// keys, so the work must do no harm if it is done twice.
+///
+/// An application that reads no events of the group for `work_timeout_millis` loses its keys, and
+/// gets them back when it reads again.
 ///
 /// Each call replaces the list of keys from the previous call. With an empty list, this application
 /// gives up all its keys.
+///
+/// Note: With `SEAFOAM_SAME_WEIGHT`, this node keeps its weight.
 ///
 /// Ownership: the `count` strings in `keys` are copied. `keys` can be NULL if `count` is 0.
 /// Threads: any.
@@ -2493,6 +2646,8 @@ pub unsafe extern "C" fn seafoam_group_share(
 /// gives up all its keys. When the application leaves, a last `SEAFOAM_EVENT_WORK` event removes
 /// all of its keys, and they move to other members when the application has replied to that event.
 /// Do not free or drop the group object until the work has stopped.
+///
+/// Note: With `SEAFOAM_SAME_WEIGHT`, this node keeps its weight.
 ///
 /// Ownership: the `count` strings in `keys` are copied. `keys` can be NULL if `count` is 0.
 /// Threads: any.
@@ -2570,9 +2725,10 @@ pub unsafe extern "C" fn seafoam_group_fence(
 /// Leaves the group, without waiting.
 ///
 /// The other members stop sending to this node. Messages that they have already sent still arrive,
-/// and the group's stream of events ends a fraction of a second later. The application has up to
-/// 10 s more to respond to the requests that it has received. `seafoam_cluster_leave` waits until
-/// all of these steps are complete. It is safe to leave a group more than once.
+/// and the group's stream of events ends when the members have confirmed that. The application can
+/// respond to each request that it has received until that request's timeout, for up to
+/// `work_timeout_millis`. `seafoam_cluster_leave` waits until all of these steps are complete. It
+/// is safe to leave a group more than once.
 ///
 /// Note: Read the events until `SEAFOAM_EVENT_CLOSED`. The call does nothing for NULL.
 ///
@@ -5010,6 +5166,117 @@ pub unsafe extern "C" fn seafoam_flat_table_revision(
     }) }
 }
 
+/// Returns a digest of which nodes are the members of a group, or 0 unless the cluster runs. Digests are
+/// comparable within one revision of the member table.
+///
+/// cbindgen:ignore
+#[unsafe(no_mangle)]
+pub unsafe extern "C" fn seafoam_flat_group_digest(
+    group: *const seafoam_group,
+) -> u64 {
+    // SAFETY: the caller passes the pointers that the header describes.
+    unsafe { abi::guard(|| {
+        Some(crate::flat_nodes::seafoam_flat_group_digest(&group.as_ref()?.0)?)
+    }) }
+}
+
+/// Gets the node with an id from one of the functions below. `*node` is NULL if the id is out of date.
+///
+/// cbindgen:ignore
+#[unsafe(no_mangle)]
+pub unsafe extern "C" fn seafoam_flat_node_with_id(
+    cluster: *const seafoam_cluster,
+    id: u64,
+    node: *mut *mut seafoam_node,
+    error: *mut *mut seafoam_error,
+) -> seafoam_code {
+    // SAFETY: the caller passes the pointers that the header describes.
+    unsafe { abi::run_fallible(error, || {
+        let node = Out::new(node).required("node")?;
+        crate::flat_nodes::seafoam_flat_node_with_id(abi::borrow(cluster, "cluster")?.running()?, id, node)
+    }) }
+}
+
+/// Gets the id and the age of the node that `seafoam_cluster_node` gets. The id is 0 if there is none.
+///
+/// cbindgen:ignore
+#[unsafe(no_mangle)]
+pub unsafe extern "C" fn seafoam_flat_node_id(
+    cluster: *const seafoam_cluster,
+    name_or_address: *const c_char,
+    id: *mut u64,
+    age_millis: *mut u64,
+    error: *mut *mut seafoam_error,
+) -> seafoam_code {
+    // SAFETY: the caller passes the pointers that the header describes.
+    unsafe { abi::run_fallible(error, || {
+        let id = Out::new(id).required("id")?;
+        let age_millis = Out::new(age_millis).required("age_millis")?;
+        crate::flat_nodes::seafoam_flat_node_id(abi::borrow(cluster, "cluster")?.running()?, abi::read_text(name_or_address, "name_or_address")?, id, age_millis)
+    }) }
+}
+
+/// Gets the id and the age of the node that `seafoam_cluster_leader` gets. The id is 0 if there is none.
+///
+/// cbindgen:ignore
+#[unsafe(no_mangle)]
+pub unsafe extern "C" fn seafoam_flat_leader_id(
+    cluster: *const seafoam_cluster,
+    id: *mut u64,
+    age_millis: *mut u64,
+    error: *mut *mut seafoam_error,
+) -> seafoam_code {
+    // SAFETY: the caller passes the pointers that the header describes.
+    unsafe { abi::run_fallible(error, || {
+        let id = Out::new(id).required("id")?;
+        let age_millis = Out::new(age_millis).required("age_millis")?;
+        crate::flat_nodes::seafoam_flat_leader_id(abi::borrow(cluster, "cluster")?.running()?, id, age_millis)
+    }) }
+}
+
+/// Gets the id and the age of the node that `seafoam_cluster_owner` gets. The id is 0 if there is none.
+///
+/// cbindgen:ignore
+#[unsafe(no_mangle)]
+pub unsafe extern "C" fn seafoam_flat_owner_id(
+    cluster: *const seafoam_cluster,
+    key: *const c_void,
+    key_length: usize,
+    names: *const *const c_char,
+    values: *const *const c_char,
+    count: usize,
+    id: *mut u64,
+    age_millis: *mut u64,
+    error: *mut *mut seafoam_error,
+) -> seafoam_code {
+    // SAFETY: the caller passes the pointers that the header describes.
+    unsafe { abi::run_fallible(error, || {
+        let id = Out::new(id).required("id")?;
+        let age_millis = Out::new(age_millis).required("age_millis")?;
+        crate::flat_nodes::seafoam_flat_owner_id(abi::borrow(cluster, "cluster")?.running()?, abi::read_bytes(key, key_length, "key")?, &abi::read_pairs(names, values, count)?, id, age_millis)
+    }) }
+}
+
+/// Gets the id and the age of the node that `seafoam_group_owner` gets. The id is 0 if there is none.
+///
+/// cbindgen:ignore
+#[unsafe(no_mangle)]
+pub unsafe extern "C" fn seafoam_flat_group_owner_id(
+    group: *const seafoam_group,
+    key: *const c_void,
+    key_length: usize,
+    id: *mut u64,
+    age_millis: *mut u64,
+    error: *mut *mut seafoam_error,
+) -> seafoam_code {
+    // SAFETY: the caller passes the pointers that the header describes.
+    unsafe { abi::run_fallible(error, || {
+        let id = Out::new(id).required("id")?;
+        let age_millis = Out::new(age_millis).required("age_millis")?;
+        crate::flat_nodes::seafoam_flat_group_owner_id(&abi::borrow(group, "group")?.0, abi::read_bytes(key, key_length, "key")?, id, age_millis)
+    }) }
+}
+
 /// Begins to serve, with limits for the requests in progress, or the default ones if both are 0.
 ///
 /// cbindgen:ignore
@@ -5045,7 +5312,74 @@ pub unsafe extern "C" fn seafoam_flat_serve_respond(
     }) }
 }
 
-/// Reports a failed handler, and gets the line to log.
+/// Sends a part of a response, and gets whether the next one can follow immediately.
+///
+/// cbindgen:ignore
+#[unsafe(no_mangle)]
+pub unsafe extern "C" fn seafoam_flat_serve_part(
+    group: *const seafoam_group,
+    id: u64,
+    bytes: *const c_void,
+    length: usize,
+    has_room: *mut bool,
+    error: *mut *mut seafoam_error,
+) -> seafoam_code {
+    // SAFETY: the caller passes the pointers that the header describes.
+    unsafe { abi::run_fallible(error, || {
+        let has_room = Out::new(has_room).required("has_room")?;
+        crate::flat_serve::seafoam_flat_serve_part(&abi::borrow(group, "group")?.0, id, abi::read_bytes(bytes, length, "bytes")?, has_room)
+    }) }
+}
+
+/// Waits until more parts of a response can follow.
+///
+/// cbindgen:ignore
+#[unsafe(no_mangle)]
+pub unsafe extern "C" fn seafoam_flat_serve_room(
+    group: *const seafoam_group,
+    id: u64,
+    error: *mut *mut seafoam_error,
+) -> seafoam_code {
+    // SAFETY: the caller passes the pointers that the header describes.
+    unsafe { abi::run_fallible(error, || {
+        crate::flat_serve::seafoam_flat_serve_room(&abi::borrow(group, "group")?.0, id)
+    }) }
+}
+
+/// Gets whether a request in progress is cancelled or has expired.
+///
+/// cbindgen:ignore
+#[unsafe(no_mangle)]
+pub unsafe extern "C" fn seafoam_flat_serve_is_cancelled(
+    group: *const seafoam_group,
+    id: u64,
+    is_cancelled: *mut bool,
+    error: *mut *mut seafoam_error,
+) -> seafoam_code {
+    // SAFETY: the caller passes the pointers that the header describes.
+    unsafe { abi::run_fallible(error, || {
+        let is_cancelled = Out::new(is_cancelled).required("is_cancelled")?;
+        crate::flat_serve::seafoam_flat_serve_is_cancelled(&abi::borrow(group, "group")?.0, id, is_cancelled)
+    }) }
+}
+
+/// Rejects a request whose handler has not begun, so that its caller can try another member.
+///
+/// cbindgen:ignore
+#[unsafe(no_mangle)]
+pub unsafe extern "C" fn seafoam_flat_serve_decline(
+    group: *const seafoam_group,
+    id: u64,
+    reason: *const c_char,
+    error: *mut *mut seafoam_error,
+) -> seafoam_code {
+    // SAFETY: the caller passes the pointers that the header describes.
+    unsafe { abi::run_fallible(error, || {
+        crate::flat_serve::seafoam_flat_serve_decline(&abi::borrow(group, "group")?.0, id, abi::read_text(reason, "reason")?)
+    }) }
+}
+
+/// Reports a failed handler, and gets the line to log, which is empty if there is none.
 ///
 /// cbindgen:ignore
 #[unsafe(no_mangle)]
@@ -5080,7 +5414,7 @@ pub unsafe extern "C" fn seafoam_flat_serve_log(
     }) }
 }
 
-/// Rejects a request that has no handler.
+/// Rejects a request that has no handler, or whose handler has stopped.
 ///
 /// cbindgen:ignore
 #[unsafe(no_mangle)]
@@ -5201,27 +5535,25 @@ pub unsafe extern "C" fn seafoam_flat_events_fd(
     }) }
 }
 
-/// Leaves as `seafoam_cluster_leave` does, but also waits for work that began on the calling thread.
+/// Fails if the last leave has not delivered messages, and no earlier call has reported that.
 ///
 /// cbindgen:ignore
 #[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_flat_leave(
+pub unsafe extern "C" fn seafoam_flat_check_delivery(
     cluster: *const seafoam_cluster,
-    timeout_millis: i64,
     error: *mut *mut seafoam_error,
 ) -> seafoam_code {
     // SAFETY: the caller passes the pointers that the header describes.
     unsafe { abi::run_fallible(error, || {
-        crate::flat_work::seafoam_flat_leave(abi::borrow(cluster, "cluster")?.running()?, abi::timeout(timeout_millis))
+        crate::flat_work::seafoam_flat_check_delivery(abi::borrow(cluster, "cluster")?.running()?)
     }) }
 }
 
-/// Declares that a leave need not wait for the work in a tenure. An empty `job` means the lead of the
-/// cluster.
+/// Does what `seafoam_flat_run_note_idle` does, for the work in a tenure. An empty `job` means the lead of the cluster.
 ///
 /// cbindgen:ignore
 #[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_flat_work_returned(
+pub unsafe extern "C" fn seafoam_flat_work_waits(
     cluster: *const seafoam_cluster,
     job: *const c_char,
     term: u64,
@@ -5229,7 +5561,7 @@ pub unsafe extern "C" fn seafoam_flat_work_returned(
 ) -> seafoam_code {
     // SAFETY: the caller passes the pointers that the header describes.
     unsafe { abi::run_fallible(error, || {
-        crate::flat_work::seafoam_flat_work_returned(abi::borrow(cluster, "cluster")?.running()?, abi::read_optional_text(job, "job")?, term)
+        crate::flat_work::seafoam_flat_work_waits(abi::borrow(cluster, "cluster")?.running()?, abi::read_optional_text(job, "job")?, term)
     }) }
 }
 
@@ -5272,6 +5604,19 @@ pub unsafe extern "C" fn seafoam_flat_run_watch(
     // SAFETY: the caller passes the pointers that the header describes.
     unsafe { abi::run_fallible(error, || {
         crate::flat_work::seafoam_flat_run_watch(abi::borrow(run, "run")?)
+    }) }
+}
+
+/// Does what `seafoam_run_cancel` does, and makes the run of a leader count as lost.
+///
+/// cbindgen:ignore
+#[unsafe(no_mangle)]
+pub unsafe extern "C" fn seafoam_flat_run_stop(
+    run: *const seafoam_run,
+) {
+    // SAFETY: the caller passes the pointers that the header describes.
+    unsafe { abi::guard(|| {
+        Some(crate::flat_work::seafoam_flat_run_stop(run.as_ref()?))
     }) }
 }
 
@@ -5445,9 +5790,13 @@ pub unsafe extern "C" fn seafoam_callback_remove(
 /// Claims a name, which only the first caller in the cluster wins.
 ///
 /// The name has 1 to 1024 bytes. The result is true for the winner. It is false for all other
-/// callers for as long as the cluster remembers the claim, by default 35 days. If this call wins,
-/// `remember_millis` sets how long the claim is remembered, from 1 s to 3650 days. Two calls in one
-/// process count as two callers, so at most one of them wins.
+/// callers for as long as the cluster remembers the claim. Two calls in one process count as two
+/// callers, so at most one of them wins.
+///
+/// If this call wins, `remember_millis` sets how long the claim is remembered: 1 s to 3650 days, or
+/// forever. It has no default. Choose forever if the work must never run again. Choose a time if
+/// you keep claiming new names, such as one for each order, because each remembered claim takes
+/// space in the store.
 ///
 /// A store or a majority of the voters decides which caller wins, and remembers that across
 /// restarts.
@@ -5457,15 +5806,15 @@ pub unsafe extern "C" fn seafoam_callback_remove(
 ///
 /// A negative `timeout_millis` waits without limit.
 ///
-/// Note: A `remember_millis` of 0 selects the default.
+/// Note: Forever is `SEAFOAM_REMEMBER_FOREVER`.
 ///
 /// Threads: any. If another thread calls `seafoam_cluster_close`, the wait ends.
 ///
-/// Errors: `SEAFOAM_TIMEOUT`; `SEAFOAM_INVALID_CONFIG` for a name or a time that is not accepted,
-/// or if `cluster_name` is required; `SEAFOAM_BUSY` if too many claims are remembered or undecided;
-/// `SEAFOAM_NOT_VALID` if no store or voters can decide and remember; the message names the setting
-/// that is missing; `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`. In these cases the call has not won, and
-/// can be retried.
+/// Errors: `SEAFOAM_TIMEOUT`; `SEAFOAM_INVALID_CONFIG` for a name or a time that is missing or not
+/// accepted, or if `cluster_name` is required; `SEAFOAM_BUSY` if too many claims are remembered or
+/// undecided; `SEAFOAM_NOT_VALID` if no store or voters can decide and remember; the message names
+/// the setting that is missing; `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`. In these cases the call has not
+/// won, and can be retried.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn seafoam_cluster_claim(
     cluster: *const seafoam_cluster,
@@ -5478,7 +5827,7 @@ pub unsafe extern "C" fn seafoam_cluster_claim(
     // SAFETY: the caller passes the pointers that the header describes.
     unsafe { abi::run_fallible(error, || {
         let won = Out::new(won).required("won")?;
-        crate::claim::seafoam_cluster_claim(abi::borrow(cluster, "cluster")?.running()?, abi::read_text(name, "name")?, abi::unless_zero(remember_millis), abi::timeout(timeout_millis), won)
+        crate::claim::seafoam_cluster_claim(abi::borrow(cluster, "cluster")?.running()?, abi::read_text(name, "name")?, remember_millis, abi::timeout(timeout_millis), won)
     }) }
 }
 
@@ -5778,19 +6127,20 @@ pub unsafe extern "C" fn seafoam_cluster_lock(
 
 /// Acquires a lock if it is free, without waiting for its holder.
 ///
-/// If the lock is held, the result names the member that holds it. The name of a lock has 1 to 1024
-/// bytes. While a lock is held, no other call can acquire it, not even a call in the same process.
-/// The lock has a lease, which the node renews until the lock is released. If the process dies, the
-/// lease expires.
+/// The name of a lock has 1 to 1024 bytes. While a lock is held, no other call can acquire it, not
+/// even a call in the same process. The lock has a lease, which the node renews until the lock is
+/// released. If the process dies, the lease expires. If the lock was lost before its release, the
+/// release fails with `SEAFOAM_NOT_LEADER`.
 ///
 /// If you set a minimum hold time, the lock stays held for that long, even if it is released or its
 /// process exits. If you set a maximum hold time, the lock has no lease: it stays held even if its
 /// process exits, and expires after that time.
 ///
-/// Note: `seafoam_run_token` is 0 if the lock was not acquired, and `seafoam_run_holder` then names the
-/// member. `seafoam_run_end` releases it. An `at_most_millis` of 0 stands for no maximum.
+/// Note: If another caller holds the lock, the function fails with `SEAFOAM_CONFLICT`. Otherwise the work
+/// must watch `seafoam_run_is_held` or `seafoam_run_lost`, and end with `seafoam_run_unlock`. An
+/// `at_most_millis` of 0 stands for no maximum.
 ///
-/// Ownership: free `*run` with `seafoam_run_free`, whether or not the lock was acquired.
+/// Ownership: free `*run` with `seafoam_run_free`.
 /// Threads: any. If another thread calls `seafoam_cluster_close`, the wait ends.
 ///
 /// Errors: `SEAFOAM_TIMEOUT` if the cluster could not decide in time (by default 5 s) whether this
@@ -5818,7 +6168,7 @@ pub unsafe extern "C" fn seafoam_cluster_try_lock(
 
 /// Does what `seafoam_cluster_try_lock` does, with a lease of its own: 1 s to 1 h, or 0 for the default.
 ///
-/// Ownership: free `*run` with `seafoam_run_free`, whether or not the lock was acquired.
+/// Ownership: free `*run` with `seafoam_run_free`.
 /// Threads: any. If another thread calls `seafoam_cluster_close`, the wait ends.
 /// Errors: those of `seafoam_cluster_try_lock`.
 #[unsafe(no_mangle)]
@@ -5839,7 +6189,8 @@ pub unsafe extern "C" fn seafoam_cluster_try_lock_with_lease(
     }) }
 }
 
-/// Releases a lock, as `seafoam_run_end` does, and checks that it was held until now.
+/// Releases a lock, and checks that it was held until now. Unlike `seafoam_run_end`, it also fails for a
+/// lock that is released already.
 ///
 /// Threads: any.
 /// Errors: `SEAFOAM_NOT_LEADER` if the lock was lost, so that another holder may have begun;
@@ -5875,24 +6226,6 @@ pub unsafe extern "C" fn seafoam_run_extend(
     unsafe { abi::run_fallible(error, || {
         let is_held = Out::new(is_held).required("is_held")?;
         crate::lock::seafoam_run_extend(abi::borrow(run, "run")?, at_least_millis, at_most_millis, is_held)
-    }) }
-}
-
-/// Gets the name of the member that holds a lock which was not acquired. Otherwise it is empty.
-///
-/// Ownership: free `*holder` with `seafoam_string_free`.
-/// Threads: any.
-/// Errors: `SEAFOAM_INVALID_CONFIG` if an argument is NULL.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_run_holder(
-    run: *const seafoam_run,
-    holder: *mut *mut c_char,
-    error: *mut *mut seafoam_error,
-) -> seafoam_code {
-    // SAFETY: the caller passes the pointers that the header describes.
-    unsafe { abi::run_fallible(error, || {
-        let holder = Out::new(holder).required("holder")?;
-        crate::lock::seafoam_run_holder(abi::borrow(run, "run")?, holder)
     }) }
 }
 
@@ -6030,7 +6363,7 @@ pub unsafe extern "C" fn seafoam_run_next(
 /// `failure` is NULL or empty if the work has succeeded, and otherwise describes the error for the log.
 ///
 /// Threads: any.
-/// Errors: `SEAFOAM_FORKED`.
+/// Errors: `SEAFOAM_NOT_LEADER` if a lock was lost, so that another holder may have begun; `SEAFOAM_FORKED`.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn seafoam_run_end(
     run: *const seafoam_run,
@@ -6158,11 +6491,28 @@ pub unsafe extern "C" fn seafoam_run_free(
     }) }
 }
 
+/// Declares that this thread begins (true) or ends (false) a function that does the work of this run or
+/// lock. If that function calls `seafoam_cluster_leave`, or as the leader `seafoam_cluster_resign`, the call
+/// does not wait for it. The node keeps the run until `seafoam_run_end`. Does nothing for NULL.
+///
+/// Threads: any. End the declaration on the same thread, before the next `seafoam_run_next`.
+#[unsafe(no_mangle)]
+pub unsafe extern "C" fn seafoam_run_set_inside(
+    run: *const seafoam_run,
+    is_inside: bool,
+) {
+    // SAFETY: the caller passes the pointers that the header describes.
+    unsafe { abi::guard(|| {
+        Some(crate::run::seafoam_run_set_inside(run.as_ref()?, is_inside))
+    }) }
+}
+
 /// Calls `handler` for the events of a group, on this thread, until the group or the cluster ends.
 /// Nothing else must read the group's events meanwhile.
 ///
 /// Events are handled in order. A request waits at most 20 ms for a slow handler, and then gets one
-/// of up to 64 other threads, so the handling of requests must be thread-safe.
+/// of up to 64 other threads, as a request of `seafoam_group_stream` always does. So the handling of
+/// requests must be thread-safe. A handler that waits for a response or for its reader does not count.
 ///
 /// Call `seafoam_outcome_respond` for a request, and for a state event that wants the state. When
 /// the handler returns, the library sends that response, or confirms a work event. Without a
@@ -6203,6 +6553,47 @@ pub unsafe extern "C" fn seafoam_outcome_respond(
     // SAFETY: the caller passes the pointers that the header describes.
     unsafe { abi::guard(|| {
         Some(crate::serve::seafoam_outcome_respond(outcome.as_ref()?, bytes, length))
+    }) }
+}
+
+/// Sends the next part of the response to a caller of `seafoam_group_stream`. Blocks while that
+/// caller has 1 MiB of unread parts.
+///
+/// End the stream with `seafoam_outcome_respond`, whose bytes are the last part unless they are
+/// empty. Otherwise the caller gets an error after the parts.
+///
+/// Ownership: the bytes are copied.
+/// Threads: any, until the handler returns.
+/// Errors: `SEAFOAM_CLOSED` if the request has been cancelled or has expired; `SEAFOAM_CONFLICT` if
+/// the event is no request of `seafoam_group_stream`; `SEAFOAM_PAYLOAD_TOO_LARGE`; `SEAFOAM_FORKED`.
+#[unsafe(no_mangle)]
+pub unsafe extern "C" fn seafoam_outcome_send_part(
+    outcome: *mut seafoam_outcome,
+    bytes: *const c_void,
+    length: usize,
+    error: *mut *mut seafoam_error,
+) -> seafoam_code {
+    // SAFETY: the caller passes the pointers that the header describes.
+    unsafe { abi::run_fallible(error, || {
+        crate::serve::seafoam_outcome_send_part(abi::borrow(outcome, "outcome")?, abi::read_bytes(bytes, length, "bytes")?)
+    }) }
+}
+
+/// Waits until the caller of the request has given up: it has cancelled the call, has timed out, or
+/// is gone. Returns false after the timeout. With a `timeout_millis` of 0 it only checks, and with a
+/// negative value it waits without limit. Returns false immediately for NULL and for other events.
+///
+/// A thread cannot be interrupted, so a long handler must call this. Its response is then discarded.
+///
+/// Threads: any, until the handler returns.
+#[unsafe(no_mangle)]
+pub unsafe extern "C" fn seafoam_outcome_wait_cancelled(
+    outcome: *mut seafoam_outcome,
+    timeout_millis: i64,
+) -> bool {
+    // SAFETY: the caller passes the pointers that the header describes.
+    unsafe { abi::guard(|| {
+        Some(crate::serve::seafoam_outcome_wait_cancelled(outcome.as_ref()?, abi::timeout(timeout_millis)))
     }) }
 }
 
@@ -6447,6 +6838,9 @@ pub unsafe extern "C" fn seafoam_tasks_free(
 /// tenures before it. Pass 0 to accept any term: if this node leads already, the function then
 /// returns at once. Pass the last term to wait for the next tenure.
 ///
+/// Call `seafoam_cluster_leadership_resign` when the work of a tenure has stopped, even if the tenure
+/// has ended. Until then, `seafoam_cluster_leave` and `seafoam_cluster_resign` wait for that work.
+///
 /// `*term` is the fencing token. Write it to the store before you read anything from it, send it
 /// with each write, and let the store reject writes with a lower term. `seafoam_cluster_is_leader`
 /// alone is not enough, because the lease can expire before a write arrives.
@@ -6514,6 +6908,24 @@ pub unsafe extern "C" fn seafoam_cluster_leadership_resign(
     // SAFETY: the caller passes the pointers that the header describes.
     unsafe { abi::run_fallible(error, || {
         crate::tenure::seafoam_cluster_leadership_resign(abi::borrow(cluster, "cluster")?.running()?, term)
+    }) }
+}
+
+/// Declares that the work in `term` has stopped, without giving up the lead or the job.
+/// `seafoam_cluster_leave` then does not wait for that work. `job` is NULL for the lead of the cluster.
+///
+/// Threads: any.
+/// Errors: none for a valid `cluster`.
+#[unsafe(no_mangle)]
+pub unsafe extern "C" fn seafoam_cluster_leadership_keep(
+    cluster: *const seafoam_cluster,
+    job: *const c_char,
+    term: u64,
+    error: *mut *mut seafoam_error,
+) -> seafoam_code {
+    // SAFETY: the caller passes the pointers that the header describes.
+    unsafe { abi::run_fallible(error, || {
+        crate::tenure::seafoam_cluster_leadership_keep(abi::borrow(cluster, "cluster")?.running()?, abi::read_optional_text(job, "job")?, term)
     }) }
 }
 
@@ -7531,7 +7943,8 @@ pub unsafe extern "C" fn seafoam_call_finish_tasks(
 ///
 /// Ownership: free `*run` with `seafoam_run_free`.
 /// Threads: one at a time for each call.
-/// Errors: those of `seafoam_call_finish`.
+/// Errors: those of `seafoam_call_finish`; `SEAFOAM_CONFLICT` if `seafoam_cluster_try_lock_async` has
+/// found the lock held.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn seafoam_call_finish_run(
     call: *const seafoam_call,
@@ -7680,7 +8093,7 @@ pub unsafe extern "C" fn seafoam_cluster_claim_async(
     // SAFETY: the caller passes the pointers that the header describes.
     unsafe { abi::run_fallible(error, || {
         let call = Out::new(call).required("call")?;
-        crate::async_calls::seafoam_cluster_claim_async(abi::borrow(cluster, "cluster")?.running()?, abi::read_text(name, "name")?, abi::unless_zero(remember_millis), abi::timeout(timeout_millis), call)
+        crate::async_calls::seafoam_cluster_claim_async(abi::borrow(cluster, "cluster")?.running()?, abi::read_text(name, "name")?, remember_millis, abi::timeout(timeout_millis), call)
     }) }
 }
 
@@ -7761,20 +8174,20 @@ pub unsafe extern "C" fn seafoam_cluster_close_async(
     }) }
 }
 
-/// Starts `seafoam_flat_leave`, whose result `seafoam_call_finish` gets.
+/// Starts `seafoam_flat_serve_room`, whose result `seafoam_call_finish` gets.
 ///
 /// cbindgen:ignore
 #[unsafe(no_mangle)]
-pub unsafe extern "C" fn seafoam_flat_leave_async(
-    cluster: *const seafoam_cluster,
-    timeout_millis: i64,
+pub unsafe extern "C" fn seafoam_flat_serve_room_async(
+    group: *const seafoam_group,
+    id: u64,
     call: *mut *mut seafoam_call,
     error: *mut *mut seafoam_error,
 ) -> seafoam_code {
     // SAFETY: the caller passes the pointers that the header describes.
     unsafe { abi::run_fallible(error, || {
         let call = Out::new(call).required("call")?;
-        crate::async_calls::seafoam_flat_leave_async(abi::borrow(cluster, "cluster")?.running()?, abi::timeout(timeout_millis), call)
+        crate::async_calls::seafoam_flat_serve_room_async(&abi::borrow(group, "group")?.0, id, call)
     }) }
 }
 

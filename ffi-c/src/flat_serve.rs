@@ -30,7 +30,40 @@ pub(crate) fn seafoam_flat_serve_respond(group: &Group, id: u64, bytes: &[u8]) -
     group.dispatcher().respond(id, bytes)
 }
 
-/// Reports a failed handler, and gets the line to log.
+/// Sends a part of a response, and gets whether the next one can follow immediately.
+pub(crate) fn seafoam_flat_serve_part(
+    group: &Group,
+    id: u64,
+    bytes: &[u8],
+    has_room: Out<bool>,
+) -> Result<()> {
+    has_room.put(group.dispatcher().part(id, bytes)?);
+    Ok(())
+}
+
+/// Waits until more parts of a response can follow.
+pub(crate) fn seafoam_flat_serve_room(group: &Group, id: u64) -> Result<()> {
+    let call = group.dispatcher().room(id);
+    call.wait()
+}
+
+/// Gets whether a request in progress is cancelled or has expired.
+pub(crate) fn seafoam_flat_serve_is_cancelled(
+    group: &Group,
+    id: u64,
+    is_cancelled: Out<bool>,
+) -> Result<()> {
+    is_cancelled.put(group.dispatcher().is_cancelled(id));
+    Ok(())
+}
+
+/// Rejects a request whose handler has not begun, so that its caller can try another member.
+pub(crate) fn seafoam_flat_serve_decline(group: &Group, id: u64, reason: &str) -> Result<()> {
+    group.dispatcher().decline(id, reason);
+    Ok(())
+}
+
+/// Reports a failed handler, and gets the line to log, which is empty if there is none.
 pub(crate) fn seafoam_flat_serve_fail(
     group: &Group,
     kind: &str,
@@ -49,7 +82,7 @@ pub(crate) fn seafoam_flat_serve_log(group: &Group, line: &str) -> Result<()> {
     Ok(())
 }
 
-/// Rejects a request that has no handler.
+/// Rejects a request that has no handler, or whose handler has stopped.
 pub(crate) fn seafoam_flat_serve_reject(group: &Group, id: u64) -> Result<()> {
     group.dispatcher().reject(id, None);
     Ok(())

@@ -1,27 +1,23 @@
 //! Reports about the application's work, for the Go and Java packages. Their tasks move between threads, so the
 //! package itself reports which work cannot be waited for. Not in the header and not part of the ABI.
 
-use std::time::Duration;
-
 use seafoam_core::{Cluster, Group, Result};
 
 use crate::call::{WithoutValue, seafoam_call};
 use crate::run::seafoam_run;
 
-/// Leaves as `seafoam_cluster_leave` does, but also waits for work that began on the calling thread.
-pub(crate) fn seafoam_flat_leave(cluster: &Cluster, timeout: Duration) -> Result<()> {
-    let call = cluster.leave_from_task(timeout);
-    call.wait()
+/// Fails if the last leave has not delivered messages, and no earlier call has reported that.
+pub(crate) fn seafoam_flat_check_delivery(cluster: &Cluster) -> Result<()> {
+    cluster.check_delivery()
 }
 
-/// Declares that a leave need not wait for the work in a tenure. An empty `job` means the lead of the
-/// cluster.
-pub(crate) fn seafoam_flat_work_returned(
+/// Does what `seafoam_flat_run_note_idle` does, for the work in a tenure. An empty `job` means the lead of the cluster.
+pub(crate) fn seafoam_flat_work_waits(
     cluster: &Cluster,
     job: Option<&str>,
     term: u64,
 ) -> Result<()> {
-    cluster.work_returned(job, term);
+    cluster.work_waits(job, term);
     Ok(())
 }
 
@@ -40,6 +36,11 @@ pub(crate) fn seafoam_flat_is_node_running(cluster: &Cluster) -> Option<bool> {
 pub(crate) fn seafoam_flat_run_watch(run: &seafoam_run) -> Result<()> {
     let call = WithoutValue::new(run.watch());
     seafoam_call::new(call).finish()
+}
+
+/// Does what `seafoam_run_cancel` does, and makes the run of a leader count as lost.
+pub(crate) fn seafoam_flat_run_stop(run: &seafoam_run) {
+    run.runner.stop();
 }
 
 /// Declares that the function of the run in progress could see that it must stop.

@@ -13,6 +13,13 @@ use crate::receipt::{give_receipt, seafoam_receipt};
 /// Maximum number of recipients of one call: the size of the largest cluster.
 pub(crate) const MOST_NAMES: usize = 16_384;
 
+/// The `weight` with which a node shares keys and keeps its weight in the group.
+pub const SEAFOAM_SAME_WEIGHT: u8 = 255;
+
+fn new_weight(weight: u8) -> Option<u8> {
+    (weight != SEAFOAM_SAME_WEIGHT).then_some(weight)
+}
+
 /// This program's membership in a group, such as the processes that run the same service.
 ///
 /// Each member receives the messages of a sender in the order in which they were sent, and none twice. A
@@ -47,7 +54,29 @@ pub(crate) fn seafoam_cluster_group(
     group: Out<*mut seafoam_group>,
     events: Out<*mut seafoam_events>,
 ) -> Result<()> {
-    let joined = cluster.group_with(name, GroupOptions { shares_state })?;
+    seafoam_cluster_group_with_weight(cluster, name, shares_state, 1, group, events)
+}
+
+/// Joins a group with a weight other than 1.
+///
+/// The other members know the weight from the start, so a node with the weight 0 never owns a key.
+/// See `seafoam_group_set_weight`.
+///
+/// Note: The other arguments are those of `seafoam_cluster_group`.
+///
+/// Ownership: free `*group` with `seafoam_group_free`, and `*events` with `seafoam_events_free`.
+/// Threads: any.
+///
+/// Errors: `SEAFOAM_INVALID_CONFIG` for a weight above 100; those of `seafoam_cluster_group`.
+pub(crate) fn seafoam_cluster_group_with_weight(
+    cluster: &Cluster,
+    name: &str,
+    shares_state: bool,
+    weight: u8,
+    group: Out<*mut seafoam_group>,
+    events: Out<*mut seafoam_events>,
+) -> Result<()> {
+    let joined = cluster.group_with_weight(name, GroupOptions { shares_state }, weight)?;
     events.give(seafoam_events::new(joined.any_events()));
     group.give(seafoam_group(joined));
     Ok(())
@@ -91,7 +120,8 @@ pub(crate) fn seafoam_group_members(group: &Group, members: Out<*mut seafoam_nod
 /// Waits until the group has `min_members` members, including this node.
 ///
 /// If the group shares state and has other members, the call also waits until this application has
-/// merged the state of one of those members.
+/// merged the state of one of those members. With a number below 2, it waits until this node has
+/// found its cluster.
 ///
 /// Before it returns, the call waits up to 1 s for the other members to learn that this node is in
 /// the group. After it has returned, this node receives every message, or a `SEAFOAM_EVENT_LAGGED`
@@ -123,22 +153,27 @@ pub(crate) fn seafoam_group_ready(
 ///
 /// Threads: any.
 ///
-/// Errors: `SEAFOAM_TIMEOUT`, `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
+/// Errors: `SEAFOAM_TIMEOUT`, as for `seafoam_cluster_settled`; `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
 pub(crate) fn seafoam_group_settled(group: &Group, timeout: Duration) -> Result<()> {
     let call = group.settled(timeout);
     call.wait()
 }
 
-/// Gets the group's member that owns a key, skipping those that do not read events.
+/// Gets the group's member that owns a key.
 ///
-/// The owner is chosen as in `seafoam_cluster_owner`.
+/// Each member owns keys in proportion to its weight (see `seafoam_group_set_weight`). If members
+/// share keys, the owner is the worker that `seafoam_group_share` chooses, even if this node shares
+/// nothing. A key that no worker lists also gets one of the workers. Otherwise the owner is one of
+/// the members that read. The time of a lookup does not grow with the group.
 ///
-/// The call succeeds and `*owner` is NULL if the group has no member that reads messages.
+/// The call succeeds and `*owner` is NULL if no member reads with a weight above 0, if all workers
+/// hang, or if this node waits for its name or has failed to find its cluster.
 ///
 /// Ownership: free `*owner` with `seafoam_node_free`.
 /// Threads: any.
 ///
-/// Errors: `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
+/// Errors: `SEAFOAM_CONFLICT` if a member of the group shares keys exclusively; `SEAFOAM_CLOSED`,
+/// `SEAFOAM_FORKED`.
 pub(crate) fn seafoam_group_owner(
     group: &Group,
     key: &OwnerKey,
@@ -155,11 +190,14 @@ pub(crate) fn seafoam_group_owner(
 /// not reading its messages, and 4 s for a member that this node cannot reach. The receipt lists
 /// such a member as missing, and the message stays queued for that member.
 ///
+/// The messages and requests of a new node wait, in order, until it has found its cluster.
+///
 /// Ownership: the payload is copied. `receipt` can be NULL. Otherwise, free `*receipt` with
 /// `seafoam_receipt_free`.
 /// Threads: any.
 ///
-/// Errors: `SEAFOAM_PAYLOAD_TOO_LARGE`; `SEAFOAM_BUSY` if the send queue for a member is full
+/// Errors: `SEAFOAM_TIMEOUT` if the call waits for that until its timeout, or for 30 s if it has
+/// none; `SEAFOAM_PAYLOAD_TOO_LARGE`; `SEAFOAM_BUSY` if the send queue for a member is full
 /// (64 MiB); `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`. Nothing was sent in these cases.
 pub(crate) fn seafoam_group_publish(
     group: &Group,
@@ -315,6 +353,38 @@ pub(crate) fn seafoam_group_request(
     Ok(())
 }
 
+/// Sends a request to one member, and yields the parts of its response.
+///
+/// The parts arrive in order, while the member's handler is still running. That handler waits while
+/// 1 MiB is unread. If it sends no parts, its response is the only one, unless that is empty. The
+/// timeout covers the whole stream.
+///
+/// A stream ends without an error only if it is complete. Otherwise the error follows the parts
+/// that have arrived.
+///
+/// The argument `node` is a name or an address. A negative `timeout_millis` waits without limit.
+///
+/// Note: The handler sends the parts with `seafoam_outcome_send_part`.
+/// `*parts` has one `SEAFOAM_EVENT_ANSWER` for each part, and then `SEAFOAM_EVENT_CLOSED`. The
+/// response is complete only if `seafoam_event_error` of that last event is NULL. Closing or freeing
+/// `*parts` cancels the request.
+///
+/// Ownership: the payload is copied. Free `*parts` with `seafoam_events_free`.
+/// Threads: any. Does not wait for the parts.
+///
+/// Errors: `SEAFOAM_NOT_AVAILABLE` if the member runs seafoam 0.6.0; those of
+/// `seafoam_group_request`.
+pub(crate) fn seafoam_group_stream(
+    group: &Group,
+    node: &str,
+    bytes: &[u8],
+    timeout: Duration,
+    parts: Out<*mut seafoam_events>,
+) -> Result<()> {
+    parts.give(seafoam_events::new(group.stream_events(node, bytes, timeout)?));
+    Ok(())
+}
+
 /// Sends a request to all other members, and yields their responses.
 ///
 /// The call yields one `SEAFOAM_EVENT_ANSWER` event for each member. That event contains an error
@@ -385,16 +455,62 @@ pub(crate) fn seafoam_group_count_failure(group: &Group) {
     group.count_failure();
 }
 
+/// Gets the first `most` owners of a key, spread over datacenters.
+///
+/// The first is the member that `seafoam_group_owner` returns. Each further one is from a
+/// datacenter that has the fewest so far. The list is shorter if there are not enough members, and
+/// empty if the key has no owner.
+///
+/// With `nearest_first`, the same members are sorted for reading a copy: this node, then its
+/// datacenter, then the others. Suspected members come last.
+///
+/// Ownership: free `*owners` with `seafoam_nodes_free`.
+/// Threads: any.
+///
+/// Errors: `SEAFOAM_CONFLICT` if a member of the group shares keys exclusively; `SEAFOAM_CLOSED`,
+/// `SEAFOAM_FORKED`.
+pub(crate) fn seafoam_group_owners(
+    group: &Group,
+    key: &OwnerKey,
+    most: usize,
+    nearest_first: bool,
+    owners: Out<*mut seafoam_nodes>,
+) -> Result<()> {
+    owners.give(seafoam_nodes::new(group.owners(key, most, nearest_first)?));
+    Ok(())
+}
+
+/// Changes the weight of this node in the group.
+///
+/// The weight is a number from 0 to 100, and is 1 by default. The node gets keys in proportion to
+/// it, from `seafoam_group_owner`, `seafoam_group_owners`, `seafoam_group_share` and
+/// `seafoam_group_share_exclusively` alike. With 0, it still sends and receives, but owns nothing,
+/// as a gateway or a worker that drains. Only keys that this node gains or loses move.
+///
+/// Threads: any.
+///
+/// Errors: `SEAFOAM_INVALID_CONFIG` for a weight above 100; `SEAFOAM_CONFLICT` if this node has
+/// joined the group only to send; `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
+pub(crate) fn seafoam_group_set_weight(group: &Group, weight: u8) -> Result<()> {
+    group.set_weight(weight)
+}
+
 /// Divides keys of work among the members that list them.
 ///
 /// A `SEAFOAM_EVENT_WORK` event reports the keys that this application gains and loses. Each member
-/// gets a number of keys in proportion to its weight (1 to 100). The application gets its first
-/// keys after one second, which gives the node time to find the other members. When a member joins
-/// or leaves, the only keys that move are those that this member gains or loses. During a network
-/// partition, both sides work on all keys, so the work must do no harm if it is done twice.
+/// gets a number of keys in proportion to its weight. A weight that you pass has the effect of
+/// `seafoam_group_set_weight`. The application gets its first keys after one second, which gives
+/// the node time to find the other members. When a member joins or leaves, the only keys that move
+/// are those that this member gains or loses. During a network partition, both sides work on all
+/// keys, so the work must do no harm if it is done twice.
+///
+/// An application that reads no events of the group for `work_timeout_millis` loses its keys, and
+/// gets them back when it reads again.
 ///
 /// Each call replaces the list of keys from the previous call. With an empty list, this application
 /// gives up all its keys.
+///
+/// Note: With `SEAFOAM_SAME_WEIGHT`, this node keeps its weight.
 ///
 /// Ownership: the `count` strings in `keys` are copied. `keys` can be NULL if `count` is 0.
 /// Threads: any.
@@ -407,7 +523,7 @@ pub(crate) fn seafoam_group_share(
     keys: &Texts<'_, { limits::GROUP_KEYS }>,
     weight: u8,
 ) -> Result<()> {
-    group.share(keys, weight)
+    group.share(keys, new_weight(weight))
 }
 
 /// Divides keys so that at most one member works on each, even in a partition.
@@ -428,6 +544,8 @@ pub(crate) fn seafoam_group_share(
 /// all of its keys, and they move to other members when the application has replied to that event.
 /// Do not free or drop the group object until the work has stopped.
 ///
+/// Note: With `SEAFOAM_SAME_WEIGHT`, this node keeps its weight.
+///
 /// Ownership: the `count` strings in `keys` are copied. `keys` can be NULL if `count` is 0.
 /// Threads: any.
 ///
@@ -441,7 +559,7 @@ pub(crate) fn seafoam_group_share_exclusively(
     keys: &Texts<'_, { limits::GROUP_KEYS }>,
     weight: u8,
 ) -> Result<()> {
-    group.share_exclusively(keys, weight)
+    group.share_exclusively(keys, new_weight(weight))
 }
 
 /// Gets the fencing token to send with writes about a key of exclusive work.
@@ -480,9 +598,10 @@ pub(crate) fn seafoam_group_fence(group: &Group, key: &str, number: Out<u64>) ->
 /// Leaves the group, without waiting.
 ///
 /// The other members stop sending to this node. Messages that they have already sent still arrive,
-/// and the group's stream of events ends a fraction of a second later. The application has up to
-/// 10 s more to respond to the requests that it has received. `seafoam_cluster_leave` waits until
-/// all of these steps are complete. It is safe to leave a group more than once.
+/// and the group's stream of events ends when the members have confirmed that. The application can
+/// respond to each request that it has received until that request's timeout, for up to
+/// `work_timeout_millis`. `seafoam_cluster_leave` waits until all of these steps are complete. It
+/// is safe to leave a group more than once.
 ///
 /// Note: Read the events until `SEAFOAM_EVENT_CLOSED`. The call does nothing for NULL.
 ///

@@ -134,7 +134,6 @@ pub(crate) fn seafoam_cluster_job_lease(
     quality: MaybeOut<seafoam_quality>,
 ) -> Result<()> {
     if let Some(lease) = cluster.job(job)?.lease()? {
-        cluster.note_worker(Some(job), lease.term);
         held.put(true);
         put_lease(&lease, term, remaining_millis, quality);
     }

@@ -89,7 +89,6 @@ pub(crate) fn seafoam_cluster_lease(
     quality: MaybeOut<seafoam_quality>,
 ) -> Result<()> {
     if let Some(lease) = cluster.lease()? {
-        cluster.note_worker(None, lease.term);
         held.put(true);
         put_lease(&lease, term, remaining_millis, quality);
     }

@@ -1,9 +1,8 @@
 //! Locks. Their handle is that of a run.
 
-use std::ffi::c_char;
 use std::time::Duration;
 
-use seafoam_core::{Cluster, LockOptions, Result, Runner};
+use seafoam_core::{Cluster, Error, ErrorCode, LockOptions, Result, Runner};
 
 use crate::abi::Out;
 use crate::call::{WithoutValue, seafoam_call, seafoam_call_finish_run};
@@ -24,10 +23,19 @@ impl Locked {
         Next::new(run, move |_| locked)
     }
 
-    /// Passes the lock to the application, which must then release it.
-    pub(crate) fn keep(mut self) -> seafoam_run {
-        self.is_kept = true;
-        self.run.clone()
+    /// Passes the lock to the application, which must then release it. A held lock is an error, because
+    /// a caller that checks only the code must not work without the lock.
+    pub(crate) fn keep(result: Result<Self>) -> Result<seafoam_run> {
+        // `conflict` must mean only that the lock is held, but a cluster can also close itself with it.
+        let mut locked = result.map_err(|error| match error.code() == ErrorCode::Conflict {
+            true => Error::new(ErrorCode::Closed, error.message()),
+            false => error,
+        })?;
+        if locked.run.last().is_none() {
+            return Err(Error::new(ErrorCode::Conflict, "another caller holds the lock"));
+        }
+        locked.is_kept = true;
+        Ok(locked.run.clone())
     }
 }
 
@@ -90,19 +98,20 @@ pub(crate) fn seafoam_cluster_lock(
 
 /// Acquires a lock if it is free, without waiting for its holder.
 ///
-/// If the lock is held, the result names the member that holds it. The name of a lock has 1 to 1024
-/// bytes. While a lock is held, no other call can acquire it, not even a call in the same process.
-/// The lock has a lease, which the node renews until the lock is released. If the process dies, the
-/// lease expires.
+/// The name of a lock has 1 to 1024 bytes. While a lock is held, no other call can acquire it, not
+/// even a call in the same process. The lock has a lease, which the node renews until the lock is
+/// released. If the process dies, the lease expires. If the lock was lost before its release, the
+/// release fails with `SEAFOAM_NOT_LEADER`.
 ///
 /// If you set a minimum hold time, the lock stays held for that long, even if it is released or its
 /// process exits. If you set a maximum hold time, the lock has no lease: it stays held even if its
 /// process exits, and expires after that time.
 ///
-/// Note: `seafoam_run_token` is 0 if the lock was not acquired, and `seafoam_run_holder` then names the
-/// member. `seafoam_run_end` releases it. An `at_most_millis` of 0 stands for no maximum.
+/// Note: If another caller holds the lock, the function fails with `SEAFOAM_CONFLICT`. Otherwise the work
+/// must watch `seafoam_run_is_held` or `seafoam_run_lost`, and end with `seafoam_run_unlock`. An
+/// `at_most_millis` of 0 stands for no maximum.
 ///
-/// Ownership: free `*run` with `seafoam_run_free`, whether or not the lock was acquired.
+/// Ownership: free `*run` with `seafoam_run_free`.
 /// Threads: any. If another thread calls `seafoam_cluster_close`, the wait ends.
 ///
 /// Errors: `SEAFOAM_TIMEOUT` if the cluster could not decide in time (by default 5 s) whether this
@@ -126,7 +135,7 @@ pub(crate) fn seafoam_cluster_try_lock(
 
 /// Does what `seafoam_cluster_try_lock` does, with a lease of its own: 1 s to 1 h, or 0 for the default.
 ///
-/// Ownership: free `*run` with `seafoam_run_free`, whether or not the lock was acquired.
+/// Ownership: free `*run` with `seafoam_run_free`.
 /// Threads: any. If another thread calls `seafoam_cluster_close`, the wait ends.
 /// Errors: those of `seafoam_cluster_try_lock`.
 pub(crate) fn seafoam_cluster_try_lock_with_lease(
@@ -143,7 +152,8 @@ pub(crate) fn seafoam_cluster_try_lock_with_lease(
     seafoam_call_finish_run(&seafoam_call::new(call), run)
 }
 
-/// Releases a lock, as `seafoam_run_end` does, and checks that it was held until now.
+/// Releases a lock, and checks that it was held until now. Unlike `seafoam_run_end`, it also fails for a
+/// lock that is released already.
 ///
 /// Threads: any.
 /// Errors: `SEAFOAM_NOT_LEADER` if the lock was lost, so that another holder may have begun;
@@ -170,15 +180,5 @@ pub(crate) fn seafoam_run_extend(
     let [at_least, at_most] = [at_least_millis, at_most_millis].map(Duration::from_millis);
     let call = run.runner.extend(at_least, at_most);
     is_held.put(call.wait()?);
-    Ok(())
-}
-
-/// Gets the name of the member that holds a lock which was not acquired. Otherwise it is empty.
-///
-/// Ownership: free `*holder` with `seafoam_string_free`.
-/// Threads: any.
-/// Errors: `SEAFOAM_INVALID_CONFIG` if an argument is NULL.
-pub(crate) fn seafoam_run_holder(run: &seafoam_run, holder: Out<*mut c_char>) -> Result<()> {
-    holder.give_text(&run.runner.holder().unwrap_or_default());
     Ok(())
 }

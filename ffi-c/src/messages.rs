@@ -10,7 +10,8 @@ use crate::node::{seafoam_node, seafoam_nodes};
 /// Sends a short payload to every other healthy member, and returns its label.
 ///
 /// The label identifies the broadcast. It has the form `ip:port:index`, and is unique until this
-/// node restarts. The call does not wait for the network.
+/// node restarts. The call does not wait for the network. A new node queues the broadcast until it
+/// has found its cluster.
 ///
 /// Each member receives the broadcast at most once, as a `SEAFOAM_EVENT_BROADCAST` event. Members
 /// that join later do not receive it. Broadcasts can arrive out of order; the index in the event
@@ -139,7 +140,8 @@ pub(crate) fn seafoam_cluster_set_meta(cluster: &Cluster, bytes: &[u8]) -> Resul
 /// Nodes that see the same members get the same owner, in every language. Only members that have
 /// all of the given tags are considered.
 ///
-/// The call succeeds and `*owner` is NULL if there is no such member.
+/// The call succeeds and `*owner` is NULL if there is no such member, or if this node has left,
+/// waits for its name, or has failed to find its cluster.
 ///
 /// Note: The tags are the `count` strings in `names` and in `values`.
 ///
@@ -159,7 +161,8 @@ pub(crate) fn seafoam_cluster_owner(
 
 /// Gets the first `most` owners of a key, in order of preference.
 ///
-/// The list is shorter if there are not enough members. Its first entry is the member that
+/// The list is shorter if there are not enough members, and empty if this node has left, waits for
+/// its name, or has failed to find its cluster. Its first entry is the member that
 /// `seafoam_cluster_owner` returns, and the tags select members in the same way as in that call.
 ///
 /// Ownership: free `*owners` with `seafoam_nodes_free`.

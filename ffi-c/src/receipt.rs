@@ -45,16 +45,19 @@ pub(crate) fn give_receipt(
 /// The call waits until every member has confirmed the broadcast, has died or has left, or until
 /// the timeout. The call considers only the members that are healthy when it begins. The node
 /// retransmits the payload directly to members that have not confirmed it. A missing confirmation
-/// is not an error, and the member may have received the broadcast nevertheless.
+/// is not an error, and the member may have received the broadcast nevertheless. A new node first
+/// waits until it has found its cluster.
 ///
 /// A negative `timeout_millis` waits without limit.
 ///
 /// Ownership: the payload is copied. Free `*receipt` with `seafoam_receipt_free`.
 /// Threads: any.
 ///
-/// Errors: `SEAFOAM_PAYLOAD_TOO_LARGE` if the payload exceeds `max_broadcast_bytes`; `SEAFOAM_BUSY`
-/// if the queue is full, or if 64 broadcasts are already waiting for their receipts;
-/// `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`. On failure, nothing was sent.
+/// Errors: `SEAFOAM_TIMEOUT` if the node has not found its cluster in time;
+/// `SEAFOAM_PAYLOAD_TOO_LARGE` if the payload exceeds `max_broadcast_bytes`; `SEAFOAM_BUSY` if the
+/// queue is full, or if 64 broadcasts are already waiting for their receipts; `SEAFOAM_CLOSED`,
+/// `SEAFOAM_FORKED`. On failure, nothing was sent, unless the error says that the broadcast is
+/// still queued.
 pub(crate) fn seafoam_cluster_broadcast_with_receipt(
     cluster: &Cluster,
     bytes: &[u8],

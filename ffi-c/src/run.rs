@@ -223,7 +223,7 @@ pub(crate) fn seafoam_run_next(run: &seafoam_run, started: Out<bool>) -> Result<
 /// `failure` is NULL or empty if the work has succeeded, and otherwise describes the error for the log.
 ///
 /// Threads: any.
-/// Errors: `SEAFOAM_FORKED`.
+/// Errors: `SEAFOAM_NOT_LEADER` if a lock was lost, so that another holder may have begun; `SEAFOAM_FORKED`.
 pub(crate) fn seafoam_run_end(run: &seafoam_run, failure: Option<&str>) -> Result<()> {
     let call = WithoutValue::new(run.runner.end(failure));
     seafoam_call::new(call).finish()
@@ -297,4 +297,15 @@ pub(crate) fn seafoam_run_free(run: Box<seafoam_run>) {
     // A failure cannot be reported here, and the memory is freed in any case.
     let _ = run.runner.close_and_finish().wait();
     drop(run);
+}
+
+/// Declares that this thread begins (true) or ends (false) a function that does the work of this run or
+/// lock. If that function calls `seafoam_cluster_leave`, or as the leader `seafoam_cluster_resign`, the call
+/// does not wait for it. The node keeps the run until `seafoam_run_end`. Does nothing for NULL.
+///
+/// Threads: any. End the declaration on the same thread, before the next `seafoam_run_next`.
+pub(crate) fn seafoam_run_set_inside(run: &seafoam_run, is_inside: bool) {
+    if let Some(run) = run.last() {
+        run.set_dispatching(is_inside);
+    }
 }

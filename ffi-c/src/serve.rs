@@ -2,16 +2,30 @@
 
 use std::ffi::{CStr, c_char, c_void};
 use std::sync::{Arc, Mutex, PoisonError};
+use std::time::Duration;
 
-use seafoam_core::unstable::{Handled, serve_on_threads};
-use seafoam_core::{Group, GroupEvent, Result};
+use seafoam_core::unstable::{Dispatcher, Handled, serve_on_threads};
+use seafoam_core::{Error, EventType, Group, GroupEvent, Result};
 
 use crate::abi::{NonConst, SharedData, UserData, lock, read_bytes};
 use crate::callback::no_function;
 use crate::event::seafoam_event;
 
 /// The result of one call of a `seafoam_handler`.
-pub struct seafoam_outcome(Mutex<Handled>);
+pub struct seafoam_outcome {
+    handled: Mutex<Handled>,
+    /// The group outlives the call of the handler, and so this value.
+    group: *const Group,
+    /// The id of the event if it is a request.
+    request: Option<u64>,
+}
+
+impl seafoam_outcome {
+    fn dispatcher(&self) -> Dispatcher<'_> {
+        // SAFETY: `seafoam_group_serve` borrows the group until all handlers have returned.
+        unsafe { &*self.group }.dispatcher()
+    }
+}
 
 /// Called for each event of a group. `event` and `outcome` are valid during the call.
 pub type seafoam_handler = Option<
@@ -26,7 +40,8 @@ pub type seafoam_handler = Option<
 /// Nothing else must read the group's events meanwhile.
 ///
 /// Events are handled in order. A request waits at most 20 ms for a slow handler, and then gets one
-/// of up to 64 other threads, so the handling of requests must be thread-safe.
+/// of up to 64 other threads, as a request of `seafoam_group_stream` always does. So the handling of
+/// requests must be thread-safe. A handler that waits for a response or for its reader does not count.
 ///
 /// Call `seafoam_outcome_respond` for a request, and for a state event that wants the state. When
 /// the handler returns, the library sends that response, or confirms a work event. Without a
@@ -48,11 +63,12 @@ pub(crate) fn seafoam_group_serve(
     let handler = handler.ok_or_else(no_function)?;
     let data = SharedData(UserData::new(user_data, None));
     let handle = move |event: &Arc<GroupEvent>| {
+        let request = event.request_id();
         let event = seafoam_event::shared(Arc::clone(event).into());
-        let mut outcome = seafoam_outcome(Mutex::new(Ok(None)));
+        let mut outcome = seafoam_outcome { handled: Mutex::new(Ok(None)), group, request };
         // SAFETY: the caller provided the function and its data for this call.
         unsafe { handler(data.pointer(), &raw const event, &raw mut outcome) };
-        outcome.0.into_inner().unwrap_or_else(PoisonError::into_inner)
+        outcome.handled.into_inner().unwrap_or_else(PoisonError::into_inner)
     };
     serve_on_threads(group, stop_on_error, &mut &handle, &handle)
 }
@@ -69,8 +85,40 @@ pub(crate) unsafe fn seafoam_outcome_respond(
 ) {
     // SAFETY: the caller guarantees NULL, or `length` bytes.
     let response = unsafe { read_bytes(bytes, length, "bytes") };
-    *lock(&outcome.0) =
+    *lock(&outcome.handled) =
         response.map(|bytes| Some(bytes.to_vec())).map_err(|error| error.to_string());
+}
+
+/// Sends the next part of the response to a caller of `seafoam_group_stream`. Blocks while that
+/// caller has 1 MiB of unread parts.
+///
+/// End the stream with `seafoam_outcome_respond`, whose bytes are the last part unless they are
+/// empty. Otherwise the caller gets an error after the parts.
+///
+/// Ownership: the bytes are copied.
+/// Threads: any, until the handler returns.
+/// Errors: `SEAFOAM_CLOSED` if the request has been cancelled or has expired; `SEAFOAM_CONFLICT` if
+/// the event is no request of `seafoam_group_stream`; `SEAFOAM_PAYLOAD_TOO_LARGE`; `SEAFOAM_FORKED`.
+pub(crate) fn seafoam_outcome_send_part(
+    outcome: &NonConst<seafoam_outcome>,
+    bytes: &[u8],
+) -> Result<()> {
+    let id = outcome.request.ok_or_else(|| Error::conflict("the event is no request"))?;
+    outcome.dispatcher().send_part(id, bytes)
+}
+
+/// Waits until the caller of the request has given up: it has cancelled the call, has timed out, or
+/// is gone. Returns false after the timeout. With a `timeout_millis` of 0 it only checks, and with a
+/// negative value it waits without limit. Returns false immediately for NULL and for other events.
+///
+/// A thread cannot be interrupted, so a long handler must call this. Its response is then discarded.
+///
+/// Threads: any, until the handler returns.
+pub(crate) fn seafoam_outcome_wait_cancelled(
+    outcome: &NonConst<seafoam_outcome>,
+    timeout: Duration,
+) -> bool {
+    outcome.request.is_some_and(|id| outcome.dispatcher().wait_cancelled(id, timeout))
 }
 
 /// Reports that the handler has failed. The library logs and counts that, and rejects the event as
@@ -84,5 +132,5 @@ pub(crate) unsafe fn seafoam_outcome_fail(
 ) {
     // SAFETY: the caller guarantees NULL, or bytes that end in NUL.
     let reason = if reason.is_null() { c"no reason" } else { unsafe { CStr::from_ptr(reason) } };
-    *lock(&outcome.0) = Err(reason.to_string_lossy().into_owned());
+    *lock(&outcome.handled) = Err(reason.to_string_lossy().into_owned());
 }

@@ -33,6 +33,9 @@ pub type seafoam_lost_function = Option<unsafe extern "C" fn(user_data: *mut c_v
 /// tenures before it. Pass 0 to accept any term: if this node leads already, the function then
 /// returns at once. Pass the last term to wait for the next tenure.
 ///
+/// Call `seafoam_cluster_leadership_resign` when the work of a tenure has stopped, even if the tenure
+/// has ended. Until then, `seafoam_cluster_leave` and `seafoam_cluster_resign` wait for that work.
+///
 /// `*term` is the fencing token. Write it to the store before you read anything from it, send it
 /// with each write, and let the store reject writes with a lower term. `seafoam_cluster_is_leader`
 /// alone is not enough, because the lease can expire before a write arrives.
@@ -89,6 +92,20 @@ pub(crate) fn seafoam_cluster_leadership_lost(
 pub(crate) fn seafoam_cluster_leadership_resign(cluster: &Cluster, term: u64) -> Result<()> {
     let call = cluster.step_down(term);
     call.wait()
+}
+
+/// Declares that the work in `term` has stopped, without giving up the lead or the job.
+/// `seafoam_cluster_leave` then does not wait for that work. `job` is NULL for the lead of the cluster.
+///
+/// Threads: any.
+/// Errors: none for a valid `cluster`.
+pub(crate) fn seafoam_cluster_leadership_keep(
+    cluster: &Cluster,
+    job: Option<&str>,
+    term: u64,
+) -> Result<()> {
+    cluster.work_returned(job, term);
+    Ok(())
 }
 
 /// Calls `elected` when this node becomes the leader, or at once if it already is, and `lost` with

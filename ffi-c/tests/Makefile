@@ -15,12 +15,12 @@ OUT := $(TARGET)/c-tests/$(PROFILE)
 
 CC ?= cc
 CFLAGS ?= -g -O1
-STRICT := -std=c11 -D_GNU_SOURCE -Wall -Wextra -Werror -pedantic -I$(TOP)/include -I. -I$(OUT)
+STRICT_C += -D_GNU_SOURCE -I. -I$(OUT)
 SANITIZE := -fsanitize=address,undefined -fno-sanitize-recover=all -fno-omit-frame-pointer
 HEADERS := $(wildcard *.h ../abi/*.h) $(TOP)/include/seafoam.h
 LINK = -L$(OUT) -Wl,-rpath,$(abspath $(OUT)) -lseafoam -lpthread
 
-PROGRAMS := layout words misuse threads cluster keys starting events flat callbacks calls caches maps groups leadership log fork lifecycle scenarios
+PROGRAMS := layout words misuse threads cluster keys starting events flat callbacks calls caches maps groups leadership log fork signals lifecycle scenarios
 ifeq ($(SLOW_TESTS),1)
 PROGRAMS += streams torture
 else
@@ -69,10 +69,10 @@ door:
 
 vpath %.c ../bench
 $(OUT)/%-sanitized: %.c $(HEADERS) Makefile | library
-	@$(CC) $(STRICT) $(CFLAGS) $(SANITIZE) $< -o $@ $(LINK)
+	@$(CC) $(STRICT_C) $(CFLAGS) $(SANITIZE) $< -o $@ $(LINK)
 
 $(OUT)/%: %.c $(HEADERS) Makefile | library
-	@$(CC) $(STRICT) $(CFLAGS) $< -o $@ $(LINK)
+	@$(CC) $(STRICT_C) $(CFLAGS) $< -o $@ $(LINK)
 
 # Floods come through a door that the library itself does not have: a debug build with it, apart.
 $(OUT)/streams $(OUT)/streams-sanitized: LINK = -L$(OUT)/door -Wl,-rpath,$(abspath $(OUT)/door) -lseafoam -lpthread

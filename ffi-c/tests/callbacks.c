@@ -93,12 +93,10 @@ static void on_status_is_called(void) {
 }
 
 /* Makes calls of every sort, and removes itself. */
-static void on_broadcast_inside(void* user_data, const seafoam_node* origin, const uint8_t* bytes,
-                                size_t length) {
+static void on_broadcast_inside(void* user_data, const seafoam_node*, const uint8_t*, size_t) {
   struct notes* notes = user_data;
   seafoam_nodes* nodes = NULL;
   seafoam_callback* other = NULL;
-  (void)origin, (void)bytes, (void)length;
   WORKS(seafoam_cluster_all_nodes(notes->cluster, &nodes, &error));
   CHECK(seafoam_nodes_length(nodes) >= 2);
   seafoam_nodes_free(nodes);
@@ -126,9 +124,7 @@ static void a_callback_can_make_any_call(void) {
 
 static struct latch entered = LATCH, released = LATCH;
 
-static void on_broadcast_slow(void* user_data, const seafoam_node* origin, const uint8_t* bytes,
-                              size_t length) {
-  (void)origin, (void)bytes, (void)length;
+static void on_broadcast_slow(void* user_data, const seafoam_node*, const uint8_t*, size_t) {
   latch_up(&entered);
   CHECK(latch_wait(&released, 1));
   latch_up(&((struct notes*)user_data)->calls);
@@ -215,10 +211,8 @@ static void close_drops_all_callbacks(void) {
   CHECK(latch_count(&closed.drops) == 1);
 }
 
-static void on_broadcast_closes(void* user_data, const seafoam_node* origin, const uint8_t* bytes,
-                                size_t length) {
+static void on_broadcast_closes(void* user_data, const seafoam_node*, const uint8_t*, size_t) {
   struct notes* notes = user_data;
-  (void)origin, (void)bytes, (void)length;
   WORKS(seafoam_cluster_close(notes->cluster, &error));
   CHECK(seafoam_cluster_is_closed(notes->cluster));
   latch_up(&notes->calls);

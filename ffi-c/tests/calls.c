@@ -82,8 +82,9 @@ static void a_cancelled_call_gives_back_what_it_has_won(void) {
   uint64_t token = 0;
   for (int attempt = 0; token == 0 && attempt < DEADLINE; attempt++) {
     seafoam_run* lock = NULL;
-    WORKS(seafoam_cluster_try_lock(pair.b, "report", 0, 0, DEADLINE, &lock, &error));
+    seafoam_code code = seafoam_cluster_try_lock(pair.b, "report", 0, 0, DEADLINE, &lock, NULL);
     token = seafoam_run_token(lock);
+    CHECK(code == (token == 0 ? SEAFOAM_CONFLICT : SEAFOAM_OK));
     CHECK(call == NULL || token == 0);
     seafoam_run_free(lock);
     seafoam_call_free(call);
@@ -102,7 +103,7 @@ static void a_result_is_taken_once_by_the_function_of_its_type(void) {
   FAILS(SEAFOAM_INVALID_CONFIG, "call is NULL",
         seafoam_cluster_claim_async(cluster, "x", 0, -1, NULL, &error));
   FAILS(SEAFOAM_INVALID_CONFIG, "call is NULL", seafoam_call_finish(call, &error));
-  WORKS(seafoam_cluster_claim_async(cluster, "x", 0, DEADLINE, &call, &error));
+  WORKS(seafoam_cluster_claim_async(cluster, "x", 60000, DEADLINE, &call, &error));
   FAILS(SEAFOAM_INVALID_CONFIG, "completions is NULL", seafoam_call_notify(call, NULL, 1, &error));
   FAILS(SEAFOAM_INVALID_CONFIG, "another type", seafoam_call_finish(call, &error));
   FAILS(SEAFOAM_INVALID_CONFIG, "value is NULL", seafoam_call_finish_bool(call, NULL, &error));

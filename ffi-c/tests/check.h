@@ -4,7 +4,6 @@
 #define SEAFOAM_CHECK_H
 
 #include <stdatomic.h>
-#include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>

@@ -8,9 +8,7 @@ static seafoam_events* events;
 static seafoam_callback* callback;
 static struct latch drops = LATCH;
 
-static void ignore(void* user_data, const seafoam_event* event) {
-  (void)user_data, (void)event;
-}
+static void ignore(void*, const seafoam_event*) {}
 
 #define FORKED(call) FAILS(SEAFOAM_FORKED, "parent process", call)
 

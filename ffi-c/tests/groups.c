@@ -183,7 +183,7 @@ static void wrong_input_is_refused(void) {
   CHECK(group == NULL && events == NULL);
   FAILS(SEAFOAM_INVALID_CONFIG, "bytes", seafoam_group_publish(a.group, NULL, 4, NULL, &error));
   const char* keys[] = {"a"};
-  FAILS(SEAFOAM_INVALID_CONFIG, "weight 0", seafoam_group_share(a.group, keys, 1, 0, &error));
+  FAILS(SEAFOAM_INVALID_CONFIG, "weight 101", seafoam_group_share(a.group, keys, 1, 101, &error));
   WORKS(seafoam_group_share(a.group, keys, 1, 1, &error));
   const seafoam_event* work = next_of_kind(a.events, SEAFOAM_EVENT_WORK);
   CHECK(seafoam_event_added(work, 0) != NULL && seafoam_event_removed(work, 0) == NULL);
@@ -238,6 +238,44 @@ static void serve_sends_the_outcome_of_its_handler(void) {
   free_pair(pair);
 }
 
+/* Misuses the outcome, sends one part, and forgets to end the stream. */
+static void stream_carelessly(void*, const seafoam_event* event, seafoam_outcome* outcome) {
+  CHECK(seafoam_outcome_send_part(NULL, "x", 1, NULL) == SEAFOAM_INVALID_CONFIG);
+  CHECK(seafoam_outcome_send_part(outcome, NULL, 1, NULL) == SEAFOAM_INVALID_CONFIG);
+  CHECK(!seafoam_outcome_wait_cancelled(NULL, -1));
+  const bool is_request = seafoam_event_kind(event) == SEAFOAM_EVENT_REQUEST;
+  CHECK(!seafoam_outcome_wait_cancelled(outcome, is_request ? 1 : -1));
+  CHECK(seafoam_outcome_send_part(outcome, "1", 1, NULL) ==
+        (is_request ? SEAFOAM_OK : SEAFOAM_CONFLICT));
+}
+
+static void* serve_carelessly(void* group) {
+  CHECK(seafoam_group_serve(group, stream_carelessly, NULL, false, NULL) == SEAFOAM_OK);
+  return NULL;
+}
+
+static void a_stream_without_an_end_is_an_error(void) {
+  struct pair pair = start_pair("group-stream");
+  struct member a = join(pair.a, "chat", false), b = join(pair.b, "chat", false);
+  WORKS(seafoam_group_ready(a.group, 2, DEADLINE, &error));
+  pthread_t thread;
+  REQUIRE(pthread_create(&thread, NULL, serve_carelessly, b.group) == 0);
+  seafoam_events* parts = NULL;
+  FAILS(SEAFOAM_INVALID_CONFIG, "parts",
+        seafoam_group_stream(a.group, "b", "", 0, -1, NULL, &error));
+  FAILS(SEAFOAM_UNKNOWN_NODE, "c", seafoam_group_stream(a.group, "c", "", 0, -1, &parts, &error));
+  WORKS(seafoam_group_stream(a.group, "b", NULL, 0, -1, &parts, &error));
+  CHECK(carries(next_of_kind(parts, SEAFOAM_EVENT_ANSWER), "1"));
+  const seafoam_event* last = next_of_kind(parts, SEAFOAM_EVENT_CLOSED);
+  CHECK(seafoam_error_code(seafoam_event_error(last)) == SEAFOAM_NOT_AVAILABLE);
+  seafoam_group_leave(b.group);
+  pthread_join(thread, NULL);
+  end(&a);
+  end(&b);
+  free_pair(pair);
+  seafoam_events_free(parts); /* it can outlive its cluster */
+}
+
 static void a_presence_list_outlives_its_cluster_and_ends_with_null(void) {
   struct pair pair = start_pair("group-presence");
   struct member a = join(pair.a, "chat", false);
@@ -264,6 +302,7 @@ static void a_presence_list_outlives_its_cluster_and_ends_with_null(void) {
 int main(void) {
   RUN(a_presence_list_outlives_its_cluster_and_ends_with_null);
   RUN(serve_sends_the_outcome_of_its_handler);
+  RUN(a_stream_without_an_end_is_an_error);
   RUN(calls_take_a_timeout_or_do_not_wait);
   RUN(messages_go_to_the_named_members);
   RUN(a_member_that_only_sends_owns_no_key);

@@ -298,10 +298,7 @@ struct owner {
   struct latch freed;
 };
 
-static void ignore_event(void* owner, const seafoam_event* event) {
-  (void)owner;
-  (void)event;
-}
+static void ignore_event(void*, const seafoam_event*) {}
 
 static void free_lock(void* data) {
   struct owner* owner = data;

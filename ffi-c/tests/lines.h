@@ -2,7 +2,6 @@
 #ifndef SEAFOAM_LINES_H
 #define SEAFOAM_LINES_H
 
-#include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>

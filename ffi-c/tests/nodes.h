@@ -10,7 +10,7 @@
 #define DEADLINE 20000
 
 /* Receives the error of a call. Each check frees it. */
-static _Thread_local seafoam_error* error;
+static thread_local seafoam_error* error;
 
 static inline void set_key(seafoam_config* config, const char* key, const char* value) {
   WORKS(seafoam_config_set(config, key, value, &error));

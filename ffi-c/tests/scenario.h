@@ -44,8 +44,16 @@ enum action {
   DO_REQUEST,
   DO_ANSWER,
   DO_ASK,
+  DO_SERVE,
+  DO_HANDLER,
+  DO_RELEASE,
+  DO_STREAM,
+  DO_PARTS,
+  DO_CANCEL,
   DO_REPLY,
   DO_REFUSE,
+  DO_GROUP_OWNERS,
+  DO_SET_WEIGHT,
   DO_SHARE,
   DO_SHARE_EXCLUSIVELY,
   DO_TOKEN,
@@ -58,6 +66,7 @@ enum action {
   DO_TRY_LOCK,
   DO_LOCK,
   DO_LOSE_LOCK,
+  DO_LOSE_TRY_LOCK,
   DO_FIND_TASK,
   DO_SET_TAGS,
   DO_LEAVE,
@@ -103,12 +112,13 @@ struct step {
   size_t payload_length;
   uint32_t kinds;
   int status;
-  int flag;        /* `initial`, `shares_state`, `held`, `valid` or `evict` */
+  int flag;        /* `initial`, `shares_state`, `held`, `valid`, `evict` or `nearest_first` */
   bool only_sends; /* `reads` is false */
+  uint8_t weight;  /* or 1 */
   bool disk;
   int64_t number; /* `members`, `capacity`, `winners` or `amount` */
   int64_t within_millis;
-  int64_t remember_millis;
+  uint64_t remember_millis;
   const char* above;
   const char* if_version;
   uint64_t ttl_millis; /* or 0 */

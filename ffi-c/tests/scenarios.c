@@ -9,7 +9,7 @@
 #include "check.h"
 #include "lines.h"
 #include "map_steps.h"
-#include "scenarios_table.h"
+#include "story_server.h"
 
 /* MOST, of the tables: more than any scenario has of nodes, streams or subjects. */
 enum { REPORT_BYTES = 4096, MOST_TAGS = 8 };
@@ -18,6 +18,7 @@ struct stream {
   const char* name;
   seafoam_events* events;
   seafoam_group* group; /* NULL if it is a subscription */
+  struct server server;
   struct lines lines;
   uint64_t asked; /* id of the last event that the program can answer */
   /* How far `await` has looked, for each subject. */
@@ -34,14 +35,12 @@ struct node {
   seafoam_cluster* cluster;
 };
 
-/* A request that waits for its answer on a thread of its own. */
+/* A call of `request` or `stream` that is in progress. */
 struct request {
-  const struct step* step;    /* NULL if there is none */
-  const seafoam_group* group; /* NULL after the end of the thread */
-  pthread_t thread;
-  seafoam_code code;
-  seafoam_event* answer;
-  seafoam_error* error;
+  const char* name; /* NULL if there is none */
+  seafoam_call* call;
+  seafoam_events* parts;
+  seafoam_error* error; /* of the start */
 };
 
 /* A token or a term that a step has kept. */
@@ -313,7 +312,8 @@ static seafoam_code join_group(struct run* run, const struct step* step, seafoam
   seafoam_code code =
       step->only_sends
           ? seafoam_cluster_group_for_sending(cluster, step->text, &group, &events, error)
-          : seafoam_cluster_group(cluster, step->text, step->flag == 1, &group, &events, error);
+          : seafoam_cluster_group_with_weight(cluster, step->text, step->flag == 1, step->weight,
+                                              &group, &events, error);
   if (code == SEAFOAM_OK) {
     struct stream* stream = find_stream(run, step->stream);
     stream->group = group;
@@ -392,54 +392,84 @@ static int64_t limit_of(const struct step* step) {
   return step->within_millis < 0 ? DEADLINE_MILLIS : step->within_millis;
 }
 
-static void* wait_for_answer(void* argument) {
-  struct request* request = argument;
-  const struct step* step = request->step;
-  request->code =
-      step->subject != NULL
-          ? seafoam_group_request_subject(request->group, step->subject, step->payload,
-                                          step->payload_length, limit_of(step), &request->answer,
-                                          &request->error)
-          : seafoam_group_request(request->group, step->text, step->payload, step->payload_length,
-                                  limit_of(step), &request->answer, &request->error);
-  return NULL;
+static struct request* find_request(struct run* run, const char* name) {
+  struct request* request = run->requests;
+  while (request->name != NULL && strcmp(request->name, name) != 0) {
+    request++;
+  }
+  request->name = name;
+  return request;
 }
 
 static void begin_request(struct run* run, const struct step* step, const seafoam_group* group) {
-  struct request* request = run->requests;
-  while (request->step != NULL) {
-    request++;
-  }
-  request->step = step;
-  request->group = group;
-  if (pthread_create(&request->thread, NULL, wait_for_answer, request) != 0) {
-    abort();
+  struct request* request = find_request(run, step->value);
+  const char* bytes = step->payload;
+  size_t length = step->payload_length;
+  if (step->action == DO_STREAM) {
+    seafoam_group_stream(group, step->text, bytes, length, limit_of(step), &request->parts,
+                         &request->error);
+  } else if (step->subject != NULL) {
+    seafoam_group_request_subject_async(group, step->subject, bytes, length, limit_of(step),
+                                        &request->call, &request->error);
+  } else {
+    seafoam_group_request_async(group, step->text, bytes, length, limit_of(step), &request->call,
+                                &request->error);
   }
 }
 
+/* Cancels the request if it is still open. */
 static void end_request(struct request* request) {
-  if (request->group != NULL) {
-    pthread_join(request->thread, NULL);
-    request->group = NULL;
-  }
+  seafoam_call_free(request->call);
+  seafoam_events_free(request->parts);
+  seafoam_error_free(request->error);
+  *request = (struct request){.name = request->name};
+}
+
+static seafoam_code take_error(struct request* request, seafoam_error** error) {
+  *error = request->error;
+  request->error = NULL;
+  return seafoam_error_code(*error);
 }
 
 /* Waits for the answer to the request that the step names. */
 static seafoam_code answer(struct run* run, const struct step* step, seafoam_error** error) {
-  struct request* request = run->requests;
-  while (strcmp(request->step->value, step->stream) != 0) {
-    request++;
+  struct request* request = find_request(run, step->stream);
+  if (request->error != NULL) {
+    return take_error(request, error);
   }
-  end_request(request);
+  seafoam_event* event = NULL;
+  seafoam_code code = seafoam_call_finish_event(request->call, &event, error);
   size_t length = 0;
-  const uint8_t* bytes = seafoam_event_bytes(request->answer, &length);
-  if (request->code == SEAFOAM_OK &&
+  const uint8_t* bytes = seafoam_event_bytes(event, &length);
+  if (code == SEAFOAM_OK &&
       (length != step->payload_length || memcmp(bytes, step->payload, length) != 0)) {
     FAIL(run, "the answer is \"%.*s\"", (int)length, (const char*)bytes);
   }
-  *error = request->error;
-  request->error = NULL;
-  return request->code;
+  seafoam_event_free(event);
+  return code;
+}
+
+/* Reads the parts that the step lists, and then its error. That error belongs to the stream. */
+static const seafoam_error* read_parts(struct run* run, const struct step* step) {
+  const struct request* request = find_request(run, step->stream);
+  const seafoam_error* error = request->error;
+  size_t count = length_of(step->texts), length = 0;
+  for (size_t i = 0; error == NULL && i < count + (step->error != SEAFOAM_OK); i++) {
+    const seafoam_event* event = NULL;
+    if (seafoam_events_next(request->parts, DEADLINE_MILLIS, &event, NULL) != SEAFOAM_OK) {
+      FAIL(run, "part %zu did not arrive", i + 1);
+      break;
+    }
+    error = seafoam_event_error(event);
+    const uint8_t* bytes = seafoam_event_bytes(event, &length);
+    char* line = around_payload("", bytes, length, "");
+    const char* got = error != NULL ? "an error" : bytes == NULL ? "end" : line + 1;
+    if (strcmp(got, i < count ? step->texts[i] : "an error") != 0) {
+      FAIL(run, "part %zu is %s", i + 1, got);
+    }
+    free(line);
+  }
+  return error;
 }
 
 static struct number* find_number(struct run* run, const char* name) {
@@ -485,6 +515,7 @@ static seafoam_code lead(struct run* run, const struct step* step, const seafoam
                                                      NULL, NULL, error);
   if (code == SEAFOAM_OK) {
     check_number(run, step, step->stream, term);
+    code = seafoam_cluster_leadership_keep(cluster, step->text, term, error);
   }
   run->line_missing = code == SEAFOAM_TIMEOUT && step->error != SEAFOAM_TIMEOUT;
   return code;
@@ -514,7 +545,12 @@ static void* wait_for_run(void* argument) {
   if (claim->step->action == DO_TRY_LOCK) {
     claim->code = seafoam_cluster_try_lock(claim->cluster, name, 3600000, 0, DEADLINE_MILLIS, &runs,
                                            &claim->error);
-    claim->won = seafoam_run_is_held(runs);
+    claim->won = claim->code == SEAFOAM_OK;
+    if (claim->code == SEAFOAM_CONFLICT) {
+      claim->code = SEAFOAM_OK;
+      seafoam_error_free(claim->error);
+      claim->error = NULL;
+    }
   } else {
     claim->code = seafoam_cluster_run_task(claim->cluster, name, claim->scheduled_millis, 86400000,
                                            0, NULL, &runs, &claim->error);
@@ -532,9 +568,8 @@ static void* wait_for_run(void* argument) {
 static void* wait_for_claim(void* argument) {
   struct claim* claim = argument;
   const struct step* step = claim->step;
-  uint64_t remember = step->remember_millis < 0 ? 0 : (uint64_t)step->remember_millis;
-  claim->code = seafoam_cluster_claim(claim->cluster, step->text, remember, DEADLINE_MILLIS,
-                                      &claim->won, &claim->error);
+  claim->code = seafoam_cluster_claim(claim->cluster, step->text, step->remember_millis,
+                                      DEADLINE_MILLIS, &claim->won, &claim->error);
   return NULL;
 }
 
@@ -554,6 +589,24 @@ static void* wait_for_lock(void* argument) {
   }
   if (claim->code == SEAFOAM_OK) {
     claim->code = seafoam_run_unlock(lock, &claim->error);
+  }
+  seafoam_run_free(lock);
+  return NULL;
+}
+
+static void* lose_tried_lock(void* argument) {
+  struct claim* claim = argument;
+  seafoam_run* lock = NULL;
+  claim->code = seafoam_cluster_try_lock(claim->cluster, claim->step->text, 0, 3600000,
+                                         DEADLINE_MILLIS, &lock, &claim->error);
+  if (claim->code == SEAFOAM_OK) {
+    claim->code = seafoam_run_extend(lock, 0, 50, &claim->won, &claim->error);
+  }
+  if (claim->code == SEAFOAM_OK) {
+    claim->code = seafoam_run_lost(lock, DEADLINE_MILLIS, &claim->error);
+  }
+  if (claim->code == SEAFOAM_OK) {
+    claim->code = seafoam_run_end(lock, NULL, &claim->error);
   }
   seafoam_run_free(lock);
   return NULL;
@@ -589,6 +642,8 @@ static contender contender_of(enum action action) {
   case DO_LOCK:
   case DO_LOSE_LOCK:
     return wait_for_lock;
+  case DO_LOSE_TRY_LOCK:
+    return lose_tried_lock;
   case DO_FIND_TASK:
     return find_task;
   default:
@@ -696,6 +751,18 @@ static seafoam_code owners(struct run* run, const struct step* step, const seafo
     check_name(run, step->names, 0, first);
   }
   seafoam_node_free(first);
+  seafoam_nodes_free(nodes);
+  return code;
+}
+
+static seafoam_code group_owners(struct run* run, const struct step* step,
+                                 const seafoam_group* group, seafoam_error** error) {
+  seafoam_nodes* nodes = NULL;
+  seafoam_code code = seafoam_group_owners(group, step->text, strlen(step->text),
+                                           (size_t)step->number, step->flag == 1, &nodes, error);
+  if (code == SEAFOAM_OK) {
+    check_nodes(run, step->names, nodes);
+  }
   seafoam_nodes_free(nodes);
   return code;
 }
@@ -839,6 +906,7 @@ static seafoam_code make_in_group(struct run* run, const struct step* step, seaf
   case DO_SEND:
     return seafoam_group_send(group, step->text, step->payload, step->payload_length, error);
   case DO_REQUEST:
+  case DO_STREAM:
     begin_request(run, step, group);
     return SEAFOAM_OK;
   case DO_ASK:
@@ -848,10 +916,14 @@ static seafoam_code make_in_group(struct run* run, const struct step* step, seaf
     return seafoam_group_reply(group, stream->asked, step->payload, step->payload_length, error);
   case DO_REFUSE:
     return seafoam_group_refuse(group, stream->asked, step->payload, error);
+  case DO_GROUP_OWNERS:
+    return group_owners(run, step, group, error);
+  case DO_SET_WEIGHT:
+    return seafoam_group_set_weight(group, step->weight, error);
   case DO_SHARE:
-    return seafoam_group_share(group, step->texts, count, 1, error);
+    return seafoam_group_share(group, step->texts, count, SEAFOAM_SAME_WEIGHT, error);
   case DO_SHARE_EXCLUSIVELY:
-    return seafoam_group_share_exclusively(group, step->texts, count, 1, error);
+    return seafoam_group_share_exclusively(group, step->texts, count, SEAFOAM_SAME_WEIGHT, error);
   case DO_TOKEN:
     return token(run, step, group, error);
   case DO_LEAVE_GROUP:
@@ -860,6 +932,19 @@ static seafoam_code make_in_group(struct run* run, const struct step* step, seaf
   default:
     return SEAFOAM_INTERNAL;
   }
+}
+
+static seafoam_code make_in_server(struct run* run, const struct step* step) {
+  struct stream* stream = find_stream(run, step->stream);
+  if (step->action == DO_SERVE) {
+    start_server(&stream->server, stream->group);
+  } else if (step->action == DO_RELEASE) {
+    stream->server.is_released = true;
+  } else if (!reaches_state(&stream->server, step)) {
+    run->line_missing = true;
+    FAIL(run, "the handler of %s has not reached the state %s", step->payload, step->value);
+  }
+  return SEAFOAM_OK;
 }
 
 static struct map* find_map(struct run* run, const char* name) {
@@ -928,6 +1013,13 @@ static seafoam_code make(struct run* run, const struct step* step, seafoam_error
   if (step->action >= DO_OPEN_MAP) {
     return make_in_map(run, step, cluster, error);
   }
+  if (step->action == DO_SERVE || step->action == DO_HANDLER || step->action == DO_RELEASE) {
+    return make_in_server(run, step);
+  }
+  if (step->action == DO_CANCEL) {
+    end_request(find_request(run, step->stream));
+    return SEAFOAM_OK;
+  }
   if (step->node == NULL && step->action != DO_AWAIT && step->action != DO_ANSWER &&
       step->action != DO_STEP_DOWN && step->action != DO_SET_LIGHTHOUSES) {
     return make_in_group(run, step, error);
@@ -990,8 +1082,9 @@ static seafoam_code make(struct run* run, const struct step* step, seafoam_error
 static void make_step(struct run* run, size_t number) {
   const struct step* step = &run->scenario->steps[number];
   seafoam_error* error = NULL;
-  seafoam_code code = make(run, step, &error);
-  const char* message = seafoam_error_message(error);
+  const seafoam_error* lent = step->action == DO_PARTS ? read_parts(run, step) : NULL;
+  seafoam_code code = step->action == DO_PARTS ? seafoam_error_code(lent) : make(run, step, &error);
+  const char* message = seafoam_error_message(lent != NULL ? lent : error);
   if (code != step->error) {
     FAIL(run, "step %zu: %s \"%s\" instead of %s", number + 1, seafoam_code_name(code), message,
          seafoam_code_name(step->error));
@@ -1053,8 +1146,7 @@ static void check_same(struct run* run, const char* const* group) {
   }
 }
 
-static int remove_entry(const char* path, const struct stat* status, int kind, struct FTW* walk) {
-  (void)status, (void)kind, (void)walk;
+static int remove_entry(const char* path, const struct stat*, int, struct FTW*) {
   return remove(path);
 }
 
@@ -1071,7 +1163,9 @@ static void play(struct run* run) {
     seafoam_cluster_close(node->cluster, NULL);
   }
   for (struct stream* stream = run->streams; *run->report == '\0' && stream->name; stream++) {
-    check_end(run, stream);
+    if (stream->server.group == NULL) {
+      check_end(run, stream);
+    }
   }
   const char* const* const* group = scenario->same;
   for (; *run->report == '\0' && group != NULL && *group != NULL; group++) {
@@ -1079,8 +1173,7 @@ static void play(struct run* run) {
   }
   for (int i = 0; i < MOST; i++) {
     end_request(&run->requests[i]);
-    seafoam_event_free(run->requests[i].answer);
-    seafoam_error_free(run->requests[i].error);
+    stop_server(&run->streams[i].server);
   }
   for (int i = 0; i < MOST; i++) {
     free_lines(&run->streams[i].lines);

@@ -3,8 +3,6 @@
 usage: scenarios.py LIST > HEADER
 """
 
-from __future__ import annotations
-
 import json
 import sys
 from pathlib import Path
@@ -14,7 +12,7 @@ FORMAT = 2
 # What a step says in words of its own, and where it goes.
 TEXTS = ("line", "address", "call", "key", "target", "group", "job", "map")
 LISTS = ("join", "keys", "entries")
-FLAGS = ("initial", "shares_state", "held", "valid", "evict")
+FLAGS = ("initial", "shares_state", "held", "valid", "evict", "nearest_first")
 NUMBERS = ("members", "capacity", "winners", "amount")
 PRINTABLE = range(0x20, 0x7F)
 
@@ -70,7 +68,7 @@ class Tables:
         adds_known = step["do"] == "add_node" and "target" in step
         text = next((step[key] for key in TEXTS if key in step and not adds_known), None)
         kinds = [f"SEAFOAM_EVENT_BIT({word('EVENT_', kind)})" for kind in step.get("kinds", [])]
-        value = step.get("as") if "on" in step else step.get("value", step.get("reason"))
+        value = step.get("value", step.get("as" if "on" in step else "reason"))
         if adds_known or step["do"] == "owner":
             value = step.get("target")
         data = payload(step)
@@ -97,10 +95,13 @@ class Tables:
             word("STATUS_", step["status"]) if "status" in step else "-1",
             str(next((int(step[key]) for key in FLAGS if key in step), -1)),
             "false" if step.get("reads", True) else "true",
+            str(step.get("weight", 1)),
             "true" if step.get("disk") else "false",
             str(next((step[key] for key in NUMBERS if key in step), -1)),
             str(step.get("within_millis", -1)),
-            str(step.get("remember_millis", -1)),
+            "SEAFOAM_REMEMBER_FOREVER"
+            if step.get("remember_forever")
+            else str(step.get("remember_millis", 0)),
             quoted(step.get("above")),
             quoted(step.get("if_version")),
             str(step.get("ttl_millis", 0)),

@@ -37,9 +37,7 @@ static long resident_bytes(void) {
   return pages * sysconf(_SC_PAGESIZE);
 }
 
-static void ignore(void* user_data, const seafoam_event* event) {
-  (void)user_data, (void)event;
-}
+static void ignore(void*, const seafoam_event*) {}
 
 /* One life with everything that holds memory, threads and descriptors. */
 static void live(int round) {
@@ -110,8 +108,7 @@ static void* wait_in_batch(void* events) {
   return NULL;
 }
 
-static void* wait_in_ready(void* events) {
-  (void)events;
+static void* wait_in_ready(void*) {
   CHECK(seafoam_cluster_ready(closing, 99, false, -1, NULL) == SEAFOAM_CLOSED);
   return NULL;
 }
@@ -169,8 +166,7 @@ static void many_clusters_run_in_one_process(void) {
 
 static struct latch busy = LATCH;
 
-static void count_event(void* user_data, const seafoam_event* event) {
-  (void)user_data, (void)event;
+static void count_event(void*, const seafoam_event*) {
   latch_up(&busy);
 }
 
@@ -181,8 +177,7 @@ static void* talk(void* cluster) {
   return NULL;
 }
 
-static void* leave_process(void* nothing) {
-  (void)nothing;
+static void* leave_process(void*) {
   exit(0);
 }
 

@@ -78,22 +78,22 @@ func members(object *types.TypeName, short types.Qualifier) []string {
 	switch of := of.(type) {
 	case *types.Struct:
 		lines[0] = "type " + name + " struct"
-		for field := range of.NumFields() {
-			if of.Field(field).Exported() {
-				lines = append(lines, "field "+name+"."+of.Field(field).Name()+" "+types.TypeString(of.Field(field).Type(), short))
+		for field := range of.Fields() {
+			if field.Exported() {
+				lines = append(lines, "field "+name+"."+field.Name()+" "+types.TypeString(field.Type(), short))
 			}
 		}
 	case *types.Interface:
 		lines[0] = "type " + name + " interface"
-		for method := range of.NumMethods() {
-			lines = append(lines, "method "+name+"."+of.Method(method).Name()+signature(of.Method(method).Type(), short))
+		for method := range of.Methods() {
+			lines = append(lines, "method "+name+"."+method.Name()+signature(method.Type(), short))
 		}
 		return lines
 	}
 	methods := types.NewMethodSet(types.NewPointer(object.Type()))
 	values := types.NewMethodSet(object.Type())
-	for index := range methods.Len() {
-		method := methods.At(index).Obj()
+	for selection := range methods.Methods() {
+		method := selection.Obj()
 		receiver := "(*" + name + ")"
 		if values.Lookup(method.Pkg(), method.Name()) != nil {
 			receiver = "(" + name + ")"
@@ -113,8 +113,8 @@ func signature(of types.Type, short types.Qualifier) string {
 	}
 	unnamed := func(tuple *types.Tuple) *types.Tuple {
 		var list []*types.Var
-		for index := range tuple.Len() {
-			list = append(list, types.NewParam(token.NoPos, nil, "", tuple.At(index).Type()))
+		for v := range tuple.Variables() {
+			list = append(list, types.NewParam(token.NoPos, nil, "", v.Type()))
 		}
 		return types.NewTuple(list...)
 	}

@@ -8,6 +8,7 @@ import (
 	"net"
 	"os"
 	"runtime"
+	"strconv"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -99,6 +100,12 @@ func start() (*engine.Cluster, *engine.Subscription, error) {
 	var events *engine.Subscription
 	all := append(options(), engine.WithSubscription(&events,
 		engine.OnlyKinds(engine.KindStatus, engine.KindBroadcast, engine.KindNode)))
+	// Only a running node can tell how long a broadcast may be: that depends on its keys, its name and the
+	// size of its datagrams. So it starts with 0, which always fits.
+	wanted := maxBroadcastBytes.wanted()
+	if _, err := strconv.Atoi(wanted); err == nil {
+		all = append(all, engine.WithMaxBroadcastBytes(0))
+	}
 	cluster, err := engine.Start(context.Background(), all...)
 	if errors.Is(err, engine.ErrInvalidAddress) && isForeign(ip) {
 		cluster, err = startBehind(ip, all)
@@ -109,6 +116,11 @@ func start() (*engine.Cluster, *engine.Subscription, error) {
 	if err != nil {
 		return nil, nil, err
 	}
+	accepted, err := maxBroadcastBytes.setNearest(cluster, wanted)
+	if err != nil {
+		return nil, nil, errors.Join(err, cluster.Close())
+	}
+	maxBroadcastBytes.warnIfReplaced(wanted, accepted)
 	for _, node := range local.added {
 		if _, err := cluster.AddNode(node.Address()); err != nil {
 			warn("the node "+node.Address()+" was not added", err)

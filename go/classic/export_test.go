@@ -26,8 +26,8 @@ func LimitNodes(limit int) (before int) {
 func Bounds() map[string][2]int {
 	bounds := map[string][2]int{}
 	for _, each := range settings {
-		if each.high != 0 {
-			bounds[each.name] = [2]int{each.low, each.high}
+		if low, high, ok := each.bounds(); ok {
+			bounds[each.name] = [2]int{low, high}
 		}
 	}
 	return bounds

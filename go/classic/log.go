@@ -12,16 +12,16 @@ import (
 // Logger receives the lines of the log. See SetLogger.
 type Logger interface {
 	// Log is called with each line, as a single text.
-	Log(level LogLevel, a ...interface{}) (int, error)
+	Log(level LogLevel, a ...any) (int, error)
 	// Logf is for the program's own lines. This package does not call it.
-	Logf(level LogLevel, format string, a ...interface{}) (int, error)
+	Logf(level LogLevel, format string, a ...any) (int, error)
 }
 
 // DefaultLogger writes to standard error. It skips lines below the threshold of SetLogThreshold.
 type DefaultLogger struct{}
 
 // Log writes a line with the time and these values, with spaces between them.
-func (d DefaultLogger) Log(level LogLevel, a ...interface{}) (n int, err error) {
+func (d DefaultLogger) Log(level LogLevel, a ...any) (n int, err error) {
 	if level < LogLevel(engine.GetLogLevel()) || level >= LogOff {
 		return 0, nil
 	}
@@ -31,7 +31,7 @@ func (d DefaultLogger) Log(level LogLevel, a ...interface{}) (n int, err error) 
 }
 
 // Logf writes a formatted line.
-func (d DefaultLogger) Logf(level LogLevel, format string, a ...interface{}) (n int, err error) {
+func (d DefaultLogger) Logf(level LogLevel, format string, a ...any) (n int, err error) {
 	return d.Log(level, fmt.Sprintf(format, a...))
 }
 

@@ -276,7 +276,7 @@ type lines struct {
 	found []string
 }
 
-func (l *lines) Log(level seafoam.LogLevel, a ...interface{}) (int, error) {
+func (l *lines) Log(level seafoam.LogLevel, a ...any) (int, error) {
 	l.lock.Lock()
 	defer l.lock.Unlock()
 	l.found = append(l.found, level.String()+" "+fmt.Sprint(a...))

@@ -17,9 +17,8 @@ type setting struct {
 	name        string // in the engine
 	environment string
 	preset      string
-	// The engine refuses numbers beyond these bounds, which the first Seafoam took. They are replaced by
-	// the nearest bound. Both are 0 for keys without such bounds.
-	low, high int
+	// The first Seafoam took any number. The nearest one that the engine accepts replaces it.
+	isBounded bool
 	// If set, it converts a value of the first Seafoam into the form that the engine reads.
 	convert func(string) string
 }
@@ -41,16 +40,16 @@ var (
 		preset: strconv.Itoa(DefaultDatacenter)}
 	isLighthouse = setting{name: engine.KeyIsLighthouse, environment: EnvVarIsLighthouse, preset: "false"}
 
-	heartbeatMillis = setting{engine.KeyHeartbeatMillis, EnvVarHeartbeatMillis,
-		strconv.Itoa(DefaultHeartbeatMillis), 10, 60_000, nil}
-	maxBroadcastBytes = setting{engine.KeyMaxBroadcastBytes, EnvVarMaxBroadcastBytes,
-		strconv.Itoa(DefaultMaxBroadcastBytes), 0, 1024, nil}
-	announceIntervalSeconds = setting{engine.KeyMulticastAnnounceIntervalSeconds, EnvVarMulticastAnnounceIntervalSeconds,
-		strconv.Itoa(DefaultMulticastAnnounceIntervalSeconds), 0, 86_400, nil}
-	pingHistoryFrontload = setting{engine.KeyPingHistoryFrontloadMillis, EnvVarPingHistoryFrontload,
-		strconv.Itoa(DefaultPingHistoryFrontload), 0, 60_000, nil}
-	minPingTime = setting{engine.KeyMinPingTimeMillis, EnvVarMinPingTime,
-		strconv.Itoa(DefaultMinPingTime), 1, 60_000, nil}
+	heartbeatMillis = setting{name: engine.KeyHeartbeatMillis,
+		environment: EnvVarHeartbeatMillis, preset: strconv.Itoa(DefaultHeartbeatMillis), isBounded: true}
+	maxBroadcastBytes = setting{name: engine.KeyMaxBroadcastBytes,
+		environment: EnvVarMaxBroadcastBytes, preset: strconv.Itoa(DefaultMaxBroadcastBytes), isBounded: true}
+	announceIntervalSeconds = setting{name: engine.KeyMulticastAnnounceIntervalSeconds,
+		environment: EnvVarMulticastAnnounceIntervalSeconds, preset: strconv.Itoa(DefaultMulticastAnnounceIntervalSeconds), isBounded: true}
+	pingHistoryFrontload = setting{name: engine.KeyPingHistoryFrontloadMillis,
+		environment: EnvVarPingHistoryFrontload, preset: strconv.Itoa(DefaultPingHistoryFrontload), isBounded: true}
+	minPingTime = setting{name: engine.KeyMinPingTimeMillis,
+		environment: EnvVarMinPingTime, preset: strconv.Itoa(DefaultMinPingTime), isBounded: true}
 
 	logThreshold = setting{name: engine.KeyLogLevel, environment: engine.EnvLogLevel, preset: engine.DefaultLogLevel}
 
@@ -72,6 +71,11 @@ func (s setting) text() string {
 			return text
 		}
 	}
+	return s.wanted()
+}
+
+// wanted returns the value from the program, or else the environment, or else the default.
+func (s setting) wanted() string {
 	given.lock.Lock()
 	defer given.lock.Unlock()
 	if text, isGiven := given.values[s.name]; isGiven {
@@ -148,32 +152,18 @@ func (s setting) setNumber(number int) {
 // value, it stays, and a warning is logged.
 func (s setting) set(text string) {
 	text = cmp.Or(s.converted(text), s.preset)
-	bounded := s.bounded(text)
-	if bounded != text {
-		s.warnOf(text, bounded)
-	}
+	accepted := s.bounded(text)
 	if cluster := running(); cluster != nil {
-		if err := cluster.Set(s.name, bounded); err != nil {
+		var err error
+		if accepted, err = s.setNearest(cluster, accepted); err != nil {
 			logf(LogWarn, "%s is unchanged: %v", s.name, err)
 			return
 		}
 	}
+	s.warnIfReplaced(text, accepted)
 	given.lock.Lock()
 	defer given.lock.Unlock()
-	given.values[s.name] = bounded
-}
-
-// bounded returns the nearest accepted number if text is a number beyond the bounds, or else text.
-func (s setting) bounded(text string) string {
-	number, err := strconv.Atoi(strings.TrimSpace(text))
-	if err != nil || s.high == 0 || (s.low <= number && number <= s.high) {
-		return text
-	}
-	return strconv.Itoa(min(max(number, s.low), s.high))
-}
-
-func (s setting) warnOf(text, bounded string) {
-	logf(LogWarn, "%s = %s is not accepted, and %s is used instead", s.name, text, bounded)
+	given.values[s.name] = accepted
 }
 
 // options returns the values for the start. The engine reads the environment itself, and refuses what
@@ -189,7 +179,7 @@ func options() []engine.Option {
 		case isGiven:
 		case each.bounded(variable) != variable:
 			text = each.bounded(variable)
-			each.warnOf(variable, text)
+			each.warnIfReplaced(variable, text)
 		case variable != "" && each.convert != nil:
 			text = variable
 		case variable == "" && each.name == listenPort.name:
@@ -272,7 +262,8 @@ func SetListenPort(val int) { listenPort.setNumber(val) }
 func GetMaxBroadcastBytes() int { return maxBroadcastBytes.number() }
 
 // SetMaxBroadcastBytes sets the length of the longest payload that BroadcastBytes accepts, also while
-// the node runs. 0 restores the default, and 1024 replaces any larger value.
+// the node runs. 0 restores the default. The largest length that the node accepts replaces any larger
+// one. It is lower with a key for encryption, so GetMaxBroadcastBytes knows it only after Begin.
 func SetMaxBroadcastBytes(val int) { maxBroadcastBytes.setNumber(val) }
 
 // GetMinPingTime returns the lower bound of the timeout of a ping, in milliseconds.

@@ -17,7 +17,18 @@
 
 namespace seafoam {
 
+/// The `remember` of a claim that never expires.
+inline constexpr Millis remember_forever = (Millis::max)();
+
 namespace detail {
+inline std::uint64_t remembered(Millis time) {
+  if (time == remember_forever) {
+    return SEAFOAM_REMEMBER_FOREVER;
+  }
+  // The library rejects 0, and explains the choice.
+  return time.count() == 0 ? 0 : positive("remember", time);
+}
+
 /// Initialised before `main`, and before the static objects of files that include this header.
 inline const seafoam_code language_set = seafoam_set_language("c++", nullptr);
 } // namespace detail
@@ -93,11 +104,12 @@ public:
 
   /// Waits until the cluster has `min_members` healthy members, including this node.
   ///
-  /// With `valid`, the call also waits until this node has a quorum (see `is_valid`).
+  /// With `valid`, the call also waits until this node has a quorum (see `is_valid`). With a number
+  /// below 2, it waits until this node has found the other members, or knows that there are none.
   ///
   /// Before it returns, the call waits up to 1 s for the other members to learn of this node. After
   /// it has returned, this node receives every broadcast, or a `lagged` event reports that some are
-  /// missing.
+  /// missing. After `leave`, the call fails with `closed`.
   ///
   /// Throws `timeout`, whose message gives the number of members, the missing voters and the state
   /// of each seed (an address in `initial_hosts`); `not_valid`, immediately, if `valid` is set and
@@ -125,26 +137,27 @@ public:
   /// leader of the cluster or of a job), and takes away the keys of work that groups have assigned
   /// to it. Its leadership, jobs and exclusive keys move to other nodes when the application has
   /// stopped that work. The call waits for the work, and for running tasks and locks, for up to
-  /// `work_timeout_millis`. Its own timeout begins only after this wait. The exception is a timeout
-  /// of 0: the call then does not wait for the work, and the node continues to leave in the
-  /// background.
+  /// `work_timeout_millis`, and then as long again for open requests. Its own timeout begins only
+  /// after these waits. The exception is a timeout of 0: the call then does not wait for the work,
+  /// and the node continues to leave in the background.
   ///
-  /// If work has not stopped by then, the node logs a warning. It keeps the lead, job, task or lock
-  /// of that work, and stays a member, until the work has ended or the process exits. Exclusive
-  /// keys move anyway.
+  /// Work has stopped only when its tenure, run or lock is given back, so do that before you make
+  /// this call. If work has not stopped in time, the node logs a warning. It keeps the lead, job,
+  /// exclusive keys, task or lock of that work, and stays a member, until the work has ended or the
+  /// process exits.
   ///
-  /// Groups and locks remain usable while the node waits for the work. There is one exception: if
-  /// the work runs a group's `serve` and has never checked whether its tenure has ended, the node
-  /// leaves that group first.
+  /// Groups and locks remain usable while the node waits for the work.
   ///
   /// The node delivers its queued broadcasts and messages until the timeout expires, and logs a
-  /// warning about any that remain. The call completes when enough members have acknowledged that
-  /// this node leaves, or if no other member is reachable. It is safe to make this call more than
-  /// once. Read-only calls work until `close`.
+  /// warning about any that remain. That includes those that wait for its first search for members.
+  /// The call completes when enough members have acknowledged that this node leaves, or if no other
+  /// member is reachable. It is safe to make this call more than once. Read-only calls work until
+  /// `close`.
   ///
   /// Throws `timeout` if too few members acknowledged the announcement in time; `timeout` if some
-  /// members of a group have not received all of this node's messages. After a timeout, the node
-  /// has left nevertheless.
+  /// members of a group have not received all of this node's messages; `timeout` if messages still
+  /// wait because the node has not found its cluster; `timeout` if it has cut off a request whose
+  /// caller still waited. After a timeout, the node has left nevertheless.
   void leave(Millis timeout = Millis(5000)) const {
     detail::must(seafoam_cluster_leave, raw(), detail::millis(timeout));
   }
@@ -157,11 +170,13 @@ public:
   ///
   /// Without an earlier `leave`, the other members report the node as `dead`. If a leave is still
   /// in progress, the node takes up to 500 ms more to announce it to the members. Broadcasts that
-  /// were sent after the leave are delivered within the same 500 ms.
+  /// were sent after the leave, and releases of locks that nobody has waited for, are delivered
+  /// within the same 500 ms.
   ///
-  /// The call does not wait for the application's work to stop. A node whose lead, job, task or
-  /// lock is still in use keeps renewing it in the background, and leaves when that work has ended.
-  /// Until then it keeps its port and `state_dir`, but never keeps the process from exiting.
+  /// The call does not wait for the application's work to stop. A node whose lead, job, exclusive
+  /// key, task or lock is still in use keeps renewing it in the background, and leaves when that
+  /// work has ended. Until then it keeps its port and `state_dir`, but never keeps the process from
+  /// exiting.
   ///
   /// Closing takes much less than a second, or up to 2 s if the disk of `state_dir` does not
   /// respond. Calls that are still waiting, and all later calls, fail with `closed`. Subscriptions
@@ -420,7 +435,8 @@ public:
   /// Sends a short payload to every other healthy member, and returns its label.
   ///
   /// The label identifies the broadcast. It has the form `ip:port:index`, and is unique until this
-  /// node restarts. The call does not wait for the network.
+  /// node restarts. The call does not wait for the network. A new node queues the broadcast until
+  /// it has found its cluster.
   ///
   /// Each member receives the broadcast at most once, as a `broadcast` event. Members that join
   /// later do not receive it. Broadcasts can arrive out of order; the index in the event shows the
@@ -451,11 +467,13 @@ public:
   /// The call waits until every member has confirmed the broadcast, has died or has left, or until
   /// the timeout. The call considers only the members that are healthy when it begins. The node
   /// retransmits the payload directly to members that have not confirmed it. A missing confirmation
-  /// is not an error, and the member may have received the broadcast nevertheless.
+  /// is not an error, and the member may have received the broadcast nevertheless. A new node first
+  /// waits until it has found its cluster.
   ///
-  /// Throws `payload_too_large` if the payload exceeds `max_broadcast_bytes`; `busy` if the queue
-  /// is full, or if 64 broadcasts are already waiting for their receipts. On failure, nothing was
-  /// sent.
+  /// Throws `timeout` if the node has not found its cluster in time; `payload_too_large` if the
+  /// payload exceeds `max_broadcast_bytes`; `busy` if the queue is full, or if 64 broadcasts are
+  /// already waiting for their receipts. On failure, nothing was sent, unless the error says that
+  /// the broadcast is still queued.
   Receipt broadcast_with_receipt(std::string_view bytes, Millis timeout) const {
     const auto receipt = detail::obtain<detail::OwnedReceipt>(
         seafoam_cluster_broadcast_with_receipt, raw(), payload(bytes.data()), bytes.size(),
@@ -521,9 +539,13 @@ public:
   /// Claims a name, which only the first caller in the cluster wins.
   ///
   /// The name has 1 to 1024 bytes. The result is true for the winner. It is false for all other
-  /// callers for as long as the cluster remembers the claim, by default 35 days. If this call wins,
-  /// `remember` sets how long the claim is remembered, from 1 s to 3650 days. Two calls in one
-  /// process count as two callers, so at most one of them wins.
+  /// callers for as long as the cluster remembers the claim. Two calls in one process count as two
+  /// callers, so at most one of them wins.
+  ///
+  /// If this call wins, `remember` sets how long the claim is remembered: 1 s to 3650 days, or
+  /// forever. It has no default. Choose forever if the work must never run again. Choose a time if
+  /// you keep claiming new names, such as one for each order, because each remembered claim takes
+  /// space in the store.
   ///
   /// A store or a majority of the voters decides which caller wins, and remembers that across
   /// restarts.
@@ -531,18 +553,16 @@ public:
   /// The name stays claimed if the winner crashes. A call that its caller has stopped waiting for
   /// can still win the name, and in that case no caller gets the result true.
   ///
-  /// Throws `timeout`; `invalid_config` for a name or a time that is not accepted, or if
+  /// Note: Forever is `seafoam::remember_forever`.
+  ///
+  /// Throws `timeout`; `invalid_config` for a name or a time that is missing or not accepted, or if
   /// `cluster_name` is required; `busy` if too many claims are remembered or undecided; `not_valid`
   /// if no store or voters can decide and remember; the message names the setting that is missing.
   /// In these cases the call has not won, and can be retried.
-  bool claim(std::string_view name, std::optional<Millis> remember = std::nullopt,
-             Millis timeout = Millis(30000)) const {
+  [[nodiscard]] bool claim(std::string_view name, Millis remember,
+                           Millis timeout = Millis(30000)) const {
     const detail::Text text("name", name);
-    if (remember && remember->count() <= 0) { // in C, 0 means the default
-      throw Error(ErrorCode::invalid_config, "remember = " + std::to_string(remember->count()) +
-                                                 " ms is refused: it takes 1 s to 3650 days");
-    }
-    const auto remember_millis = static_cast<std::uint64_t>(remember.value_or(Millis(0)).count());
+    const std::uint64_t remember_millis = detail::remembered(remember);
     bool won = false;
     detail::must(seafoam_cluster_claim, raw(), text.c_str(), remember_millis,
                  detail::millis(timeout), &won);
@@ -660,7 +680,8 @@ public:
   /// Nodes that see the same members get the same owner, in every language. Only members that have
   /// all of the given tags are considered.
   ///
-  /// Returns `nullopt` if there is no such member.
+  /// Returns `nullopt` if there is no such member, or if this node has left, waits for its name, or
+  /// has failed to find its cluster.
   std::optional<Node> owner(std::string_view key, const Tags& tags = {}) const {
     const detail::TagArrays pairs(tags);
     return detail::maybe_node(
@@ -669,8 +690,9 @@ public:
   }
   /// Returns the first `count` owners of a key, in order of preference.
   ///
-  /// The list is shorter if there are not enough members. Its first entry is the member that
-  /// `owner` returns, and the tags select members in the same way as in that call.
+  /// The list is shorter if there are not enough members, and empty if this node has left, waits
+  /// for its name, or has failed to find its cluster. Its first entry is the member that `owner`
+  /// returns, and the tags select members in the same way as in that call.
   std::vector<Node> owners(std::string_view key, std::uint32_t count, const Tags& tags = {}) const {
     const detail::TagArrays pairs(tags);
     return detail::list_of(detail::obtain<detail::OwnedNodes>(
@@ -714,12 +736,13 @@ public:
   ///
   /// With `shares_state`, this application exchanges its state with other members when it joins,
   /// after a network partition, and once a minute; for that, it must reply to each `state` event.
+  /// This node owns keys in proportion to `weight`, from 0 to 100 (see `Group::set_weight`).
   ///
   /// Throws `invalid_config` for a name that is not accepted, or if `cluster_name` is required;
   /// `not_valid` if the node runs in a container and needs the setting `arbiter` there; `conflict`
   /// if this node is already in the group; `busy` if this node is in too many groups.
-  Group group(std::string_view name, bool shares_state = false) const {
-    return Group::join(raw(), name, shares_state);
+  Group group(std::string_view name, bool shares_state = false, std::uint8_t weight = 1) const {
+    return Group::join(raw(), name, shares_state, weight);
   }
   /// Joins a group only to send messages and requests.
   ///
@@ -782,25 +805,34 @@ public:
 
   /// Acquires a lock if it is free, without waiting for its holder.
   ///
-  /// If the lock is held, the result names the member that holds it. The name of a lock has 1 to
-  /// 1024 bytes. While a lock is held, no other call can acquire it, not even a call in the same
-  /// process. The lock has a lease, which the node renews until the lock is released. If the
-  /// process dies, the lease expires.
+  /// The name of a lock has 1 to 1024 bytes. While a lock is held, no other call can acquire it,
+  /// not even a call in the same process. The lock has a lease, which the node renews until the
+  /// lock is released. If the process dies, the lease expires. If the lock was lost before its
+  /// release, the release fails with `not_leader`.
   ///
   /// If you set a minimum hold time, the lock stays held for that long, even if it is released or
   /// its process exits. If you set a maximum hold time, the lock has no lease: it stays held even
   /// if its process exits, and expires after that time.
   ///
-  /// Note: The result converts to true if the lock was acquired.
+  /// Note: Returns `nullopt` if another caller holds the lock. End the work with `Lock::release`,
+  /// because the destructor cannot report a loss.
   ///
   /// Throws `timeout` if the cluster could not decide in time (by default 5 s) whether this call
   /// gets the lock; `invalid_config` for an argument that is not accepted, or if `cluster_name` is
   /// required; `busy` if there are too many locks, or too many calls in progress; `not_valid` if no
   /// store or voters can decide, or if a later version of seafoam has stored the lock in a form
   /// that this one cannot read. In these cases the lock was not acquired.
-  Lock try_lock(std::string_view name, const LockOptions& options = {}) const {
-    return detail::acquire(seafoam_cluster_try_lock_with_lease, raw(), name, options,
-                           detail::millis(options.timeout));
+  [[nodiscard]] std::optional<Lock> try_lock(std::string_view name,
+                                             const LockOptions& options = {}) const {
+    try {
+      return detail::acquire(seafoam_cluster_try_lock_with_lease, raw(), name, options,
+                             detail::millis(options.timeout));
+    } catch (const Error& error) {
+      if (error.code() == ErrorCode::conflict) {
+        return std::nullopt;
+      }
+      throw;
+    }
   }
 
   /// Waits for a lock, and holds it while a block of code runs.

@@ -76,8 +76,6 @@ public:
   /// event, and then `nullopt`.
   void close() noexcept { seafoam_events_close(raw()); }
 
-  struct End {};
-
   /// Input iterator that reads one event at each step.
   class Iterator {
   public:
@@ -96,8 +94,9 @@ public:
       return *this;
     }
     void operator++(int) { ++*this; }
-    friend bool operator==(const Iterator& at, End) noexcept { return !at.event_; }
-    friend bool operator!=(const Iterator& at, End) noexcept { return at.event_.has_value(); }
+    friend bool operator==(const Iterator& at, std::default_sentinel_t) noexcept {
+      return !at.event_;
+    }
 
   private:
     Events* events_;
@@ -110,7 +109,7 @@ public:
   public:
     Within(Events& events, Millis timeout) noexcept : events_(&events), timeout_(timeout) {}
     Iterator begin() const { return Iterator(*events_, timeout_); }
-    End end() const noexcept { return {}; }
+    std::default_sentinel_t end() const noexcept { return {}; }
 
   private:
     Events* events_;
@@ -120,7 +119,7 @@ public:
   /// Starts a loop over the events: `for (const Event& event : events)`. The loop waits for each
   /// event and ends after the closed event.
   Iterator begin() { return Iterator(*this, forever); }
-  End end() const noexcept { return {}; }
+  std::default_sentinel_t end() const noexcept { return {}; }
 
   /// Returns a range with a timeout: `for (const Event& event : events.within(500ms))`. The loop
   /// also ends if no event arrives within the timeout.

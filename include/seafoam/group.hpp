@@ -4,6 +4,7 @@
 
 #include "events.hpp"
 #include "handlers.hpp"
+#include "parts.hpp"
 
 #include <optional>
 #include <string>
@@ -28,8 +29,9 @@ public:
   using Owned = detail::Handle<seafoam_group, seafoam_group_free>;
 
   /// Joins a group, as `Cluster::group` does.
-  static Group join(const seafoam_cluster* cluster, std::string_view name, bool shares_state) {
-    return join_with(seafoam_cluster_group, cluster, name, shares_state);
+  static Group join(const seafoam_cluster* cluster, std::string_view name, bool shares_state,
+                    std::uint8_t weight = 1) {
+    return join_with(seafoam_cluster_group_with_weight, cluster, name, shares_state, weight);
   }
   /// Joins a group, as `Cluster::group_for_sending` does.
   static Group join_for_sending(const seafoam_cluster* cluster, std::string_view name) {
@@ -45,7 +47,9 @@ public:
   /// ends.
   ///
   /// They run one after the other. A request waits at most 20 ms for a slow handler, and then gets
-  /// one of up to 64 other threads. An exception costs only its event: it is logged and counted.
+  /// one of up to 64 other threads, as a request of `stream` always does. A handler that waits for
+  /// a response or for its reader does not count. An exception costs only its event: it is logged
+  /// and counted.
   ///
   /// To end the call, `leave` on any thread. It then handles what still arrives, and returns when
   /// all handlers have.
@@ -65,7 +69,8 @@ public:
   /// Waits until the group has `min_members` members, including this node.
   ///
   /// If the group shares state and has other members, the call also waits until this application
-  /// has merged the state of one of those members.
+  /// has merged the state of one of those members. With a number below 2, it waits until this node
+  /// has found its cluster.
   ///
   /// Before it returns, the call waits up to 1 s for the other members to learn that this node is
   /// in the group. After it has returned, this node receives every message, or a `lagged` event
@@ -81,11 +86,17 @@ public:
     detail::must(seafoam_group_settled, raw(), detail::millis(timeout));
   }
 
-  /// Returns the group's member that owns a key, skipping those that do not read events.
+  /// Returns the group's member that owns a key.
   ///
-  /// The owner is chosen as in `Cluster::owner`.
+  /// Each member owns keys in proportion to its weight (see `set_weight`). If members share keys,
+  /// the owner is the worker that `share` chooses, even if this node shares nothing. A key that no
+  /// worker lists also gets one of the workers. Otherwise the owner is one of the members that
+  /// read. The time of a lookup does not grow with the group.
   ///
-  /// Returns `nullopt` if the group has no member that reads messages.
+  /// Returns `nullopt` if no member reads with a weight above 0, if all workers hang, or if this
+  /// node waits for its name or has failed to find its cluster.
+  ///
+  /// Throws `conflict` if a member of the group shares keys exclusively.
   std::optional<Node> owner(std::string_view key) const {
     return detail::maybe_node(
         detail::obtain<detail::OwnedNode>(seafoam_group_owner, raw(), payload(key), key.size()));
@@ -98,8 +109,11 @@ public:
   /// not reading its messages, and 4 s for a member that this node cannot reach. The receipt lists
   /// such a member as missing, and the message stays queued for that member.
   ///
-  /// Throws `payload_too_large`; `busy` if the send queue for a member is full (64 MiB). Nothing
-  /// was sent in these cases.
+  /// The messages and requests of a new node wait, in order, until it has found its cluster.
+  ///
+  /// Throws `timeout` if the call waits for that until its timeout, or for 30 s if it has none;
+  /// `payload_too_large`; `busy` if the send queue for a member is full (64 MiB). Nothing was sent
+  /// in these cases.
   Receipt publish(std::string_view bytes) const {
     return receipt(seafoam_group_publish, payload(bytes), bytes.size());
   }
@@ -183,6 +197,26 @@ public:
   /// the member are still unanswered; those of `send`.
   std::string request(const NodeArgument& node, std::string_view bytes, Millis timeout) const {
     return response(seafoam_group_request, node.c_str(), bytes, timeout);
+  }
+
+  /// Sends a request to one member, and yields the parts of its response.
+  ///
+  /// The parts arrive in order, while the member's handler is still running. That handler waits
+  /// while 1 MiB is unread. If it sends no parts, its response is the only one, unless that is
+  /// empty. The timeout covers the whole stream.
+  ///
+  /// A stream ends without an error only if it is complete. Otherwise the error follows the parts
+  /// that have arrived.
+  ///
+  /// The argument `node` is a name, an address or a `Node`.
+  ///
+  /// Note: The handler sends the parts with `Request::send_part`.
+  ///
+  /// Throws `not_available` if the member runs seafoam 0.6.0; those of `request`.
+  Parts stream(const NodeArgument& node, std::string_view bytes, Millis timeout) const {
+    return Parts(Events(detail::obtain<Events::Owned>(seafoam_group_stream, raw(), node.c_str(),
+                                                      payload(bytes), bytes.size(),
+                                                      detail::millis(timeout))));
   }
 
   /// Sends a request to all other members, and yields their responses.
@@ -365,20 +399,54 @@ public:
     detail::must(seafoam_group_unwatch_presence, raw(), text.c_str());
   }
 
+  /// Returns the first `count` owners of a key, spread over datacenters.
+  ///
+  /// The first is the member that `owner` returns. Each further one is from a datacenter that has
+  /// the fewest so far. The list is shorter if there are not enough members, and empty if the key
+  /// has no owner.
+  ///
+  /// With `nearest_first`, the same members are sorted for reading a copy: this node, then its
+  /// datacenter, then the others. Suspected members come last.
+  ///
+  /// Throws `conflict` if a member of the group shares keys exclusively.
+  std::vector<Node> owners(std::string_view key, std::uint32_t count,
+                           bool nearest_first = false) const {
+    return detail::list_of(detail::obtain<detail::OwnedNodes>(
+        seafoam_group_owners, raw(), payload(key), key.size(), std::size_t{count}, nearest_first));
+  }
+
+  /// Changes the weight of this node in the group.
+  ///
+  /// The weight is a number from 0 to 100, and is 1 by default. The node gets keys in proportion to
+  /// it, from `owner`, `owners`, `share` and `share_exclusively` alike. With 0, it still sends and
+  /// receives, but owns nothing, as a gateway or a worker that drains. Only keys that this node
+  /// gains or loses move.
+  ///
+  /// Throws `invalid_config` for a weight above 100; `conflict` if this node has joined the group
+  /// only to send.
+  void set_weight(std::uint8_t weight) const {
+    detail::must(seafoam_group_set_weight, raw(), weight);
+  }
+
   /// Divides keys of work among the members that list them.
   ///
   /// A `work` event reports the keys that this application gains and loses. Each member gets a
-  /// number of keys in proportion to its weight (1 to 100). The application gets its first keys
-  /// after one second, which gives the node time to find the other members. When a member joins or
-  /// leaves, the only keys that move are those that this member gains or loses. During a network
-  /// partition, both sides work on all keys, so the work must do no harm if it is done twice.
+  /// number of keys in proportion to its weight. A weight that you pass has the effect of
+  /// `set_weight`. The application gets its first keys after one second, which gives the node time
+  /// to find the other members. When a member joins or leaves, the only keys that move are those
+  /// that this member gains or loses. During a network partition, both sides work on all keys, so
+  /// the work must do no harm if it is done twice.
+  ///
+  /// An application that reads no events of the group for `work_timeout_millis` loses its keys, and
+  /// gets them back when it reads again.
   ///
   /// Each call replaces the list of keys from the previous call. With an empty list, this
   /// application gives up all its keys.
   ///
   /// Throws `invalid_config` for more than 100,000 keys, for a weight that is not accepted, or for
   /// a key that is empty, has more than one line or is longer than 1024 bytes.
-  void share(const std::vector<std::string>& keys, std::uint8_t weight = 1) const {
+  void share(const std::vector<std::string>& keys,
+             std::uint8_t weight = SEAFOAM_SAME_WEIGHT) const {
     share_with(seafoam_group_share, keys, weight);
   }
 
@@ -404,7 +472,8 @@ public:
   /// machine; `not_available` if no node can lead for another reason, or if each datacenter has a
   /// leader of its own; `conflict` if this application has called `share` in the group; those of
   /// `share`.
-  void share_exclusively(const std::vector<std::string>& keys, std::uint8_t weight = 1) const {
+  void share_exclusively(const std::vector<std::string>& keys,
+                         std::uint8_t weight = SEAFOAM_SAME_WEIGHT) const {
     share_with(seafoam_group_share_exclusively, keys, weight);
   }
 
@@ -432,9 +501,10 @@ public:
   /// Leaves the group, without waiting.
   ///
   /// The other members stop sending to this node. Messages that they have already sent still
-  /// arrive, and the group's stream of events ends a fraction of a second later. The application
-  /// has up to 10 s more to respond to the requests that it has received. `Cluster::leave` waits
-  /// until all of these steps are complete. It is safe to leave a group more than once.
+  /// arrive, and the group's stream of events ends when the members have confirmed that. The
+  /// application can respond to each request that it has received until that request's timeout, for
+  /// up to `work_timeout_millis`. `Cluster::leave` waits until all of these steps are complete. It
+  /// is safe to leave a group more than once.
   void leave() const noexcept { seafoam_group_leave(raw()); }
 
   /// Returns the handle for functions of the C library, or null after a move.
@@ -458,8 +528,8 @@ private:
         detail::obtain<detail::OwnedReceipt>(call, raw(), arguments...).get());
   }
 
-  template <class Request>
-  std::string response(Request call, const char* to, std::string_view bytes, Millis timeout) const {
+  template <class Send>
+  std::string response(Send call, const char* to, std::string_view bytes, Millis timeout) const {
     const Event answer(detail::obtain<detail::OwnedEvent>(call, raw(), to, payload(bytes),
                                                           bytes.size(), detail::millis(timeout)));
     return std::string(answer.bytes().value_or(""));

@@ -7,6 +7,46 @@
 
 namespace seafoam {
 
+/// A request whose handler is running, with the means to stream the response and to notice a
+/// cancellation. It is valid during the call of the handler, on any thread.
+class Request {
+public:
+  Request(const Event& event, seafoam_outcome* outcome) noexcept
+      : event_(event), outcome_(outcome) {}
+  Request(const Request&) = delete;
+  Request& operator=(const Request&) = delete;
+
+  /// Returns the member that has sent the request.
+  Node sender() const { return *event_.sender(); }
+  /// Returns the subject, or `nullopt` if the request was addressed to this member or to all.
+  std::optional<std::string_view> subject() const { return event_.subject(); }
+  /// Returns the payload.
+  std::string_view bytes() const { return *event_.bytes(); }
+
+  /// Sends the next part of the response to a caller of `Group::stream`. Blocks while that caller
+  /// has 1 MiB of unread parts. What the handler returns is the last part, unless it is empty.
+  ///
+  /// Throws `closed` if the request has been cancelled or has expired; `conflict` if the caller has
+  /// not used `stream`; `payload_too_large`.
+  void send_part(std::string_view part) const {
+    detail::must(seafoam_outcome_send_part, outcome_, part.empty() ? "" : part.data(), part.size());
+  }
+
+  /// Returns whether the caller has given up: it has cancelled the call, has timed out, or is gone.
+  /// A thread cannot be interrupted, so a long handler must check this.
+  bool is_cancelled() const noexcept { return seafoam_outcome_wait_cancelled(outcome_, 0); }
+
+  /// Waits until the caller has given up, for use instead of a sleep. Returns false after the
+  /// timeout.
+  bool wait_cancelled(Millis timeout) const {
+    return seafoam_outcome_wait_cancelled(outcome_, detail::millis(timeout));
+  }
+
+private:
+  const Event& event_;
+  seafoam_outcome* outcome_;
+};
+
 /// The functions that `Group::serve` calls. Each is optional. Payloads are valid during the call.
 struct Handlers {
   using Keys = std::vector<std::string>;
@@ -35,12 +75,16 @@ struct Handlers {
       subject_request;
   /// Gets each watched entry that is new or has a new value (`joined`), or that is gone.
   std::function<void(const PresenceEntry& entry, bool joined)> presence;
+  /// Returns the response to each request that has no other handler, with or without a subject. It
+  /// can stream the response and notice a cancellation, and must be thread-safe.
+  std::function<std::string(const Request& request)> any_request;
 };
 
 namespace detail {
 
 /// Returns the response, which is empty if the event needs none, or `nullopt` without a handler.
-inline std::optional<std::string> handle(const Handlers& handlers, const Event& event) {
+inline std::optional<std::string> handle(const Handlers& handlers, const Event& event,
+                                         seafoam_outcome* outcome) {
   const EventKind kind = event.kind();
   if (kind == EventKind::message && handlers.message) {
     handlers.message(*event.sender(), *event.bytes());
@@ -50,6 +94,9 @@ inline std::optional<std::string> handle(const Handlers& handlers, const Event& 
     handlers.subject_message(*event.sender(), *event.subject(), *event.bytes());
   } else if (kind == EventKind::subject_request && handlers.subject_request) {
     return handlers.subject_request(*event.sender(), *event.subject(), *event.bytes());
+  } else if ((kind == EventKind::request || kind == EventKind::subject_request) &&
+             handlers.any_request) {
+    return handlers.any_request(Request(event, outcome));
   } else if (kind == EventKind::presence && handlers.presence) {
     const PresenceEntry entry{*event.node(), std::string(*event.subject()),
                               std::string(*event.key()), std::string(*event.value())};
@@ -74,7 +121,7 @@ inline std::optional<std::string> handle(const Handlers& handlers, const Event& 
 inline void call_handler(void* handlers, const seafoam_event* borrowed, seafoam_outcome* outcome) {
   const auto respond = [&] {
     const Event event = copy_of(borrowed);
-    if (const auto response = handle(*static_cast<const Handlers*>(handlers), event)) {
+    if (const auto response = handle(*static_cast<const Handlers*>(handlers), event, outcome)) {
       seafoam_outcome_respond(outcome, response->data(), response->size());
     }
   };

@@ -100,8 +100,13 @@ public:
     }
   }
 
-  /// Releases this object without giving up the lead.
-  void keep() noexcept { role_.cluster = nullptr; }
+  /// Releases this object without giving up the lead. `Cluster::leave` does not wait for work that
+  /// continues afterwards.
+  void keep() noexcept {
+    const detail::Role role = std::exchange(role_, {});
+    seafoam_cluster_leadership_keep(role.cluster, role.job ? role.job->c_str() : nullptr, term_,
+                                    nullptr);
+  }
 
 private:
   detail::Role role_;

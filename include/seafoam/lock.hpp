@@ -24,19 +24,13 @@ inline std::uint64_t minimum_hold(Millis time) {
 }
 } // namespace detail
 
-/// The lock of a `Cluster::lock` block, or the result of `Cluster::try_lock`. The destructor
-/// releases a lock that was acquired. It waits only if the node has outlasted `Cluster::close` for
-/// this lock, until that node has left.
+/// A lock that `Cluster::lock` or `Cluster::try_lock` has acquired. The destructor releases it, but
+/// only `release` reports whether it was lost. The destructor waits only if the node has outlasted
+/// `Cluster::close` for this lock, until that node has left.
 class Lock : public Run {
 public:
   using Run::Run;
 
-  /// Returns whether the lock was acquired.
-  explicit operator bool() const noexcept { return token() != 0; }
-  /// Returns the name of the member that holds the lock, or an empty string if it was acquired.
-  std::string holder() const {
-    return detail::obtain<detail::OwnedText>(seafoam_run_holder, raw()).get();
-  }
   /// Replaces the hold times of a lock that has a maximum. They count from now. Returns false if
   /// the lock has expired or nobody can decide in time. It then counts as lost.
   bool extend(Millis at_least, Millis at_most) const {
@@ -46,7 +40,7 @@ public:
     return is_extended;
   }
   /// Releases the lock. Returns when others can acquire it, or after 2 s if that cannot be
-  /// recorded.
+  /// recorded. Throws `not_leader` if the lock was lost, so that another holder may have begun.
   void release() const { detail::must(seafoam_run_end, raw(), nullptr); }
 };
 
@@ -54,7 +48,8 @@ public:
 using LockFunction = std::function<void(const Lock&)>;
 
 namespace detail {
-/// Calls `seafoam_cluster_lock`, or a function with the same parameters.
+/// Calls `seafoam_cluster_lock`, or a function with the same parameters. The result has no
+/// handle if that function succeeds without the lock.
 inline Lock acquire(decltype(&seafoam_cluster_lock) function, const seafoam_cluster* cluster,
                     std::string_view name, const LockOptions& options,
                     std::int64_t timeout_millis) {
@@ -68,6 +63,7 @@ inline Lock acquire(decltype(&seafoam_cluster_lock) function, const seafoam_clus
 /// Runs a block and releases its lock. The error of a loss has the block's exception nested in it.
 inline void run_locked(const Lock& lock, const LockFunction& function) {
   try {
+    const Inside inside(lock);
     function(lock);
   } catch (const std::exception&) {
     Error lost;

@@ -2,6 +2,7 @@
 #ifndef SEAFOAM_NODE_HPP
 #define SEAFOAM_NODE_HPP
 
+#include <memory>
 #include <optional>
 
 #include "values.hpp"
@@ -28,6 +29,9 @@ inline std::string_view view(const char* text) noexcept {
 class Node {
 public:
   explicit Node(detail::OwnedNode handle) noexcept : handle_(std::move(handle)) {}
+  /// Borrows a node from a list, which stays allocated until this object is destroyed.
+  Node(const std::shared_ptr<const seafoam_nodes>& list, std::size_t index) noexcept
+      : listed_(list, seafoam_nodes_get(list.get(), index)) {}
   Node(const Node& other) : handle_(seafoam_node_clone(other.raw())) {}
   Node& operator=(const Node& other) { return *this = Node(other); }
   Node(Node&&) noexcept = default;
@@ -106,10 +110,12 @@ public:
   std::string meta() const&& { return std::string(meta()); }
 
   /// Returns the borrowed handle for functions of the C library, or null after a move.
-  const seafoam_node* raw() const noexcept { return handle_.get(); }
+  const seafoam_node* raw() const noexcept { return handle_ ? handle_.get() : listed_.get(); }
 
 private:
+  // At most one of them is set.
   detail::OwnedNode handle_;
+  std::shared_ptr<const seafoam_node> listed_;
 };
 
 /// Selects a node by name, by address, or by a snapshot. Only used as a parameter.
@@ -284,8 +290,9 @@ std::vector<Node> nodes_of(const Raw* raw, std::size_t (*length)(const Raw*),
   return collect(length(raw), [&](std::size_t i) { return copy_of(at(raw, i)); });
 }
 
-inline std::vector<Node> list_of(const OwnedNodes& nodes) {
-  return nodes_of(nodes.get(), seafoam_nodes_length, seafoam_nodes_get);
+inline std::vector<Node> list_of(OwnedNodes nodes) {
+  const std::shared_ptr<const seafoam_nodes> list = std::move(nodes);
+  return collect(seafoam_nodes_length(list.get()), [&](std::size_t i) { return Node(list, i); });
 }
 
 inline Receipt receipt_of(const seafoam_receipt* raw) {

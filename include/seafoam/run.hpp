@@ -78,6 +78,19 @@ private:
 using RunFunction = std::function<void(const Run&)>;
 
 namespace detail {
+/// Exists while the function of a run or lock is called, so that `leave` does not wait for its
+/// caller.
+class Inside {
+public:
+  explicit Inside(const Run& run) noexcept : run_(run) { seafoam_run_set_inside(run_.raw(), true); }
+  Inside(const Inside&) = delete;
+  Inside& operator=(const Inside&) = delete;
+  ~Inside() { seafoam_run_set_inside(run_.raw(), false); }
+
+private:
+  const Run& run_;
+};
+
 /// Calls `function` for each run. Returns whether there was one, and sets `thrown` to the exception
 /// of the last.
 inline bool drive(const Run& run, const RunFunction& function, std::exception_ptr& thrown) {
@@ -90,6 +103,7 @@ inline bool drive(const Run& run, const RunFunction& function, std::exception_pt
     std::string failure;
     thrown = nullptr;
     try {
+      const Inside inside(run);
       function(run);
     } catch (const std::exception& error) {
       thrown = std::current_exception();

@@ -263,10 +263,11 @@ public:
     return self().set("keys_file", value);
   }
 
-  /// Time in which the application must stop its work, in milliseconds. `leave` then continues, and
-  /// exclusive keys move regardless. The lead, jobs, tasks and locks stay held until their work has
-  /// ended. An application that reads no events for this long loses its shared and exclusive keys,
-  /// and one that does not start a job for this long loses that job. 0 means no limit.
+  /// Time in which the application must stop its work, in milliseconds. `leave` then continues. The
+  /// lead, jobs, exclusive keys, tasks and locks stay held until their work has ended. An
+  /// application that reads no events for this long loses its keys of `share` and `owner`, is told
+  /// to stop its work on exclusive keys, and gets no new ones. One that does not start a job for
+  /// this long loses that job. 0 means no limit.
   /// Takes a whole number from 0 to 86400000; default `20000`; fixed at start.
   Self& work_timeout_millis(std::int64_t value) {
     return self().set("work_timeout_millis", std::to_string(value));
@@ -364,9 +365,10 @@ public:
     return self().set("admin_token_file", value);
   }
 
-  /// Require a key of the cluster for requests to the admin endpoint that send, change something or
-  /// read payloads. Applies to an endpoint on loopback without `admin_token_file`. Default: `true`
-  /// with a key; otherwise `false`.
+  /// Selects nothing: a node with a key always requires it from the clients of its admin endpoint.
+  /// For an endpoint on loopback without `admin_token_file`, the node does not start if this is set
+  /// to `false` with a key, or to `true` without one. Default: `true` with a key; otherwise
+  /// `false`.
   /// Takes true or false; fixed at start.
   Self& admin_requires_key(detail::Flag value) {
     return self().set("admin_requires_key", value.text());

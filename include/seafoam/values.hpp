@@ -3,6 +3,7 @@
 #define SEAFOAM_VALUES_HPP
 
 #include <chrono>
+#include <concepts>
 #include <cstdint>
 #include <initializer_list>
 #include <map>
@@ -10,7 +11,6 @@
 #include <optional>
 #include <string>
 #include <string_view>
-#include <type_traits>
 #include <utility>
 #include <vector>
 
@@ -44,7 +44,7 @@ public:
 
 private:
   static constexpr std::uint32_t bit(EventKind kind) {
-    const auto number = static_cast<std::int32_t>(kind);
+    const auto number = std::to_underlying(kind);
     if (number < 0 || number > 31) {
       throw Error(ErrorCode::invalid_config, "kinds: no event kind has a number beyond 31");
     }
@@ -54,10 +54,15 @@ private:
   std::uint32_t bits_ = 0;
 };
 
-/// Returns the union of two sets, as in `EventKind::status | EventKind::leader`. Do not combine the
-/// empty set, which selects all kinds, with others.
+/// Returns the union of two sets. Do not combine the empty set, which selects all kinds, with
+/// others.
 constexpr EventKinds operator|(EventKinds left, EventKinds right) noexcept {
   return left |= right;
+}
+
+/// Returns the set of two kinds, as in `EventKind::status | EventKind::leader`.
+constexpr EventKinds operator|(EventKind left, EventKind right) {
+  return {left, right};
 }
 
 namespace detail {
@@ -115,7 +120,7 @@ constexpr std::int64_t millis(Millis timeout) noexcept {
 class Text {
 public:
   Text(const char* what, std::string_view text) : text_(text) {
-    if (text.find('\0') != std::string_view::npos) {
+    if (text.contains('\0')) {
       throw Error(ErrorCode::invalid_config, std::string(what) + " must not hold a NUL byte");
     }
   }
@@ -164,8 +169,7 @@ private:
 /// Accepts only a `bool`, and no type that converts to `bool`, such as the string "false".
 class Flag {
 public:
-  template <class T, class = std::enable_if_t<std::is_same_v<T, bool>>>
-  Flag(T value) noexcept : value_(value) {}
+  Flag(std::same_as<bool> auto value) noexcept : value_(value) {}
   std::string_view text() const noexcept { return value_ ? "true" : "false"; }
 
 private:
@@ -214,7 +218,7 @@ inline std::string quoted(const std::string& value) {
 inline std::string joined(const Tags& tags) {
   std::string text;
   for (const auto& [name, value] : tags) {
-    if (name.find_first_of(",=") != std::string::npos || value.find(',') != std::string::npos) {
+    if (name.find_first_of(",=") != std::string::npos || value.contains(',')) {
       throw Error(ErrorCode::invalid_config,
                   "tags: no comma in names and values and no = in names, at \"" + name + "\"");
     }

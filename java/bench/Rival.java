@@ -139,16 +139,15 @@ final class Rival {
         Seafoam.start(config.multicastEnabled(false).logLevel(LogLevel.ERROR)).group("bench");
     var events = group.events();
     Thread.ofPlatform()
-        .start(
-            () -> {
-              for (var event : events) {
-                if (receives && event instanceof MessageEvent message) {
-                  receive(message.bytes());
-                } else if (event instanceof LaggedEvent) {
-                  System.out.println(event); // ends the measurement
-                }
-              }
-            });
+        .start(() -> {
+          for (var event : events) {
+            if (receives && event instanceof MessageEvent message) {
+              receive(message.bytes());
+            } else if (event instanceof LaggedEvent) {
+              System.out.println(event); // ends the measurement
+            }
+          }
+        });
     group.ready(PROCESSES, Duration.ofMinutes(1));
     return group::post;
   }

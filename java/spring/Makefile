@@ -20,7 +20,7 @@ check example faults class-path: REPOSITORY = -Dmaven.repo.local=$(TOP)/.tools/m
 
 binding:
 	@$(MAKE) --no-print-directory -C .. jar
-	@$(MVN) --quiet org.apache.maven.plugins:maven-install-plugin:3.1.4:install-file -Dpackaging=jar \
+	@$(MVN) --quiet org.apache.maven.plugins:maven-install-plugin:3.2.0:install-file -Dpackaging=jar \
 	  -Dfile=$(TARGET)/java/seafoam.jar -DgroupId=$(call own,groupId) -DartifactId=seafoam -Dversion=$(call own,version)
 
 install: binding
@@ -32,7 +32,7 @@ check: binding
 
 # Lists the jars of the frameworks, for testing/compat.
 class-path: binding
-	@$(MVN) --quiet org.apache.maven.plugins:maven-dependency-plugin:3.8.1:build-classpath -DincludeScope=compile \
+	@$(MVN) --quiet org.apache.maven.plugins:maven-dependency-plugin:3.11.0:build-classpath -DincludeScope=compile \
 	  -DexcludeArtifactIds=seafoam -Dmdep.outputFile=$(TARGET)/java/spring/class-path
 
 example: install

@@ -14,10 +14,7 @@ function row(key) {
   if (found) return found
   const name = String(key)
   const suggestion = inJavaScript(native.suggestKey(name))
-  throw new SeafoamError(
-    'invalid_config',
-    `${JSON.stringify(name)} is not a configuration key; ${suggestion}`,
-  )
+  throw new SeafoamError('invalid_config', `${native.shown(name)} is not a configuration key; ${suggestion}`)
 }
 
 /** Converts a value to text. Lists are joined by commas, so an item must not contain a comma. */
@@ -35,11 +32,12 @@ function toText(key, value) {
       if (Array.isArray(value)) {
         return value.map((item, index) => itemText(`${key}[${index}]`, item, accepts)).join(',')
       }
-      if (isPlain(value)) {
+      // An error about an entry of a secret would quote that entry.
+      if (isPlain(value) && key !== 'keys' && key !== 'arbiter') {
         return Object.entries(value)
           .map(
             ([name, item]) =>
-              `${itemText(key, name, accepts, '=')}=${quoteIfNeeded(itemText(`${key}.${name}`, item, accepts))}`,
+              `${itemText(key, name, accepts, '=')}=${quoteIfNeeded(itemText(`${key}.${native.shown(name).replaceAll('"', '')}`, item, accepts))}`,
           )
           .join(',')
       }

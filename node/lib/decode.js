@@ -15,7 +15,7 @@ const { constants, eventKinds, words } = require('./tables.js')
 const IS_LITTLE_ENDIAN = new Uint8Array(new Uint16Array([1]).buffer)[0] === 1
 const [LOW, HIGH] = IS_LITTLE_ENDIAN ? [0, 4] : [4, 0]
 
-const { BROADCAST, MESSAGE, PRESENCE, REQUEST, SUBJECT_MESSAGE } = constants.EventKind
+const { ANSWER, BROADCAST, MESSAGE, PRESENCE, REQUEST, SUBJECT_MESSAGE } = constants.EventKind
 const statuses = words('NodeStatus')
 const ranks = words('NodeRank')
 const errorCodes = words('ErrorCode')
@@ -153,6 +153,13 @@ class Batch {
     }
     if (kind === REQUEST)
       return { type: 'request', sender: this.node(at + 4), id: this.u64(at + 8), bytes: this.bytes(at + 32) }
+    if (kind === ANSWER)
+      return {
+        type: 'answer',
+        node: this.node(at + 4),
+        bytes: this.bytes(at + 32),
+        error: readError(this, at),
+      }
     if (kind === PRESENCE) return readPresence(this, at)
     return eventKinds[kind] && readEvent(this, at, eventKinds[kind])
   }

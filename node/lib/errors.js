@@ -1,5 +1,6 @@
 'use strict'
 
+const native = require('../native.js')
 const { camel, configKeys, constants } = require('./tables.js')
 
 const errorCodes = new Set(Object.keys(constants.ErrorCode).map((name) => name.toLowerCase()))
@@ -53,7 +54,7 @@ function run(from, call) {
  * values.
  */
 function refused(name, value, accepts) {
-  const shown = typeof value === 'string' ? JSON.stringify(value) : describe(value)
+  const shown = typeof value === 'string' ? native.shown(value) : describe(value)
   return new SeafoamError('invalid_config', `${name} = ${shown} is refused: it takes ${accepts}`)
 }
 

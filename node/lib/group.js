@@ -1,17 +1,17 @@
 'use strict'
 
 const args = require('./args.js')
-const { decodeNode, decodeNodes } = require('./decode.js')
 const { SeafoamError, refused, run } = require('./errors.js')
 const { EventStream } = require('./events.js')
+const { KnownNodes } = require('./known-nodes.js')
 const { complete, keeping, onAbort } = require('./loop.js')
 const { Outbox } = require('./outbox.js')
+const { Parts } = require('./parts.js')
+const { Responder } = require('./responder.js')
 const { Server, entryOf } = require('./serve.js')
 
 const READY_MILLIS = 30_000
 const ANSWER_MILLIS = 5_000
-/** Maximum time that the disposal of a group waits for `serve`. */
-const END_MILLIS = 10_000
 
 const HANDLERS = [
   'message',
@@ -26,12 +26,18 @@ const HANDLERS = [
   'presence',
 ]
 
+/** Checks the optional weight of `share`. Without one, the node keeps its weight. */
+const newWeight = (weight) => (weight === undefined ? undefined : args.number('weight', weight))
+
 /** This program's membership in a group. */
 class Group {
   #native
+  #nodes
   #outbox
+  #responder
   #events
   /** The promise of the last `serve`. */
+  #server
   #serving
   /** Number of loops over the events that are running. */
   #runningLoops = 0
@@ -42,13 +48,15 @@ class Group {
   /** Only for `cluster.group()`. */
   constructor(name, native) {
     this.#native = native
+    this.#nodes = new KnownNodes(native)
     this.#outbox = new Outbox(native)
+    this.#responder = new Responder(native)
     this.#events = new EventStream(keeping(this, native.events()))
     Object.defineProperty(this, 'name', { value: name, enumerable: true })
   }
 
   members() {
-    return decodeNodes(run(this.members, () => this.#native.members()))
+    return this.#nodes.list(run(this.members, () => this.#native.members()))
   }
 
   async ready(minMembers, options) {
@@ -63,7 +71,7 @@ class Group {
 
   owner(key) {
     const bytes = args.bytes('key', key)
-    return decodeNode(run(this.owner, () => this.#native.owner(bytes)))
+    return this.#nodes.one(run(this.owner, () => this.#native.owner(bytes)))
   }
 
   publish(payload, options) {
@@ -107,13 +115,21 @@ class Group {
     return this.#complete(this.request, call, signal)
   }
 
+  stream(node, payload, options) {
+    const name = args.nodeName(node)
+    const bytes = args.bytes('payload', payload)
+    const { timeout, signal } = args.wait(options, Infinity)
+    this.#outbox.pass()
+    const events = run(this.stream, () => this.#native.stream(name, bytes, timeout))
+    return new Parts(new EventStream(keeping(this, events), signal))
+  }
+
   ask(payload, options) {
     const bytes = args.bytes('payload', payload)
-    const { timeoutMillis } = args.options(options, ['timeoutMillis'])
-    const timeout = args.number('timeoutMillis', timeoutMillis ?? ANSWER_MILLIS)
+    const { timeout, signal } = args.wait(options, ANSWER_MILLIS)
     this.#outbox.pass()
     const events = run(this.ask, () => this.#native.ask(bytes, timeout))
-    return answers(new EventStream(keeping(this, events)))
+    return answers(new EventStream(keeping(this, events), signal))
   }
 
   async requestSubject(subject, payload, options) {
@@ -178,14 +194,26 @@ class Group {
     this.#native.countFailure()
   }
 
-  share(keys, weight = 1) {
-    const texts = args.texts('keys', keys)
-    run(this.share, () => this.#native.share(texts, args.number('weight', weight)))
+  owners(key, count, options) {
+    const bytes = args.bytes('key', key)
+    const most = args.number('count', count)
+    const given = args.options(options, ['nearestFirst'])
+    const nearestFirst = args.flag('nearestFirst', given.nearestFirst ?? false)
+    return this.#nodes.list(run(this.owners, () => this.#native.owners(bytes, most, nearestFirst)))
   }
 
-  shareExclusively(keys, weight = 1) {
+  setWeight(weight) {
+    run(this.setWeight, () => this.#native.setWeight(args.number('weight', weight)))
+  }
+
+  share(keys, weight) {
     const texts = args.texts('keys', keys)
-    run(this.shareExclusively, () => this.#native.shareExclusively(texts, args.number('weight', weight)))
+    run(this.share, () => this.#native.share(texts, newWeight(weight)))
+  }
+
+  shareExclusively(keys, weight) {
+    const texts = args.texts('keys', keys)
+    run(this.shareExclusively, () => this.#native.shareExclusively(texts, newWeight(weight)))
   }
 
   token(key) {
@@ -200,6 +228,11 @@ class Group {
   leave() {
     this.#outbox.pass()
     this.#native.leave()
+  }
+
+  /** For integrations, which can belong to another copy of this package. */
+  [Symbol.for('seafoam.queueDuringNameWait')]() {
+    run(this.post, () => this.#native.queueDuringNameWait())
   }
 
   async *[Symbol.asyncIterator]() {
@@ -221,12 +254,8 @@ class Group {
   async [Symbol.asyncDispose]() {
     this.leave()
     Group.skipIfIdle(this)
-    let timer
-    const expired = new Promise((resolve) => {
-      timer = setTimeout(resolve, END_MILLIS)
-    })
-    await Promise.race([this.#serving, expired]).catch(() => {}) // `serve` reports the error
-    clearTimeout(timer)
+    this.#server?.cancel()
+    await this.#serving?.catch(() => {}) // `serve` reports the error
   }
 
   async serve(handlers, options) {
@@ -239,9 +268,13 @@ class Group {
     const given = args.signal(signal)
     if (!args.flag('ref', ref)) this.#events.unref()
     const stops = args.flag('stopOnError', stopOnError)
-    const server = new Server(this.#native, functions)
+    const server = new Server(this.#native, functions, this.#responder)
+    this.#server = server
     const forgetAbort = given && onAbort(given, () => server.cancel())
-    this.#serving = server.run(this.#events, stops).finally(forgetAbort)
+    this.#serving = server.run(this.#events, stops).finally(() => {
+      forgetAbort?.()
+      if (this.#server === server) this.#server = undefined
+    })
     await this.#serving
     given?.throwIfAborted()
   }

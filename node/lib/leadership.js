@@ -81,8 +81,7 @@ function roleOf(cluster, job, from) {
 }
 
 /** Yields each tenure. After the body of the loop, resigns, or keeps the lead if `resigns` is false. */
-async function* tenures(loop, kept, { job, signal, resigns }) {
-  const native = loop.role
+async function* tenures(native, kept, { job, signal, resigns }) {
   if (native === null) return
   let lastTerm = 0
   for (;;) {
@@ -92,10 +91,8 @@ async function* tenures(loop, kept, { job, signal, resigns }) {
     const hold = watchTenure(native, lastTerm, signal)
     const tenure = new Tenure(native, job, lease, hold)
     try {
-      loop.tenure = tenure
       yield tenure
     } finally {
-      loop.tenure = null
       if (resigns) {
         hold.end()
         await tenure.resign()

@@ -5,10 +5,10 @@
 const { createHash } = require('node:crypto')
 
 const native = require('../native.js')
-const { SeafoamError } = require('./errors.js')
+const { SeafoamError, refused } = require('./errors.js')
 const { clusterOption, started } = require('./link.js')
 const { log } = require('./log.js')
-const { MAP_OPTIONS, mayBeHeld, serveAsCache } = require('./map.js')
+const { MAP_OPTIONS, getTexts, mayBeHeld, serveAsCache, startEach } = require('./map.js')
 
 const LINK_OPTIONS = ['name', 'cluster', ...MAP_OPTIONS]
 const CONCURRENT_CALLS = 64
@@ -25,6 +25,8 @@ class MapLink {
   /** Resolves to the cluster and the map. After a failure it is null, and the next call tries again. */
   #opened = null
   #openedAt = 0
+  /** The batch of the last call, until it starts. */
+  #batch = null
   #isFailing = false
   #hasSkippedValue = false
 
@@ -37,6 +39,7 @@ class MapLink {
 
   /** Calls `action` with the map and its cluster. Logs the first of consecutive failures, which frameworks can hide. */
   async call(action) {
+    this.#batch = null // a later call must not overtake this one
     try {
       this.#opened ??= this.#open()
       const { cluster, map } = await this.#opened
@@ -58,7 +61,7 @@ class MapLink {
     return this.call(async (map, cluster) => {
       const deadline = performance.now() + LONGEST_LOAD_MILLIS
       // The idle time counts from the opening, so that the waits for several maps overlap.
-      for (let activeAt = this.#openedAt; ; ) {
+      for (let activeAt = this.#openedAt; ;) {
         try {
           return await map.ready({ timeoutMillis: LOAD_POLL_MILLIS })
         } catch (error) {
@@ -72,14 +75,29 @@ class MapLink {
     })
   }
 
+  get(key) {
+    return this.#callInBatch('getEach', key)
+  }
+
+  /** Resolves to the value of each key as a string, or null. */
+  getTexts(keys) {
+    return inSlices(keys, (slice) => this.call((map) => getTexts(map, slice)))
+  }
+
+  delete(key) {
+    return this.#callInBatch('deleteEach', key)
+  }
+
   /**
    * Stores a value. An oversized one removes the old value, which is an error unless the map may evict any
    * entry anyway.
    */
   set(key, value, ttlMillis) {
-    return this.call(async (map) => {
+    // Checked here, because the addon would reject the whole batch.
+    if (Number.isNaN(ttlMillis)) throw refused('ttlMillis', ttlMillis, 'a number of milliseconds')
+    return this.#callInBatch('setEach', [key, Buffer.from(value), ttlMillis], async (written, map) => {
       try {
-        await map.set(key, value, { ttlMillis })
+        await written
       } catch (error) {
         if (error.code !== 'payload_too_large') throw error
         await map.delete(key)
@@ -97,7 +115,7 @@ class MapLink {
    */
   scan(prefix) {
     return this.call(async (map, cluster) => {
-      for (const deadline = performance.now() + LONGEST_LOAD_MILLIS; ; ) {
+      for (const deadline = performance.now() + LONGEST_LOAD_MILLIS; ;) {
         try {
           return await map.scan(prefix)
         } catch (error) {
@@ -109,7 +127,28 @@ class MapLink {
   }
 
   async clear(prefix) {
-    await inBatches(await this.scan(prefix), ({ key }) => this.call((map) => map.delete(key)))
+    await inBatches(await this.scan(prefix), ({ key }) => this.delete(key))
+  }
+
+  /**
+   * Starts consecutive calls of one method together, so that they share their packets. A batch takes calls until
+   * the promise of the map resolves, for which each call waits anyway.
+   */
+  #callInBatch(method, item, finish = (result) => result) {
+    const last = this.#batch
+    // After a failed opening, the calls of the last batch have failed, and must not start.
+    const fits =
+      last?.method === method && last.opened === this.#opened && last.items.length < CONCURRENT_CALLS
+    const batch = fits ? last : { method, items: [] }
+    const index = batch.items.push(item) - 1
+    const result = this.call((map) => {
+      if (this.#batch === batch) this.#batch = null
+      batch.results ??= startEach(map, method, batch.items)
+      return finish(batch.results[index], map)
+    })
+    batch.opened = this.#opened
+    this.#batch = batch
+    return result
   }
 
   /** Returns whether the map is available, but this process has no complete copy yet. */
@@ -133,10 +172,13 @@ class MapLink {
 }
 
 /** Resolves to the result of `call` for each item, without exceeding the map's limit of open calls. */
-async function inBatches(items, call) {
+const inBatches = (items, call) => inSlices(items, (slice) => Promise.all(slice.map(call)))
+
+/** As `inBatches`, but `call` takes several items and resolves to their results. */
+async function inSlices(items, call) {
   const results = []
   for (let start = 0; start < items.length; start += CONCURRENT_CALLS) {
-    results.push(...(await Promise.all(items.slice(start, start + CONCURRENT_CALLS).map(call))))
+    results.push(...(await call(items.slice(start, start + CONCURRENT_CALLS))))
   }
   return results
 }

@@ -14,6 +14,10 @@ const NO_SITE = { stack: '\n' }
 let serveAsCache
 /** For the adapters: returns whether a running process may have a map. */
 let mayBeHeld
+/** For the adapters: passes items to the addon's `getEach`, `setEach` or `deleteEach`. Returns a promise for each. */
+let startEach
+/** For the adapters: resolves to the value of each key as a string, or null. */
+let getTexts
 
 /** A map that all members share. */
 class SharedMap {
@@ -22,6 +26,9 @@ class SharedMap {
   static {
     serveAsCache = (map) => run(serveAsCache, () => map.#native.serveAsCache())
     mayBeHeld = (map) => map.#native.mayBeHeld()
+    startEach = (map, method, items) =>
+      run(startEach, () => map.#native[method](items)).map((pending) => outcome(() => pending))
+    getTexts = (map, keys) => outcome(() => map.#native.getTexts(keys))
   }
 
   /** Only for `cluster.map()`. */
@@ -103,7 +110,7 @@ function events(native, prefix, signal) {
   async function* generate() {
     const forgetAbort = signal && onAbort(args.signal(signal), () => returned.abort())
     try {
-      for (let cursor = Buffer.alloc(0); ; ) {
+      for (let cursor = Buffer.alloc(0); ;) {
         const changes = await outcome(() => native.changes(prefix, cursor), returned.signal)
         cursor = changes.cursor
         for (const event of changes.events) if (!returned.signal.aborted) yield event
@@ -155,4 +162,4 @@ function exactNumber(sum) {
   )
 }
 
-module.exports = { MAP_OPTIONS, SharedMap, mayBeHeld, serveAsCache }
+module.exports = { MAP_OPTIONS, SharedMap, getTexts, mayBeHeld, serveAsCache, startEach }

@@ -68,11 +68,8 @@ class Outbox {
   #beginBatch(from) {
     filled.add(this)
     queueMicrotask(() => this.pass())
-    const batch = { count: 0, site: callSite(from) }
-    batch.receipt = new Promise((resolve) => {
-      batch.resolve = resolve
-    })
-    return batch
+    const { promise: receipt, resolve } = Promise.withResolvers()
+    return { count: 0, site: callSite(from), receipt, resolve }
   }
 
   /** Passes the collected messages on. Must precede all other calls that send to the group. */

@@ -2,14 +2,20 @@
 
 // Implements `runTask`, `lock`, `tryLock` and `runAsLeader`.
 
+const { AsyncLocalStorage } = require('node:async_hooks')
 const { inspect } = require('node:util')
 const args = require('./args.js')
 const { run: call } = require('./errors.js')
 const { Hold } = require('./hold.js')
 const { complete, hold: keepAlive, onAbort, release: allowExit, settle } = require('./loop.js')
 
-const asyncDispose = Symbol.asyncDispose ?? Symbol.for('nodejs.asyncDispose')
 const LOCK_OPTIONS = ['atLeastMillis', 'atMostMillis', 'leaseMillis', 'timeoutMillis']
+
+/** The runs from whose functions the present code descends, the outermost first. */
+const entered = new AsyncLocalStorage({ defaultValue: [] })
+
+/** Replaces the fields of a run in `entered`. Timers and sockets can keep that run, but must not keep its cluster. */
+const ENDED = { hasEnded: true, noteLeave() {} }
 
 /** Returns the options for the addon, and the signal. */
 function parseOptions(options, numbers, texts = []) {
@@ -35,8 +41,8 @@ async function nextRun(runner, from) {
   return null
 }
 
-/** Returns what the application sees of a run, its signal, and a function to call when the work has returned. */
-function expose(native, outer) {
+/** Returns what the application sees of a run, and the functions that begin and end its work. */
+function expose(cluster, native, outer) {
   const token = native.token()
   const hold = new Hold(native.watch(), `the run with the token ${token} has ended`, outer)
   let isWatched = false
@@ -50,13 +56,24 @@ function expose(native, outer) {
     isHeld: () => native.isHeld(),
     progress: () => native.progress(),
   }
+  const inside = { noteLeave: (left) => left === cluster && native.noteLeave() }
+  const begin = (work, given) => {
+    const around = entered.getStore().filter((other) => !other.hasEnded)
+    return entered.run([...around, inside], callKeepingAlive, work, given, hold.signal)
+  }
   const end = () => {
-    hold.detach()
     // A function that could see an abort may have returned early. It can watch the caller's signal directly,
     // but the loss of its run only through `run.signal`.
     if (outer?.aborted || (isWatched && hold.signal.aborted)) native.noteStop()
+    hold.end() // aborts the signal, so that leftover operations stop before another node takes over
+    Object.assign(inside, ENDED)
   }
-  return { run, stopSignal: hold.signal, end }
+  return { run, begin, end }
+}
+
+/** Keeps a leave from stopping the tasks and locks that have called it, because they may be waiting for it. */
+function noteLeave(cluster) {
+  for (const run of entered.getStore()) run.noteLeave(cluster)
 }
 
 /**
@@ -74,14 +91,14 @@ function callKeepingAlive(work, run, stopSignal) {
  * Calls `work` for each run. Returns null if there was none, `{ error }` if the last one has failed, and
  * otherwise `{}`.
  */
-async function drive(runner, work, signal, from) {
-  const forget = signal && onAbort(signal, () => runner.cancel())
+async function drive(cluster, runner, work, signal, from) {
+  const forget = signal && onAbort(signal, () => runner.stop())
   let last = null
   try {
     for (let native = await nextRun(runner, from); native !== null; native = await nextRun(runner, from)) {
-      const { run, stopSignal, end } = expose(native, signal)
+      const { run, begin, end } = expose(cluster, native, signal)
       try {
-        await callKeepingAlive(work, run, stopSignal)
+        await begin(work, run)
         last = {}
       } catch (error) {
         last = { error }
@@ -106,7 +123,7 @@ async function runTask(cluster, name, scheduled, work, options) {
   const at = millis === null ? undefined : args.number('scheduled', millis)
   const [parsed, signal] = parseOptions(options, ['graceMillis', 'retries', 'leaseMillis'], ['overlap'])
   const runner = call(runTask, () => cluster.taskRunner(text, at, parsed))
-  const last = await drive(runner, work, signal, runTask)
+  const last = await drive(cluster, runner, work, signal, runTask)
   if (last === null) signal?.throwIfAborted()
   else if ('error' in last) throw last.error
   return last !== null
@@ -114,7 +131,7 @@ async function runTask(cluster, name, scheduled, work, options) {
 
 /** Returns the run of a lock, or null if it is held or the signal has ended the wait. */
 async function acquire(runner, signal, from) {
-  const forget = signal && onAbort(signal, () => runner.cancel())
+  const forget = signal && onAbort(signal, () => runner.stop())
   try {
     return await nextRun(runner, from)
   } catch (error) {
@@ -153,10 +170,10 @@ async function lock(cluster, name, work, options) {
     runner.close()
     throw signal.reason
   }
-  const { run, stopSignal, end } = expose(native, signal)
+  const { run, begin, end } = expose(cluster, native, signal)
   let failure
   try {
-    return await callKeepingAlive(work, heldLock(runner, run), stopSignal)
+    return await begin(work, heldLock(runner, run))
   } catch (error) {
     failure = error
     throw error
@@ -178,23 +195,40 @@ async function unlock(runner, failure) {
   }
 }
 
+/**
+ * The manual of 0.6.0 tests `acquired` and `holder`. If they were undefined, such an application would silently skip
+ * its work and keep the lock.
+ */
+const REMOVED_PROPERTY = {
+  get() {
+    throw new TypeError(
+      'a lock has no `acquired` or `holder`: tryLock resolves to null if the lock is held, so write `if (lock)`',
+    )
+  },
+}
+
 async function tryLock(cluster, name, options) {
   const text = args.text('name', name)
   const [parsed, signal] = parseOptions(options, LOCK_OPTIONS)
   const runner = call(tryLock, () => cluster.lockRunner(text, parsed))
   const native = await acquire(runner, signal, tryLock)
-  const release = async () => {
-    await settle(runner.end(), release)
+  if (native === null) {
     runner.close()
+    signal?.throwIfAborted()
+    return null
   }
-  if (native !== null) {
-    const { run } = expose(native)
-    return { acquired: true, holder: null, ...heldLock(runner, run), release, [asyncDispose]: release }
+  const { run, end } = expose(cluster, native)
+  const release = async () => {
+    end()
+    try {
+      await settle(runner.end(), release)
+    } finally {
+      runner.close()
+    }
   }
-  const holder = runner.holder()
-  runner.close()
-  signal?.throwIfAborted()
-  return { acquired: false, holder, release, [asyncDispose]: release }
+  // A spread would read `signal`, which counts as watching it.
+  const held = Object.assign(heldLock(runner, run), { release, [Symbol.asyncDispose]: release })
+  return Object.defineProperties(held, { acquired: REMOVED_PROPERTY, holder: REMOVED_PROPERTY })
 }
 
 function runAsLeader(cluster, work, options) {
@@ -211,7 +245,7 @@ function runAsLeader(cluster, work, options) {
       if (!isStop) throw error
     }
   }
-  return drive(runner, untilAborted, signal, runAsLeader).then(() => undefined)
+  return drive(cluster, runner, untilAborted, signal, runAsLeader).then(() => undefined)
 }
 
-module.exports = { lock, runAsLeader, runTask, tryLock }
+module.exports = { lock, noteLeave, runAsLeader, runTask, tryLock }

@@ -32,7 +32,8 @@ pub fn of_napi(error: &napi::Error) -> Failure {
 
 /// Returns the error for a rejected argument, in the form of that for a rejected setting.
 pub fn refused(name: &str, value: &str, accepts: &str) -> Error {
-    let short: String = value.chars().take(80).collect();
-    let dots = if short.len() < value.len() { "..." } else { "" };
-    Error::invalid(format!("{name} = {short:?}{dots} is refused: it takes {accepts}"))
+    Error::invalid(format!(
+        "{name} = {} is refused: it takes {accepts}",
+        seafoam::api::text::shown(value)
+    ))
 }

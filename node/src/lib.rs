@@ -20,6 +20,7 @@ mod event;
 mod group;
 mod job;
 mod keyring;
+mod known_nodes;
 mod log;
 mod map;
 mod pack;

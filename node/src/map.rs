@@ -61,6 +61,10 @@ impl NativeMap {
             found.map_or(NOTHING, |entry| Taken::J(entry.into()))
         })
     }
+
+    fn pending_entries(&self, calls: Vec<Pending<Option<MapEntry>>>) -> Vec<NativePending> {
+        calls.into_iter().map(|pending| self.pending_entry(pending)).collect()
+    }
 }
 
 #[napi]
@@ -121,6 +125,42 @@ impl NativeMap {
             Ok(NativePending::new(self.map.scan(&prefix), &self.bell, |entries| {
                 Taken::M(entries.into_iter().map(From::from).collect())
             }))
+        })
+    }
+
+    #[napi]
+    pub fn get_each(&self, keys: Vec<String>) -> Result<Vec<NativePending>> {
+        guard(|| Ok(self.pending_entries(self.map.get_each(&keys))))
+    }
+
+    /// Returns the values as strings in one result, which costs far less than an entry for each key.
+    #[napi]
+    pub fn get_texts(&self, keys: Vec<String>) -> Result<NativePending> {
+        let text = |entry: MapEntry| String::from_utf8_lossy(&entry.value).into_owned();
+        let texts = move |entries: Vec<Option<MapEntry>>| {
+            Taken::N(entries.into_iter().map(|found| found.map(text)).collect())
+        };
+        guard(|| Ok(NativePending::all(self.map.get_each(&keys), &self.bell, texts)))
+    }
+
+    #[napi]
+    pub fn delete_each(&self, keys: Vec<String>) -> Result<Vec<NativePending>> {
+        guard(|| Ok(self.pending_entries(self.map.delete_each(&keys))))
+    }
+
+    /// Takes the key, the value and the time to live of each entry.
+    #[napi]
+    pub fn set_each(
+        &self,
+        entries: Vec<(String, Buffer, Option<f64>)>,
+    ) -> Result<Vec<NativePending>> {
+        guard(|| {
+            let entries = entries
+                .iter()
+                .map(|(key, value, ttl)| Ok((&**key, &**value, duration("ttlMillis", *ttl)?)))
+                .collect::<seafoam::Result<Vec<_>>>()?;
+            let calls = self.map.set_each(entries.into_iter());
+            Ok(calls.into_iter().map(|pending| self.pending_version(pending)).collect())
         })
     }
 

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use seafoam::{Result, limits};
+use seafoam::{REMEMBER_FOREVER, Result, limits};
 
 use crate::error::refused;
 
@@ -46,7 +46,17 @@ pub fn optional_millis(name: &str, given: Option<f64>) -> Result<Option<Duration
     given.map(|value| millis(name, value)).transpose()
 }
 
+/// Converts the option `rememberMillis`.
+pub fn remember(value: f64) -> Result<Duration> {
+    if value == f64::INFINITY { Ok(REMEMBER_FOREVER) } else { millis("rememberMillis", value) }
+}
+
 /// Converts the option `timeoutMillis`.
 pub fn timeout(value: f64) -> Result<Duration> {
     millis("timeoutMillis", value)
+}
+
+/// Converts the weight of a member of a group. The core checks its limit.
+pub fn weight(number: f64) -> Result<u8> {
+    Ok(whole("weight", number, 0, u8::MAX.into())? as u8)
 }

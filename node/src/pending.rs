@@ -1,9 +1,11 @@
 //! Results that arrive later. `lib/loop.js` takes each when the [`Bell`] reports it, and settles
 //! its promise.
 
+use std::cell::RefCell;
+use std::mem;
 use std::sync::Arc;
 
-use napi::bindgen_prelude::{Buffer, Either13};
+use napi::bindgen_prelude::{Buffer, Either14};
 use napi_derive::napi;
 use seafoam::{Cluster, Joined, Lease, MemberKeys, Pending, Receipt, TaskRecord};
 
@@ -16,7 +18,7 @@ use crate::task_records::NativeTaskRecord;
 use crate::wake::{Bell, Source};
 
 /// The result of any call. It is true for a call that has no value.
-pub type Taken = Either13<
+pub type Taken = Either14<
     NativeCluster,
     f64,
     bool,
@@ -30,6 +32,7 @@ pub type Taken = Either13<
     NativeMapCounter,
     NativeMapChanges,
     Vec<NativeMapEntry>,
+    Vec<Option<String>>,
 >;
 
 /// Owns a call, and returns its result if that has arrived.
@@ -56,11 +59,40 @@ impl NativePending {
         Self { source, try_take: Some(try_take) }
     }
 
+    /// Waits for all calls, and fails with the error of the first one that has failed.
+    pub fn all<T: 'static>(
+        calls: Vec<Pending<T>>,
+        bell: &Arc<Bell>,
+        convert: impl Fn(Vec<T>) -> Taken + 'static,
+    ) -> Self {
+        let source = bell.source();
+        let (bell, marked) = (Arc::clone(bell), Arc::clone(&source));
+        let await_call = move |call: Option<&Pending<T>>| {
+            let (bell, marked) = (Arc::clone(&bell), Arc::clone(&marked));
+            match call {
+                Some(call) => call.set_wake(Box::new(move || bell.mark(&marked))),
+                None => bell.mark(&marked),
+            }
+        };
+        await_call(calls.first());
+        let results = RefCell::new(Vec::with_capacity(calls.len()));
+        let try_take: TryTake = Box::new(move || {
+            let results = &mut *results.borrow_mut();
+            for call in &calls[results.len()..] {
+                let Some(result) = call.try_take() else {
+                    await_call(Some(call));
+                    return Ok(None);
+                };
+                results.push(result?);
+            }
+            Ok(Some(convert(mem::take(results))))
+        });
+        Self { source, try_take: Some(try_take) }
+    }
+
     pub fn cluster(pending: Pending<Cluster>, bell: &Arc<Bell>) -> Self {
         let own_bell = Arc::clone(bell);
-        Self::new(pending, bell, move |cluster| {
-            Taken::A(NativeCluster { cluster, bell: Arc::clone(&own_bell) })
-        })
+        Self::new(pending, bell, move |cluster| Taken::A(NativeCluster::new(cluster, &own_bell)))
     }
 
     pub fn done(pending: Pending<()>, bell: &Arc<Bell>) -> Self {

@@ -36,6 +36,12 @@ pub fn suggest_key(name: String) -> String {
     seafoam::api::config::suggest(&name)
 }
 
+/// Quotes a rejected text for an error, without secrets and at a bounded length.
+#[napi]
+pub fn shown(text: String) -> String {
+    seafoam::api::text::shown(&text)
+}
+
 #[napi]
 pub fn set_language(language: String) {
     seafoam::set_language(&language);

@@ -116,13 +116,8 @@ impl NativeRunner {
     }
 
     #[napi]
-    pub fn holder(&self) -> Option<String> {
-        self.runner.holder().map(|name| name.to_string())
-    }
-
-    #[napi]
-    pub fn cancel(&self) {
-        self.runner.cancel();
+    pub fn stop(&self) {
+        self.runner.stop();
     }
 
     #[napi]
@@ -162,6 +157,11 @@ impl NativeRun {
     #[napi]
     pub fn note_stop(&self) {
         self.run.note_stop();
+    }
+
+    #[napi]
+    pub fn note_leave(&self) {
+        self.run.note_leave();
     }
 
     #[napi]

@@ -4,14 +4,9 @@ use std::sync::Arc;
 
 use napi::bindgen_prelude::Buffer;
 use napi_derive::napi;
-use seafoam::{JoinFailure, Joined, Lease, Node, Receipt, Validity, Why};
+use seafoam::{JoinFailure, Joined, Lease, Receipt, Validity, Why};
 
 use crate::pack;
-
-/// Packs an optional node.
-pub fn node(node: Option<Arc<Node>>) -> Option<Buffer> {
-    node.map(|node| pack::nodes(&[node]))
-}
 
 fn owned(texts: &[Arc<str>]) -> Vec<String> {
     texts.iter().map(ToString::to_string).collect()

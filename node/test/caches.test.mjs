@@ -46,10 +46,11 @@ describe('an invalidator', { concurrency: true }, () => {
     assert.deepEqual(calls, ['ä', 'clear', ''])
     await invalidator.close()
     const messages = []
+    // An empty message invalidates nothing. A node sends one if its search has not ended.
     await first(
       group,
       'three messages',
-      ({ type, bytes }) => type === 'message' && messages.push(String(bytes)) === 3,
+      ({ type, bytes }) => type === 'message' && bytes.length > 0 && messages.push(String(bytes)) === 3,
     )
     assert.deepEqual(messages, ['prices\0\x01ä', 'prices\0\0', 'prices\0\x01'])
   })

@@ -28,10 +28,7 @@ import {
 /** A callback that remembers what it was called with, and a promise of its so-manieth call. */
 function recorder(count = Number.POSITIVE_INFINITY) {
   const calls = []
-  let enough
-  const reached = new Promise((resolve) => {
-    enough = resolve
-  })
+  const { promise: reached, resolve: enough } = Promise.withResolvers()
   const callback = (...values) => {
     if (calls.push(values) >= count) enough()
   }
@@ -168,6 +165,7 @@ testWithNode('a callback can make any call', async (one) => {
 
 /** Arguments for the calls that need some. */
 const given = {
+  claim: ['nobody', { rememberMillis: 60_000 }],
   ready: [1],
   addNode: ['127.0.0.1:9'],
   join: [[]],

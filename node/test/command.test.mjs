@@ -1,7 +1,7 @@
 // The script that starts the command `seafoam`, with a stand-in for the program.
 
 import assert from 'node:assert/strict'
-import { spawn, spawnSync } from 'node:child_process'
+import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -14,7 +14,6 @@ import { platform } from '../lib/platform.js'
 
 const SCRIPT = fileURLToPath(new URL('../bin/seafoam.js', import.meta.url))
 const PROGRAM = `#!${process.execPath}\nconsole.log('started'); setTimeout(console.log, 20_000, 'survived')\n`
-const CONTAINER = ['--user', '--map-root-user', '--pid', '--kill-child']
 
 /** Installs a program in the package of this platform, and returns the environment that finds it. */
 function install(t, program) {
@@ -27,13 +26,6 @@ function install(t, program) {
   return { NODE_PATH: packages }
 }
 
-test('as the first process of a container, the script reports a killed program', (t) => {
-  if (spawnSync('unshare', [...CONTAINER, 'true']).status !== 0) return t.skip('needs a process namespace')
-  if (process.execve) return t.skip('this version of Node becomes the program')
-  const env = { ...install(t, '#!/bin/sh\nkill -KILL $$\n'), PATH: process.env.PATH }
-  assert.equal(spawnSync('unshare', [...CONTAINER, process.execPath, SCRIPT], { env }).status, 137)
-})
-
 for (const signal of ['SIGINT', 'SIGKILL']) {
   test(`${signal} from a supervisor ends the command`, { skip: process.platform === 'win32' }, async (t) => {
     const script = spawn(process.execPath, [SCRIPT], { env: install(t, PROGRAM), detached: true })
@@ -44,5 +36,16 @@ for (const signal of ['SIGINT', 'SIGKILL']) {
     })
     await once(script, 'close')
     assert.equal(output, 'started\n')
+  })
+}
+
+for (const signal of ['SIGTERM', 'SIGHUP', 'SIGINT', 'SIGQUIT', 'SIGUSR1', 'SIGUSR2']) {
+  test(`the command receives ${signal}`, { skip: process.platform === 'win32' }, async (t) => {
+    const handler = `process.on('${signal}', () => process.exit(7))`
+    const program = PROGRAM.replace('\n', `\n${handler}\n`)
+    const script = spawn(process.execPath, [SCRIPT], { env: install(t, program), detached: true })
+    await once(script.stdout, 'data')
+    script.kill(signal)
+    assert.deepEqual(await once(script, 'close'), [7, null])
   })
 }

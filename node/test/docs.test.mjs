@@ -7,8 +7,8 @@ import { join } from 'node:path'
 import { test } from 'node:test'
 import { fileURLToPath } from 'node:url'
 
-import { SyntaxKind } from 'typescript/unstable/ast'
-import { API } from 'typescript/unstable/sync'
+import { SyntaxKind } from 'typescript/ast'
+import { API } from 'typescript/sync'
 
 const root = fileURLToPath(new URL('..', import.meta.url))
 
@@ -16,7 +16,7 @@ const root = fileURLToPath(new URL('..', import.meta.url))
 function compiled(project, visit) {
   const api = new API({ cwd: root })
   try {
-    const snapshot = api.updateSnapshot({ openProject: project })
+    const snapshot = api.createSnapshot({ openProjects: [project] })
     const [opened] = snapshot.getProjects()
     return visit(opened.program)
   } finally {

@@ -34,11 +34,38 @@ test('the copy applies, below the settings in code', async () => {
   await assert.rejects(startWith({ ...variables, SEAFOAM_PROFILE: 'x' }), /SEAFOAM_PROFILE/)
 })
 
-test('a misspelled variable causes a warning that omits its value', async () => {
+test('a misspelled variable stops the start, and the error omits its value', async () => {
   const key = generateKey()
-  const { log } = await startWith({ SEAFOAM_KEY: key })
-  assert.match(log, /SEAFOAM_KEY looks like a setting/)
-  assert.ok(!log.includes(key))
+  for (const name of ['SEAFOAM_KEY', 'export seafoam_keys']) {
+    await assert.rejects(
+      startWith({ [name]: key }),
+      ({ message }) => message.includes('Write SEAFOAM_KEYS') && !message.includes(key),
+    )
+  }
+})
+
+test('no error quotes a secret or a long input', async () => {
+  const url = 'postgres://shop:hunter2@db/shop'
+  const key = generateKey()
+  const long = 'x'.repeat(1 << 20)
+  for (const config of [
+    url,
+    long,
+    { [url]: 1 },
+    { [long]: 1 },
+    { keysFile: key },
+    { keys: [`${key},${key}`] },
+    { keys: { first: key } },
+    { initialHosts: [url] },
+    { arbiter: { host: 'db', user: 'shop', password: 'hunter2' } },
+    { tags: { [long]: `${long},` } },
+  ]) {
+    await assert.rejects(Cluster.start(config), ({ code, message }) => {
+      assert.equal(code, 'invalid_config')
+      assert.ok(message.length < 2000 && !message.includes('hunter2') && !message.includes(key), message)
+      return true
+    })
+  }
 })
 
 test('a variable that the copy lacks stays set, with a warning', async (t) => {

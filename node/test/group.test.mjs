@@ -4,12 +4,16 @@ import assert from 'node:assert/strict'
 import { once } from 'node:events'
 import { test } from 'node:test'
 
+import { Cluster } from 'seafoam'
+
 import {
   cluster,
   first,
+  freshName,
   joined,
   LONG,
   LONG_LEASE,
+  local,
   nameOf,
   newcomer,
   slow,
@@ -110,10 +114,7 @@ test('a newcomer has the state when it is ready, and work is divided', async (t)
   const nodes = await cluster(t, 2)
   const states = [new Set(['a']), new Set()]
   const work = [[], []]
-  let complete
-  const done = new Promise((resolve) => {
-    complete = resolve
-  })
+  const { promise: done, resolve: complete } = Promise.withResolvers()
   const groups = nodes.map((node) => node.group('cache', { sharesState: true }))
   const servers = groups.map((group, index) =>
     group.serve({
@@ -133,7 +134,7 @@ test('a newcomer has the state when it is ready, and work is divided', async (t)
   for (const group of groups) group.share(keys)
   await within('the work', done)
   assert.deepEqual(work.flat().sort(), keys.sort())
-  assert.throws(() => groups[0].share(['a'], 0), { code: 'invalid_config' })
+  assert.throws(() => groups[0].share(['a'], 101), { code: 'invalid_config' })
   for (const group of groups) group.leave()
   await within('the end of both', Promise.all(servers))
 })
@@ -173,9 +174,11 @@ testWithNode('wrong recipients and contradicting options are refused', async (on
   )
 })
 
-test('without a number, only the ready of a group times out', async (t) => {
-  const [one] = await cluster(t, 1, { multicastEnabled: true, heartbeatMillis: 60_000 })
-  await one.ready({ timeoutMillis: 0 })
+test('without a number or with 1, ready times out until the search has ended', async (t) => {
+  const one = await Cluster.start(local(freshName(), { multicastEnabled: true, heartbeatMillis: 60_000 }))
+  t.after(() => one.close())
+  await assert.rejects(one.ready({ minMembers: 1, timeoutMillis: 0 }), { code: 'timeout' })
+  await assert.rejects(one.ready({ timeoutMillis: 0 }), { code: 'timeout' })
   await assert.rejects(one.group('chat').ready({ timeoutMillis: 0 }), { code: 'timeout' })
 })
 

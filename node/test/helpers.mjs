@@ -89,8 +89,8 @@ export async function newcomer(test, seed, more = {}) {
 }
 
 /** Starts `count` nodes that are in one group. Resolves to the nodes and their groups. */
-export async function joined(test, count, name) {
-  const nodes = await cluster(test, count)
+export async function joined(test, count, name, settings = {}) {
+  const nodes = await cluster(test, count, settings)
   const groups = nodes.map((node) => node.group(name))
   await Promise.all(groups.map((group) => group.ready(count, { timeoutMillis: LONG })))
   return [nodes, groups]

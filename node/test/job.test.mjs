@@ -37,6 +37,14 @@ test('jobs and claims check their arguments', async (t) => {
   await assert.rejects(one.claim(7), refused(/name/))
   await assert.rejects(one.claim('nightly', { rememberMillis: -1 }), refused(/rememberMillis/))
   await assert.rejects(one.claim('nightly', { remember: 1 }), refused(/not an option/))
-  await assert.rejects(one.claim('nightly', { signal: AbortSignal.abort(new Error('enough')) }), /enough/)
-  assert.equal(await one.claim('nightly'), true, 'the calls that failed have claimed nothing')
+  await assert.rejects(
+    one.claim('nightly', { rememberMillis: Infinity, signal: AbortSignal.abort(new Error('enough')) }),
+    /enough/,
+  )
+  await assert.rejects(one.claim('nightly'), refused(/rememberMillis: Infinity/))
+  assert.equal(
+    await one.claim('nightly', { rememberMillis: Infinity }),
+    true,
+    'the calls that failed have claimed nothing',
+  )
 })

@@ -52,10 +52,11 @@ test('the loop runs once for each tenure, and resigns after each iteration', asy
     assert.equal(tenure.termQuality, 'durable')
     assert.equal(tenure.signal.aborted, false)
     if (terms.length === 2) {
-      await one.resign()
+      const resigned = one.resign()
       await ended(tenure)
       assert.equal(tenure.isHeld(), false)
       await tenure.resign()
+      await resigned
     }
     if (terms.length === 3) break
   }
@@ -77,11 +78,13 @@ test('a tenure ends by transfer, and by close, which ends the loop', async (t) =
   const nodes = await voters(t, 3, 6000)
   const leader = await leads(nodes)
   const heir = nodes.find((node) => node !== leader)
+  let transferred
   for await (const tenure of leader.leadership()) {
-    await leader.transferLeadership(heir.localNode())
+    transferred = leader.transferLeadership(heir.localNode())
     await ended(tenure)
     break
   }
+  await transferred
   let turns = 0
   for await (const tenure of heir.leadership()) {
     turns += 1

@@ -38,10 +38,7 @@ test('a logger gets the lines that pass the threshold, in order, with their leve
 
 test('a logger that throws loses its line and stays', async (t) => {
   const seen = []
-  let done
-  const last = new Promise((resolve) => {
-    done = resolve
-  })
+  const { promise: last, resolve: done } = Promise.withResolvers()
   setLogger((_, text) => {
     seen.push(text)
     if (text === 'last') done()

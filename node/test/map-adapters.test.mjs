@@ -9,6 +9,7 @@ import { RateLimitStore } from 'seafoam/express-rate-limit'
 import { KeyvStore } from 'seafoam/keyv'
 import { ThrottlerStore } from 'seafoam/nestjs-throttler'
 
+import native from '../native.js'
 import { cluster, LONG, testWithNode, until } from './helpers.mjs'
 
 const HOUR = 3_600_000
@@ -60,6 +61,51 @@ testWithNode('a full cache keeps what is read', async (node) => {
   assert.equal(await cache.get('1'), undefined)
 })
 
+test('consecutive calls of one kind reach the engine together, and all keep their order', async (t) => {
+  const store = keyvStore((await cluster(t))[0])
+  const keys = Array.from({ length: 100 }, (_, index) => `${index}`)
+  const methods = ['setEach', 'getEach', 'getTexts', 'deleteEach'].map((name) =>
+    t.mock.method(native.SharedMap.prototype, name),
+  )
+  await Promise.all(keys.map((key) => store.set(key, key)))
+  assert.deepEqual(await Promise.all(keys.map((key) => store.get(key))), keys)
+  assert.deepEqual([await store.getMany(keys), await store.deleteMany(keys)], [keys, true])
+  for (const { mock } of methods)
+    assert.deepEqual(
+      mock.calls.map((call) => call.arguments[0].length),
+      [64, 36],
+    )
+
+  const calls = [store.set('a', '1'), store.get('a'), store.delete('a'), store.get('a'), store.set('a', '2')]
+  assert.deepEqual(await Promise.all(calls), [undefined, '1', true, undefined, undefined])
+  assert.equal(await store.get('a'), '2')
+})
+
+test('getMany keeps its place among other calls, and waits for each key', async (t) => {
+  for (const store of (await cluster(t, 2)).map((node) => keyvStore(node))) {
+    // These values need several packets, so they arrive one after the other.
+    const values = ['€', 'x'.repeat(2 ** 19), 'y'.repeat(2 ** 19), 'z'.repeat(2 ** 19)]
+    const written = values.map((value, index) => store.set(`${index}`, value))
+    const read = store.getMany(['0', '1', '2', '3', 'missing'])
+    await Promise.all([...written, store.delete('0')])
+    assert.deepEqual(await read, [...values, undefined])
+    assert.deepEqual(await store.getMany([]), [])
+  }
+})
+
+testWithNode('a rejected call does not fail the others of its batch', async (node) => {
+  const store = keyvStore(node)
+  const calls = [
+    store.set('a', '1'),
+    store.set('b', 'x'.repeat(2 ** 20 + 1)),
+    store.set('c', '3', 'soon'),
+    store.set('d', ''),
+  ]
+  const codes = (await Promise.allSettled(calls)).map(({ reason }) => reason?.code)
+  assert.deepEqual(codes, [undefined, 'payload_too_large', 'invalid_config', undefined])
+  assert.deepEqual(await store.getMany(['a', 'b', 'c', 'd']), ['1', undefined, undefined, ''])
+})
+
 test('Keyv 6 can store any key, and clear its namespace through the iterator', async (t) => {
   const store = keyvStore((await cluster(t))[0])
   const keys = ['ab::', ...['', '€'.repeat(999), '€'.repeat(998), '\ud800', '\0'].map((key) => `a::${key}`)]
@@ -69,15 +115,21 @@ test('Keyv 6 can store any key, and clear its namespace through the iterator', a
   assert.equal((await store.getMany(keys)).join(''), '0')
 })
 
-testWithNode('only limiters with the same default prefix cause a warning', async (node) => {
-  const lines = await logged('share their counts', async () => {
-    for (const options of [{}, {}, { name: 'other' }, { prefix: 'a' }, { prefix: 'a' }]) {
-      const store = new RateLimitStore({ cluster: node, ...options })
-      store.init({ windowMs: HOUR, limit: () => 1 })
-      await store.ready()
-    }
-  })
-  assert.equal(lines.length, 1)
+testWithNode('a second limiter with the same default prefix counts nothing', async (node) => {
+  const limits = { windowMs: HOUR, limit: () => 1 }
+  const store = (options) => new RateLimitStore({ cluster: node, timeoutMillis: LONG, ...options })
+  const accepted = [{}, { name: 'other' }, { prefix: 'a' }, { prefix: 'a' }].map(store)
+  for (const each of accepted) each.init(limits)
+  const rejection = { code: 'invalid_config', message: /Give each/ }
+  const [second, early] = [store(), store({ cluster: Promise.resolve(node) })]
+  assert.throws(() => second.init(limits), rejection)
+  for (const each of accepted) assert.throws(() => each.init(limits), rejection)
+  early.init(limits)
+  for (const call of ['load', 'ready', 'get', 'increment', 'decrement', 'resetKey', 'resetAll'])
+    for (const each of [second, early]) await assert.rejects(each[call](), rejection, call)
+  const hits = []
+  for (const each of accepted) hits.push((await each.increment('client')).totalHits)
+  assert.deepEqual(hits, [1, 1, 1, 2])
 })
 
 testWithNode('a limiter hashes keys as in the maps that users have stored', async (node) => {

@@ -60,7 +60,7 @@ slow('a project with both packages: import, require, types', async (t) => {
       name: `@seafoam/${here}`,
       version,
       license: 'Apache-2.0',
-      engines: { node: '>=20' },
+      engines: { node: '>=26' },
       repository: JSON.parse(readFileSync(join(root, 'package.json'))).repository,
       description: `The addon of seafoam for ${here}`,
       os: [os],

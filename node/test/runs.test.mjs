@@ -4,7 +4,7 @@ import assert from 'node:assert/strict'
 import { once } from 'node:events'
 import { test } from 'node:test'
 
-import { cluster, LONG_LEASE, nameOf, testWithNode, until } from './helpers.mjs'
+import { cluster, LONG_LEASE, testWithNode, until, within } from './helpers.mjs'
 
 testWithNode('a task rejects with the error of its function, and ends with its signal', async (one) => {
   await assert.rejects(
@@ -22,12 +22,27 @@ testWithNode('a task rejects with the error of its function, and ends with its s
 
 testWithNode('a lock has a signal that ends with it', async (one) => {
   const lock = await one.tryLock('migrate')
-  assert.equal((await one.tryLock('migrate')).holder, nameOf(one))
+  assert.equal(await one.tryLock('migrate'), null)
   const ended = once(lock.signal, 'abort')
   await lock.release()
   await lock.release()
   await ended
-  assert.deepEqual([lock.acquired, lock.isHeld()], [true, false])
+  assert.equal(lock.isHeld(), false)
+})
+
+testWithNode('a test of `acquired` or `holder` fails, also with the lock', async (one) => {
+  const lock = await one.tryLock('migrate')
+  for (const name of ['acquired', 'holder']) assert.throws(() => lock[name], /write `if \(lock\)`/)
+  await lock.release()
+})
+
+testWithNode('only the first release of a lost lock fails', async (one) => {
+  const lock = await one.tryLock('migrate', { atMostMillis: 3_600_000 })
+  const lost = once(lock.signal, 'abort')
+  await lock.extend({ atMostMillis: 50 })
+  await within('the loss', lost)
+  await assert.rejects(lock.release(), { code: 'not_leader' })
+  await lock.release()
 })
 
 testWithNode('the function of a leader is retried, and stops with the signal', async (one) => {
@@ -83,3 +98,59 @@ for (const isWatched of [true, false]) {
     assert.equal((await other.tasks())[0].lastRun.outcome, isWatched ? 'failed' : 'done')
   })
 }
+
+testWithNode('the signal of a function aborts when that has returned or failed', async (one) => {
+  const stop = new AbortController()
+  const signals = []
+  const succeed = ({ signal }) => signals.push(signal)
+  const fail = (run) => Promise.reject(new Error(`intended ${succeed(run)}`))
+  await one.lock('migrate', succeed)
+  await assert.rejects(one.lock('migrate', fail), /intended/)
+  assert.equal(await one.runTask('report', null, succeed), true)
+  await assert.rejects(one.runTask('other', null, fail), /intended/)
+  const job = one.runAsLeader(fail, { job: 'mailer', signal: stop.signal })
+  await until(
+    'the end of all signals',
+    () => signals.length >= 5 && signals.every((signal) => signal.aborted),
+  )
+  stop.abort()
+  await job
+})
+
+testWithNode('a job is not held after its signal has aborted', async (one) => {
+  const stop = new AbortController()
+  const held = []
+  const work = ({ isHeld }) => held.push(isHeld(), stop.abort(), isHeld())
+  await one.runAsLeader(work, { job: 'mailer', signal: stop.signal })
+  assert.deepEqual(held, [true, undefined, false])
+})
+
+for (const isPassed of [true, false]) {
+  test(`a task ${isPassed ? 'with' : 'without'} the signal of its stopping job`, async (t) => {
+    const [one] = await cluster(t, 1, LONG_LEASE)
+    const stop = new AbortController()
+    const work = ({ signal }) => {
+      const task = () =>
+        new Promise((resolve) => {
+          if (isPassed) signal.addEventListener('abort', resolve)
+          else setImmediate(resolve)
+          stop.abort()
+        })
+      return one.runTask('report', null, task, isPassed ? { signal } : {})
+    }
+    await one.runAsLeader(work, { job: 'mailer', signal: stop.signal })
+    assert.equal((await one.tasks())[0].lastRun.outcome, isPassed ? 'failed' : 'done')
+  })
+}
+
+test('a task and a lock that await leave and close are not stopped by that', async (t) => {
+  const [one, other] = await cluster(t, 2, { arbiter: 'in-process', workTimeoutMillis: 3000 })
+  const task = ({ signal }) =>
+    one.lock('migrate', async (lock) => {
+      await one.leave()
+      await one.close()
+      assert.deepEqual([signal.aborted, lock.signal.aborted, lock.isHeld()], [false, false, true])
+    })
+  assert.equal(await one.runTask('report', null, task), true)
+  assert.equal((await other.tasks())[0].lastRun.outcome, 'done')
+})

@@ -9,6 +9,7 @@ import { join as joinPath } from 'node:path'
 import { Cluster, SeafoamError } from 'seafoam'
 
 import { camel, manifest, STORE_DIR, turns, until, within } from './helpers.mjs'
+import { StoryHandler } from './story-handler.mjs'
 
 export const list = JSON.parse(
   readFileSync(new URL('../../testing/scenarios/scenarios.json', import.meta.url)),
@@ -191,6 +192,9 @@ export class Run {
   #streams = new Map()
   #groups = new Map()
   #requests = new Map()
+  #cancellers = new Map()
+  #parts = new Map()
+  #handlers = new Map()
   #tenures = new Map()
   #numbers = new Map()
   #maps = new Map()
@@ -210,6 +214,7 @@ export class Run {
       for (const cluster of this.#clusters.values()) await cluster.close()
       for (const folder of this.#disks) rmSync(folder, { recursive: true })
     }
+    for (const { serving } of this.#handlers.values()) await within('the end of serve', serving)
     for (const [name, stream] of this.#streams) {
       await stream.until(() => false)
       const closed = stream.lines.map((line) => line.startsWith('closed'))
@@ -262,7 +267,8 @@ export class Run {
       broadcast: () => node.broadcast(payload(step)),
       send: () => (group ?? node).send(step.target, payload(step)),
       join_group: () => {
-        const joined = node.group(step.group, { sharesState: step.shares_state, reads: step.reads })
+        const { shares_state: sharesState, reads, weight } = step
+        const joined = node.group(step.group, { sharesState, reads, weight })
         this.#groups.set(step.as, joined)
         this.#streams.set(step.as, new Stream(joined[Symbol.asyncIterator]()))
       },
@@ -273,6 +279,12 @@ export class Run {
       },
       reply: () => group.reply(this.#streams.get(step.on).asked, payload(step)),
       refuse: () => group.refuse(this.#streams.get(step.on).asked, step.text),
+      group_owners: () => {
+        const owners = group.owners(step.key, step.members, { nearestFirst: step.nearest_first })
+        const names = owners.map((owner) => owner.name)
+        assert.deepEqual(names, step.names)
+      },
+      set_weight: () => group.setWeight(step.weight),
       share: () => group.share(step.keys),
       share_exclusively: () => group.shareExclusively(step.keys),
       token: () => this.#token(group, step),
@@ -288,8 +300,8 @@ export class Run {
       try_lock: () =>
         this.#contend(step, async (it) => {
           const lock = await it.tryLock(step.key, { ...limit, atLeastMillis: 3_600_000 })
-          await lock.release()
-          return lock.acquired
+          await lock?.release()
+          return Boolean(lock)
         }),
       leave_group: () => group.leave(),
       set_tags: () => node.setTags(step.tags),
@@ -304,7 +316,8 @@ export class Run {
       call: () => node[camel(step.call)](),
       ...this.#mapSteps(node, step, limit),
       ...this.#lockSteps(step, limit),
-      ...this.#sendingSteps(group, step, limit),
+      ...this.#sendingSteps(group, step),
+      ...this.#requestSteps(group, step, limit),
       ...this.#memberSteps(node, step, limit),
       ...this.#quorumSteps(node, step),
     }
@@ -365,11 +378,17 @@ export class Run {
     return {
       lock: () => this.#contend(step, (node) => node.lock(step.key, (lock) => lock.isHeld(), options)),
       lose_lock: () => this.#contend(step, (node) => node.lock(step.key, lose, { atMostMillis: 3_600_000 })),
+      lose_try_lock: () =>
+        this.#contend(step, async (node) => {
+          const lock = await node.tryLock(step.key, { ...limit, atMostMillis: 3_600_000 })
+          await lose(lock)
+          await lock.release()
+        }),
       find_task: () => this.#contend(step, async (node) => (await node.tasks()).some(isDone)),
     }
   }
 
-  #sendingSteps(group, step, limit) {
+  #sendingSteps(group, step) {
     const { to, subject, within_millis: timeoutMillis } = step
     return {
       publish: async () => {
@@ -379,12 +398,6 @@ export class Run {
         assert.deepEqual(namesOf(missing), step.missing ?? [])
       },
       post: () => group.post(payload(step), { to, subject }),
-      request: () => {
-        const call = subject === undefined ? 'request' : 'requestSubject'
-        const answer = group[call](subject ?? step.target, payload(step), limit)
-        answer.catch(() => {}) // the step `answer` reports it
-        this.#requests.set(step.as, answer)
-      },
       subscribe_subject: () => group.subscribe(subject),
       unsubscribe_subject: () => group.unsubscribe(subject),
       announce: () => group.announce(subject, step.key, payload(step)),
@@ -393,6 +406,43 @@ export class Run {
         assert.deepEqual((await group.presence(subject)).map(entryOf), step.entries ?? []),
       watch_presence: () => group.watchPresence(subject),
       unwatch_presence: () => group.unwatchPresence(subject),
+    }
+  }
+
+  #requestSteps(group, step, limit) {
+    const { subject } = step
+    const handler = this.#handlers.get(step.on)
+    return {
+      request: () => {
+        const call = subject === undefined ? 'request' : 'requestSubject'
+        const controller = new AbortController()
+        const options = { ...limit, signal: controller.signal }
+        const answer = group[call](subject ?? step.target, payload(step), options)
+        answer.catch(() => {}) // the step `answer` reports it
+        this.#requests.set(step.as, answer)
+        this.#cancellers.set(step.as, () => controller.abort())
+      },
+      stream: () => {
+        const parts = new Promise((resolve) => resolve(group.stream(step.target, payload(step), limit)))
+        parts.catch(() => {}) // the step `parts` reports it
+        this.#parts.set(step.as, parts)
+        this.#cancellers.set(step.as, async () => (await parts).return())
+      },
+      parts: async () => {
+        const parts = await this.#parts.get(step.on)
+        for (const entry of step.entries ?? []) {
+          const { value, done } = await parts.next().catch((error) => assert.fail(error.message))
+          assert.equal(done ? 'end' : digits(value), entry)
+        }
+        if (step.error !== undefined) await parts.next()
+      },
+      cancel: () => this.#cancellers.get(step.on)(),
+      serve: () => {
+        this.#streams.delete(step.on)
+        this.#handlers.set(step.on, new StoryHandler(group))
+      },
+      handler: () => until(`the state ${step.value}`, () => handler.stateOf(step.text) === step.value),
+      release: () => handler.release(),
     }
   }
 
@@ -469,7 +519,8 @@ export class Run {
   }
 
   #claim(step, limit) {
-    return this.#contend(step, (it) => it.claim(step.key, { ...limit, rememberMillis: step.remember_millis }))
+    const rememberMillis = step.remember_forever ? Infinity : step.remember_millis
+    return this.#contend(step, (it) => it.claim(step.key, { ...limit, rememberMillis }))
   }
 
   async #contend(step, call) {

@@ -36,6 +36,22 @@ test('leave waits for the loop of a job and for the function work', async (t) =>
   await Promise.all([loop, served])
 })
 
+for (const ending of ['an abort', 'a failure'])
+  test(`after ${ending}, serve waits until the work on exclusive keys has stopped`, async (t) => {
+    const [one] = await cluster(t, 1, ALONE)
+    const [group, controller, reason] = [one.group('feeds'), new AbortController(), new Error('intended')]
+    group.shareExclusively(['feed'])
+    let hasStopped = false
+    const work = async (added) => {
+      if (added.length > 0 && ending === 'a failure') throw reason
+      if (added.length > 0) return controller.abort(reason)
+      await sleep(ending === 'an abort' ? 11_000 : 100) // other handlers have 10 s after an abort
+      hasStopped = true
+    }
+    await assert.rejects(group.serve({ work }, { signal: controller.signal, stopOnError: true }), reason)
+    assert.ok(hasStopped)
+  })
+
 test('leave does not wait for loops that have ended', async (t) => {
   const [one] = await cluster(t, 1, ALONE)
   for await (const _ of one.leadership({ resign: false })) break
@@ -46,15 +62,33 @@ test('leave does not wait for loops that have ended', async (t) => {
   await within('the leave', one.leave())
 })
 
-test('leave and resign do not wait for the loop that awaits them', async (t) => {
+test('leave does not wait for a loop that has resigned', async (t) => {
   const [one] = await cluster(t, 1, ALONE)
-  const work = async (options, end) => {
-    for await (const _ of one.leadership(options)) return await end()
+  for await (const tenure of one.leadership({ job: 'migrate' })) {
+    await tenure.resign()
+    await within('the leave', one.leave())
+    break
   }
-  const resign = () => one.resign()
-  const leave = () => one.leave()
-  await within('the resignation', work({}, resign))
-  await within('the leave', work({ job: 'migrate' }, leave))
+})
+
+test('resign fails if the loop of the leader awaits it', async (t) => {
+  const [one] = await cluster(t, 1, { ...ALONE, workTimeoutMillis: 1000 })
+  for await (const tenure of one.leadership()) {
+    await assert.rejects(one.resign(), { code: 'timeout' })
+    assert.equal(tenure.signal.aborted, true)
+    break
+  }
+})
+
+test('leave returns after the work timeout if the loop of a job awaits it', async (t) => {
+  const [one] = await cluster(t, 1, { ...ALONE, workTimeoutMillis: 1000 })
+  for await (const tenure of one.leadership({ job: 'migrate' })) {
+    const start = performance.now()
+    await within('the leave', one.leave())
+    assert.ok(performance.now() - start >= 900)
+    assert.equal(tenure.signal.aborted, true)
+    break
+  }
 })
 
 test('leave waits for a loop in another call of the function that awaits it', async (t) => {

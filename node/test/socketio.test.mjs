@@ -6,6 +6,7 @@ import { once } from 'node:events'
 import { createServer } from 'node:http'
 import { describe, test } from 'node:test'
 
+import { Cluster } from 'seafoam'
 import { createAdapter, createEmitter } from 'seafoam/socket.io'
 import { Server } from 'socket.io'
 import { io as connect } from 'socket.io-client'
@@ -13,9 +14,11 @@ import { io as connect } from 'socket.io-client'
 import { decode, encode } from '../lib/envelope.js'
 import { Membership } from '../lib/membership.js'
 import {
+  addressOf,
   cluster,
   freshName,
   LONG,
+  local,
   newcomer,
   program,
   seedOf,
@@ -297,6 +300,20 @@ describe('in trouble, the adapter', { concurrency: true }, () => {
     primary.send('disconnect') // the last worker ends only if the adapter does not keep it alive
     assert.deepEqual(await within('the end', once(primary, 'exit')), [0, null])
   })
+})
+
+test('a server that starts without its cluster serves its clients, and recovers', async (t) => {
+  const [[other], [lost]] = await Promise.all([cluster(t), cluster(t)])
+  const initialHosts = [addressOf(lost)]
+  await lost.close()
+  const early = await Cluster.start(local(other.get('clusterName'), { initialHosts }))
+  t.after(() => early.close())
+  const [[a], [b]] = await Promise.all([servers(t, 1, [early]), servers(t, 1, [other])])
+  const [here, there] = [next(a.client, 'news'), next(b.client, 'news')]
+  a.io.emit('news', 'early')
+  await here
+  other.addNode(addressOf(early))
+  assert.deepEqual(await there, await here)
 })
 
 test('wrong options are refused', () => {

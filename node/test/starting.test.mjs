@@ -2,7 +2,6 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import * as threads from 'node:worker_threads'
 
 import { Cluster } from 'seafoam'
 
@@ -65,9 +64,7 @@ test('many calls with one signal are no leak', async () => {
   assert.equal(await outputOf('one_signal.mjs'), 'aborted 12\n')
 })
 
-test('a cluster cannot be copied for another thread', {
-  skip: threads.markAsUncloneable === undefined && 'Node 22.10 or later',
-}, async (t) => {
+test('a cluster cannot be copied for another thread', async (t) => {
   const [one] = await cluster(t)
   assert.throws(() => structuredClone({ one }), { name: 'DataCloneError' })
 })

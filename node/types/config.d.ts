@@ -77,7 +77,7 @@ export interface Settings {
   keys: string[]
   /** File with one key per line, instead of `keys`. Other users must not be able to read it (mode 0600). If root owns it, its group may. Environment: `SEAFOAM_KEYS_FILE`. Takes a path. */
   keysFile: string
-  /** Time in which the application must stop its work, in milliseconds. `leave` then continues, and exclusive keys move regardless. The lead, jobs, tasks and locks stay held until their work has ended. An application that reads no events for this long loses its shared and exclusive keys, and one that does not start a job for this long loses that job. 0 means no limit. Environment: `SEAFOAM_WORK_TIMEOUT_MILLIS`. Default: `20000`. Takes a whole number from 0 to 86400000. */
+  /** Time in which the application must stop its work, in milliseconds. `leave` then continues. The lead, jobs, exclusive keys, tasks and locks stay held until their work has ended. An application that reads no events for this long loses its keys of `share` and `owner`, is told to stop its work on exclusive keys, and gets no new ones. One that does not start a job for this long loses that job. 0 means no limit. Environment: `SEAFOAM_WORK_TIMEOUT_MILLIS`. Default: `20000`. Takes a whole number from 0 to 86400000. */
   workTimeoutMillis: number
   /** Admit anybody without a key: allow listening beyond loopback, and on loopback admit the other users of the machine, also to the admin endpoint. Environment: `SEAFOAM_INSECURE`. Default: `false`. Takes true or false. */
   insecure: boolean
@@ -105,7 +105,7 @@ export interface Settings {
   adminAddress: string
   /** File with the token that clients of the admin endpoint must send. Required beyond loopback. Other users must not be able to read it (mode 0600). If root owns it, its group may. Environment: `SEAFOAM_ADMIN_TOKEN_FILE`. Takes a path. */
   adminTokenFile: string
-  /** Require a key of the cluster for requests to the admin endpoint that send, change something or read payloads. Applies to an endpoint on loopback without `admin_token_file`. Default: `true` with a key; otherwise `false`. Environment: `SEAFOAM_ADMIN_REQUIRES_KEY`. Takes true or false. */
+  /** Selects nothing: a node with a key always requires it from the clients of its admin endpoint. For an endpoint on loopback without `admin_token_file`, the node does not start if this is set to `false` with a key, or to `true` without one. Default: `true` with a key; otherwise `false`. Environment: `SEAFOAM_ADMIN_REQUIRES_KEY`. Takes true or false. */
   adminRequiresKey: boolean
   /** File with the password for PostgreSQL, instead of the one in `arbiter`. It is read at each login, so the password can change without a restart. Environment: `SEAFOAM_ARBITER_PASSWORD_FILE`. Takes a path. */
   arbiterPasswordFile: string

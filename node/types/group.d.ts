@@ -29,6 +29,14 @@ export interface GroupOptions {
    * it, and it owns no keys. Default: true.
    */
   reads?: boolean | undefined
+  /** The weight of this node, from 0 to 100. With 0, it reads but owns no keys. See `setWeight`. Default: 1. */
+  weight?: number | undefined
+}
+
+/** Options of `Group.owners`. */
+export interface OwnersOptions {
+  /** Whether the nearest copy comes first, instead of the owner. Default: false. */
+  nearestFirst?: boolean | undefined
 }
 
 /** Options of `Group.post` and `Group.publish`. */
@@ -44,7 +52,7 @@ export type PresenceEntry = Omit<PresenceEvent, 'type' | 'joined'>
 
 /** Options of calls that wait for other members of a group. */
 export interface GroupWaitOptions extends WaitOptions {
-  /** Timeout in milliseconds. Default: 30000 for `ready`, 5000 for `request`, none for `publish` and `send`. */
+  /** Timeout in milliseconds. Default: 30000 for `ready`, 5000 for requests, none for streams and messages. */
   timeoutMillis?: number | undefined
 }
 
@@ -69,17 +77,45 @@ export type GroupEvent =
   | LaggedEvent
   | ClosedEvent
 
+/** The last argument of a request handler. */
+export interface RequestContext {
+  /** Aborted when the caller cancels the request or is gone, or when the request's timeout has passed. */
+  readonly signal: AbortSignal
+}
+
+/** What a request handler returns: a payload, or the parts of a response to `stream`, such as a generator. */
+export type HandlerResponse =
+  string | Uint8Array | AsyncIterable<string | Uint8Array> | IterableIterator<string | Uint8Array>
+
+/**
+ * The parts of a response. The iteration throws if the response is incomplete. Leaving the loop cancels the request.
+ * Parts share memory, so copy one that you keep for long.
+ */
+export interface Parts extends AsyncIterableIterator<Buffer> {
+  /** Cancels the request, unless its response is complete. */
+  return(): Promise<IteratorReturnResult<undefined>>
+  /** The same as `return`, for `await using`. */
+  [Symbol.asyncDispose](): Promise<void>
+}
+
 /** Functions that `Group.serve` calls. They can be asynchronous. */
 export interface GroupHandlers {
   /** Receives a message. */
   message?: ((sender: Node, bytes: Buffer) => unknown) | undefined
-  /** Returns the answer to a request. An exception becomes the error of the member that asked. */
-  request?: ((sender: Node, bytes: Buffer) => string | Uint8Array | Promise<string | Uint8Array>) | undefined
+  /** Returns the response to a request. An exception becomes the error of the member that asked. */
+  request?:
+    | ((sender: Node, bytes: Buffer, context: RequestContext) => HandlerResponse | Promise<HandlerResponse>)
+    | undefined
   /** Receives a message to a subject. */
   subjectMessage?: ((sender: Node, subject: string, bytes: Buffer) => unknown) | undefined
   /** Returns the response to a request to a subject. Otherwise like `request`. */
   subjectRequest?:
-    | ((sender: Node, subject: string, bytes: Buffer) => string | Uint8Array | Promise<string | Uint8Array>)
+    | ((
+        sender: Node,
+        subject: string,
+        bytes: Buffer,
+        context: RequestContext,
+      ) => HandlerResponse | Promise<HandlerResponse>)
     | undefined
   /** Receives watched entries that are new or have a new value (`joined`), or have vanished. */
   presence?: ((entry: PresenceEntry, joined: boolean) => unknown) | undefined
@@ -116,7 +152,8 @@ export interface Group {
    * Waits until the group has `minMembers` members, including this node.
    *
    * If the group shares state and has other members, the call also waits until this application has
-   * merged the state of one of those members.
+   * merged the state of one of those members. With a number below 2, it waits until this node has
+   * found its cluster.
    *
    * Before it returns, the call waits up to 1 s for the other members to learn that this node is in
    * the group. After it has returned, this node receives every message, or a `lagged` event reports
@@ -134,13 +171,46 @@ export interface Group {
    */
   ready(options?: GroupWaitOptions): Promise<void>
   /**
-   * Returns the group's member that owns a key, skipping those that do not read events.
+   * Returns the group's member that owns a key.
    *
-   * The owner is chosen as in `Cluster.owner`.
+   * Each member owns keys in proportion to its weight (see `setWeight`). If members share keys, the
+   * owner is the worker that `share` chooses, even if this node shares nothing. A key that no
+   * worker lists also gets one of the workers. Otherwise the owner is one of the members that read.
+   * The time of a lookup does not grow with the group.
    *
-   * Returns null if the group has no member that reads messages.
+   * Returns null if no member reads with a weight above 0, if all workers hang, or if this node
+   * waits for its name or has failed to find its cluster.
+   *
+   * @throws {SeafoamError} `conflict` if a member of the group shares keys exclusively.
    */
   owner(key: string | Uint8Array): Node | null
+
+  /**
+   * Returns the first `count` owners of a key, spread over datacenters.
+   *
+   * The first is the member that `owner` returns. Each further one is from a datacenter that has
+   * the fewest so far. The list is shorter if there are not enough members, and empty if the key
+   * has no owner.
+   *
+   * With `nearestFirst`, the same members are sorted for reading a copy: this node, then its
+   * datacenter, then the others. Suspected members come last.
+   *
+   * @throws {SeafoamError} `conflict` if a member of the group shares keys exclusively.
+   */
+  owners(key: string | Uint8Array, count: number, options?: OwnersOptions): Node[]
+
+  /**
+   * Changes the weight of this node in the group.
+   *
+   * The weight is a number from 0 to 100, and is 1 by default. The node gets keys in proportion to
+   * it, from `owner`, `owners`, `share` and `shareExclusively` alike. With 0, it still sends and
+   * receives, but owns nothing, as a gateway or a worker that drains. Only keys that this node
+   * gains or loses move.
+   *
+   * @throws {SeafoamError} `invalid_config` for a weight above 100; `conflict` if this node has
+   * joined the group only to send.
+   */
+  setWeight(weight: number): void
   /**
    * Sends up to 64 MiB to all other members, in order, and returns a receipt.
    *
@@ -153,11 +223,14 @@ export interface Group {
    * such a member as missing, and the message stays queued for that member. With `timeoutMillis`,
    * the call instead waits up to that long for every member.
    *
+   * The messages and requests of a new node wait, in order, until it has found its cluster.
+   *
    * Note: Messages of the same turn of the event loop are sent and confirmed together. Aborting the
    * signal does not stop the message.
    *
-   * @throws {SeafoamError} `payload_too_large`; `busy` if the send queue for a member is full
-   * (64 MiB). Nothing was sent in these cases.
+   * @throws {SeafoamError} `timeout` if the call waits for that until its timeout, or for 30 s if
+   * it has none; `payload_too_large`; `busy` if the send queue for a member is full (64 MiB).
+   * Nothing was sent in these cases.
    */
   publish(payload: string | Uint8Array, options?: GroupWaitOptions & RecipientOptions): Promise<Receipt>
   /**
@@ -201,6 +274,23 @@ export interface Group {
    */
   request(node: NodeArgument, payload: string | Uint8Array, options?: GroupWaitOptions): Promise<Buffer>
   /**
+   * Sends a request to one member, and yields the parts of its response.
+   *
+   * The parts arrive in order, while the member's handler is still running. That handler waits
+   * while 1 MiB is unread. If it sends no parts, its response is the only one, unless that is
+   * empty. The timeout covers the whole stream.
+   *
+   * A stream ends without an error only if it is complete. Otherwise the error follows the parts
+   * that have arrived.
+   *
+   * The argument `node` is a name, an address or a `Node`.
+   *
+   * Note: A handler that sends parts returns a generator.
+   *
+   * @throws {SeafoamError} `not_available` if the member runs seafoam 0.6.0; those of `request`.
+   */
+  stream(node: NodeArgument, payload: string | Uint8Array, options?: GroupWaitOptions): Parts
+  /**
    * Sends a request to all other members, and yields their responses.
    *
    * The call yields one `answer` event for each member. That event contains an error if the member
@@ -210,10 +300,7 @@ export interface Group {
    *
    * @throws {SeafoamError} `payload_too_large`, `busy`.
    */
-  ask(
-    payload: string | Uint8Array,
-    options?: { timeoutMillis?: number | undefined },
-  ): AsyncGenerator<AnswerEvent, void, undefined>
+  ask(payload: string | Uint8Array, options?: GroupWaitOptions): AsyncGenerator<AnswerEvent, void, undefined>
   /**
    * Subscribes to the messages and requests that other members send to a subject.
    *
@@ -337,10 +424,14 @@ export interface Group {
    * Divides keys of work among the members that list them.
    *
    * A `work` event reports the keys that this application gains and loses. Each member gets a
-   * number of keys in proportion to its weight (1 to 100). The application gets its first keys
-   * after one second, which gives the node time to find the other members. When a member joins or
-   * leaves, the only keys that move are those that this member gains or loses. During a network
-   * partition, both sides work on all keys, so the work must do no harm if it is done twice.
+   * number of keys in proportion to its weight. A weight that you pass has the effect of
+   * `setWeight`. The application gets its first keys after one second, which gives the node time to
+   * find the other members. When a member joins or leaves, the only keys that move are those that
+   * this member gains or loses. During a network partition, both sides work on all keys, so the
+   * work must do no harm if it is done twice.
+   *
+   * An application that reads no events of the group for `workTimeoutMillis` loses its keys, and
+   * gets them back when it reads again.
    *
    * Each call replaces the list of keys from the previous call. With an empty list, this
    * application gives up all its keys.
@@ -399,9 +490,10 @@ export interface Group {
    * Leaves the group, without waiting.
    *
    * The other members stop sending to this node. Messages that they have already sent still arrive,
-   * and the group's stream of events ends a fraction of a second later. The application has up to
-   * 10 s more to respond to the requests that it has received. `Cluster.leave` waits until all of
-   * these steps are complete. It is safe to leave a group more than once.
+   * and the group's stream of events ends when the members have confirmed that. The application can
+   * respond to each request that it has received until that request's timeout, for up to
+   * `workTimeoutMillis`. `Cluster.leave` waits until all of these steps are complete. It is safe to
+   * leave a group more than once.
    *
    * Note: `serve` resolves when it has handled the last events and answered the requests.
    */
@@ -414,7 +506,8 @@ export interface Group {
    * member that asked. With `stopOnError`, an exception of another function rejects the promise.
    *
    * The process leaves the group when `serve` ends. If the signal is aborted, it leaves first, handles what
-   * still arrives, finishes all answers and then rejects with the signal's reason, after 10 s at most.
+   * still arrives, finishes all answers and then rejects with the signal's reason. As after `leave`, open
+   * requests have `work_timeout_millis`, and `work` has no limit to stop the work on exclusive keys.
    *
    * @throws {SeafoamError} `closed` if the cluster closes itself, for example because its name is taken.
    */

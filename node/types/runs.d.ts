@@ -62,15 +62,14 @@ export interface HeldLock extends Pick<Run, 'token' | 'signal' | 'isHeld'> {
   extend(times: { atMostMillis: number; atLeastMillis?: number | undefined }): Promise<boolean>
 }
 
-/** The result of `tryLock`. `await using` releases it; garbage collection does not. */
-export type Lock = AsyncDisposable & {
-  /** Releases the lock if it was acquired. Resolves when that is recorded, or after 2 s. */
+/** A lock that `tryLock` has acquired. `await using` releases it; garbage collection does not. */
+export interface Lock extends HeldLock, AsyncDisposable {
+  /**
+   * Releases the lock. Resolves when that is recorded, or after 2 s. Rejects with `not_leader` if the
+   * lock was lost, so that another holder may have begun. Further calls do nothing.
+   */
   release(): Promise<void>
-} & (
-    | ({ readonly acquired: true; readonly holder: null } & Pick<Run, 'token' | 'signal' | 'isHeld'> &
-        Pick<HeldLock, 'extend'>)
-    | { readonly acquired: false; readonly holder: string }
-  )
+}
 
 /** One run of a task. Times are milliseconds since the epoch, by the clock of its host. */
 export interface RunRecord {

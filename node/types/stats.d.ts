@@ -167,7 +167,7 @@ export interface Stats {
   readonly quarantines: number
   /** Messages that members of groups missed, because their applications did not read or they were cut off. A counter. */
   readonly groupMessagesMissed: number
-  /** Members of this node's groups whose applications have not read for a second although messages wait. A gauge. */
+  /** Members of this node's groups whose applications do not read: their queue has been full for a second, or they have lost their keys. A gauge. */
   readonly groupMembersStuck: number
   /** Messages and other events of groups that this application failed to handle. A counter. */
   readonly groupFailures: number
@@ -193,5 +193,41 @@ export interface Stats {
   readonly linksWithoutUdp: number
   /** Entries that this node has evicted from full maps, as their primary. A counter. */
   readonly mapEvictions: number
+  /** Requests and streams that this application has addressed to members of groups, one for each member. A counter. */
+  readonly requestsSent: number
+  /** Sent requests that got their response, or their whole stream. A counter. */
+  readonly requestsSucceeded: number
+  /** Sent requests that were rejected, or whose handler failed. A counter. */
+  readonly requestsFailed: number
+  /** Sent requests that no handler has started, for example because the member was leaving. A counter. */
+  readonly requestsNotStarted: number
+  /** Sent requests without a response in time, or whose receiver was gone. A counter. */
+  readonly requestsTimedOut: number
+  /** Sent requests that this application has cancelled. A counter. */
+  readonly requestsCancelled: number
+  /** Total duration of the successful requests, in microseconds. A counter. */
+  readonly requestMicros: number
+  /** Successful requests that took at most 1 ms. A counter. */
+  readonly requestsWithin1ms: number
+  /** Successful requests that took at most 5 ms. A counter. */
+  readonly requestsWithin5ms: number
+  /** Successful requests that took at most 25 ms. A counter. */
+  readonly requestsWithin25ms: number
+  /** Successful requests that took at most 100 ms. A counter. */
+  readonly requestsWithin100ms: number
+  /** Successful requests that took at most 500 ms. A counter. */
+  readonly requestsWithin500ms: number
+  /** Successful requests that took at most 2.5 s. A counter. */
+  readonly requestsWithin2500ms: number
+  /** Successful requests that took at most 10 s. A counter. */
+  readonly requestsWithin10s: number
+  /** Successful requests that took at most 60 s. A counter. */
+  readonly requestsWithin60s: number
+  /** Requests that this node has received in groups. A counter. */
+  readonly requestsReceived: number
+  /** Received requests whose caller gave up or was gone before the response. A counter. */
+  readonly requestsAbandoned: number
+  /** Received requests whose caller waits, or whose handler has not ended. A gauge. */
+  readonly requestsOpen: number
   // End of statistics.
 }

@@ -5,13 +5,8 @@
 //! authenticate. Below, `lp(x)` is the length of `x` as u32 followed by `x`. Integers are little
 //! endian. `docs/internals/wire.md` specifies the same for other languages.
 
-use std::cmp::Reverse;
-use std::collections::BTreeMap;
 use std::hash::Hasher;
-use std::sync::Arc;
 
-use crate::api::node::Node;
-use crate::membership::owners::owner_indexes;
 use crate::wire::fields::Sink;
 use crate::wire::{Identity, StatusClass};
 use siphasher::{sip::SipHasher24 as Sip64, sip128::SipHasher24 as Sip128};
@@ -175,26 +170,4 @@ pub(crate) fn scorer(key: &[u8]) -> impl Fn(&str) -> u64 + use<> {
 #[must_use]
 pub fn bridge(number: u8, name: &str) -> u64 {
     hash_texts(BRIDGE_KEY, &[number], [name])
-}
-
-/// The owner of `key`: the name with the highest [`score`], and of equal scores the first name by
-/// bytes. The order of `names` does not matter. Returns `None` only if there are no names.
-#[must_use]
-pub fn owner<'a>(key: &[u8], names: impl IntoIterator<Item = &'a str>) -> Option<&'a str> {
-    let score = scorer(key);
-    names.into_iter().map(|name| (score(name), Reverse(name))).max().map(|(_, name)| name.0)
-}
-
-/// The `count` members with the highest [`score`] for `key`, the highest first. Only members that
-/// have all of `tags` are considered.
-#[must_use]
-pub fn owners(
-    members: &[Arc<Node>],
-    key: &[u8],
-    count: usize,
-    tags: &BTreeMap<String, String>,
-) -> Vec<Arc<Node>> {
-    let mut candidates = members.iter().map(|node| &**node).enumerate();
-    let owners = owner_indexes(&mut candidates, key, count, tags);
-    owners.filter_map(|index| members.get(index).cloned()).collect()
 }

@@ -151,6 +151,16 @@ pub enum WorkNotice {
         /// Id of the group.
         group: u64,
     },
+    /// A function has not returned after its progress timeout, and its tenure has ended. The driver must no longer
+    /// report it as running work, because the node would keep the hold for it.
+    FunctionGivenUp {
+        /// The name of the job, or `None` for the lead.
+        job: Option<Arc<str>>,
+        /// Id of the function.
+        function: u64,
+        /// The term of its run.
+        term: u64,
+    },
 }
 
 /// Reports for the host program. Returned by [`crate::Engine::poll_notice`].
@@ -204,6 +214,14 @@ pub enum Notice {
         /// Id of the group.
         group: u64,
     },
+    /// The number of members of a group has changed. Events do not show it: the event that a member has left
+    /// follows its last messages.
+    GroupSize {
+        /// Id of the group.
+        group: u64,
+        /// The number of members, without this node.
+        others: usize,
+    },
     /// Result of a message to members of a group.
     GroupSent {
         /// Number that was passed to [`crate::Engine::send_to_group`].
@@ -215,7 +233,7 @@ pub enum Notice {
         /// Members that were gone before that, ordered by name.
         missing: Vec<Arc<Node>>,
     },
-    /// The answer of one member to a request.
+    /// The answer of one member to a request, or a part or the end of a stream.
     GroupAnswer {
         /// Number that was passed to [`crate::Engine::ask_group`].
         ticket: u64,
@@ -223,6 +241,21 @@ pub enum Notice {
         event: Option<GroupEvent>,
         /// Whether no answer follows.
         is_last: bool,
+    },
+    /// The caller of a request without a reply no longer waits, or this node has given up the group. The handler
+    /// should stop. This can precede the reading of the request's event, and follow the group's last one.
+    RequestCancelled {
+        /// Id of the group.
+        group: u64,
+        /// Id of the request's event.
+        id: u64,
+    },
+    /// A stream for which [`crate::Engine::reply_parts`] has returned 0 has credit again.
+    StreamRoom {
+        /// Id of the group.
+        group: u64,
+        /// Id of the request's event.
+        id: u64,
     },
     /// The lease of this node: term, end and quality of the term, or `None` if the node does not
     /// lead. Compare the end with the clock before each use.

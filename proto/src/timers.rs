@@ -95,8 +95,10 @@ pub(crate) enum MessagingTimer {
     PendingLeave,
     /// Publishes what has changed about this node's groups.
     GroupEntries,
-    /// Opens lost connections of groups again.
+    /// Checks the connections of all groups.
     GroupConnect,
+    /// Opens a connection that was postponed or lost.
+    GroupDial(PeerRef),
     /// Exchanges the state of a group with one of its members.
     GroupState(GroupId),
     /// Reports that the application may have missed messages of a group.
@@ -107,6 +109,8 @@ pub(crate) enum MessagingTimer {
     GroupSubjects(GroupId),
     /// Ends a request to members of a group.
     GroupRequest(Ticket),
+    /// Abandons the received requests whose time has passed.
+    GroupDeadlines,
     /// Ends a call that waits for members of a group to take a message.
     GroupDelivery(Ticket),
     /// Ends the calls that wait for a member of a group that takes nothing.
@@ -146,6 +150,8 @@ pub(crate) enum CoordinationTimer {
     GroupWork(GroupId),
     /// Lets the program take part in the work of a group again, after it has failed.
     GroupPause(GroupId),
+    /// Checks that a program which shares keys still reads the events of the group.
+    GroupWatchdog(GroupId),
     /// Asks the leader again for exclusive work or a job, or ends that work.
     GroupLease(u64),
     /// Reads, renews or takes the record of the arbiter, or continues the claims that it decides.
@@ -162,7 +168,7 @@ pub(crate) enum CoordinationTimer {
     JobLeases,
     /// Lets a new leader nominate the holders of free jobs.
     JobNominations,
-    /// Ends a lease that has expired, or a wait for the application's work.
+    /// Ends a lease that has expired, a wait for the application's work, or the pause of a function.
     Holds,
 }
 

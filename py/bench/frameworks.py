@@ -5,8 +5,6 @@ Starts its own redis-server on loopback, and prints tables in Markdown. Channels
 layer of channels_redis, which is the faster of its two. Takes about a minute.
 """
 
-from __future__ import annotations
-
 import argparse
 import asyncio
 import json
@@ -161,7 +159,7 @@ class Bench:
         process.start()
         try:
             for _ in range(int(DEADLINE_SECONDS / 0.1)):
-                with suppress(asyncio.TimeoutError):
+                with suppress(TimeoutError):
                     await asyncio.wait_for(self.ask(room), 0.1)
                     break
             assert process.pid is not None
@@ -205,7 +203,7 @@ class Bench:
             for process in group:
                 await asyncio.to_thread(process.join)
         lost = STARTS
-        with suppress(asyncio.TimeoutError):
+        with suppress(TimeoutError):
             while lost:
                 lost -= "first" in await asyncio.wait_for(self.end.receive(), 1.0)
         return lost

@@ -5,8 +5,6 @@
 It needs redis-server. The three voters and Redis are processes of their own on this machine.
 """
 
-from __future__ import annotations
-
 import contextlib
 import os
 import statistics
@@ -64,7 +62,8 @@ def cluster(directory: str = "") -> Iterator[tuple[Cluster, dict[str, str]]]:
             own = {"name": name, "listen_port": str(port), "state_dir": str(Path(directory, name))}
             stack.enter_context(process(sys.executable, "-c", MEMBER, **keys | own))
         member = stack.enter_context(Cluster(**keys))  # type: ignore[arg-type]
-        member.try_lock("ready", timeout=60).release()
+        with member.try_lock("ready", timeout=60) as lock:
+            assert lock
         yield member, keys
 
 
@@ -98,7 +97,7 @@ def latency(attempts: int) -> None:
             "free, and new to this node": lambda: uuid.uuid4().hex,
             "held by another node": lambda: "held",
         }
-        with other.try_lock("held"):
+        with other.lock("held"):
             for case, name in cases.items():
                 times: dict[Attempt, list[float]] = {try_lock: [], set_nx: []}
                 for attempt in [*times] * ROUNDS:

@@ -4,8 +4,6 @@
 The first rows run on loopback with all nodes in this process, the last ones in virtual time.
 """
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import itertools

@@ -1,7 +1,5 @@
 """A pytest plugin that makes the tests of channels_redis use seafoam's layer."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import channels_redis.core

@@ -1,7 +1,5 @@
 """A pytest plugin that runs Django's tests for all cache backends with seafoam's."""
 
-from __future__ import annotations
-
 import sys
 from importlib import import_module
 from pathlib import Path

@@ -1,7 +1,5 @@
 """A pytest plugin that replaces the storages in the tests of `limits` by seafoam's."""
 
-from __future__ import annotations
-
 import sys
 import time
 from unittest.mock import Mock

@@ -1,7 +1,5 @@
 """Fixtures that keep the clusters of different tests apart."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Iterator
 

@@ -1,7 +1,5 @@
 """The process of a test, and its children."""
 
-from __future__ import annotations
-
 import asyncio
 import json
 import os

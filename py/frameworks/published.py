@@ -6,8 +6,6 @@ tests are unpacked, into `build/`. A pytest plugin of ours replaces the class th
 This module is a plugin of that run too: it removes the tests that are left out.
 """
 
-from __future__ import annotations
-
 import json
 import os
 import subprocess

@@ -2,8 +2,6 @@
 
 # Safety tests: never retried.
 
-from __future__ import annotations
-
 import asyncio
 import os
 import queue
@@ -11,7 +9,7 @@ import subprocess
 import sys
 import threading
 from collections.abc import Iterator
-from datetime import datetime, timedelta, timezone
+from datetime import UTC, datetime, timedelta
 from typing import Any
 from unittest import mock
 
@@ -58,7 +56,7 @@ def schedulers() -> Iterator[list[Any]]:
 
 
 def utc_now() -> datetime:
-    return datetime.now(timezone.utc)
+    return datetime.now(UTC)
 
 
 def submit(scheduler: Any, job: Any, *times: datetime) -> None:  # noqa: ANN401 - untyped

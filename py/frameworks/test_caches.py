@@ -1,7 +1,5 @@
 """Invalidations reach every process, and a cache that may be stale is emptied."""
 
-from __future__ import annotations
-
 import queue
 import uuid
 from collections.abc import Iterator

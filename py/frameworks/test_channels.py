@@ -1,7 +1,5 @@
 """The channel layer between processes. Each test runs in a new event loop."""
 
-from __future__ import annotations
-
 import asyncio
 import multiprocessing
 import pickle

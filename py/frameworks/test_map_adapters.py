@@ -1,7 +1,5 @@
 """Django's cache and the storages of `limits`, beyond the tests of those projects."""
 
-from __future__ import annotations
-
 import asyncio
 import pickle
 from collections.abc import Iterator
@@ -136,7 +134,7 @@ def test_few_long_values_are_written_at_a_time(
     monkeypatch: pytest.MonkeyPatch, size: int, concurrent: int
 ) -> None:
     begun = []
-    native = SimpleNamespace(set=lambda key, *_: begun.append(key))
+    native = SimpleNamespace(set_each=lambda entries, _: [begun.append(key) for key, _ in entries])
     monkeypatch.setattr(MapLink, "native", native)
     next(MapLink("long", {}).set_all(dict.fromkeys(map(str, range(100)), bytes(size)), None))
     assert len(begun) == concurrent

@@ -4,11 +4,9 @@ The source package of Channels itself contains no tests. Those of channels_redis
 specification.
 """
 
-from __future__ import annotations
-
 import os
-import shutil
 import subprocess
+import sys
 from pathlib import Path
 
 import pytest
@@ -87,17 +85,14 @@ def test_suite(suite: Suite, count: int) -> None:
 
 
 @pytest.mark.timeout(900)
-@pytest.mark.skipif(not shutil.which("micromamba"), reason="needs micromamba")
 @pytest.mark.parametrize(
-    ("python", "packages"),
-    [("3.10", "Django==5.2.0 limits==5.8.0"), ("3.13", "Django limits")],
-    ids=["oldest", "newest"],
+    "packages", ["Django==5.2.0 limits==5.8.0", "Django limits"], ids=["oldest", "newest"]
 )
-def test_map_adapters_with_other_versions(tmp_path: Path, python: str, packages: str) -> None:
+def test_map_adapters_with_other_versions(tmp_path: Path, packages: str) -> None:
     (tmp_path / "seafoam").symlink_to(Path(seafoam.__file__).parent)
     prefix, suite = tmp_path / "python", "test_published.py::test_suite"
     for command in (
-        f"micromamba create -qy -c conda-forge -p {prefix} python={python} pip",
+        f"{sys.executable} -m venv {prefix}",
         f"{prefix}/bin/pip install {packages} celery redis pytest-asyncio pytest-timeout",
         f"{prefix}/bin/pytest test_map_adapters.py {suite}[django] {suite}[limits]",
     ):

@@ -1,7 +1,5 @@
 """The recipes of docs/reference/python.md, run as their first lines say."""
 
-from __future__ import annotations
-
 import json
 import signal
 from collections.abc import Iterator

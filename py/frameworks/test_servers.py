@@ -1,7 +1,5 @@
 """Chats under the servers that people run, with real websocket clients."""
 
-from __future__ import annotations
-
 import asyncio
 import json
 import os

@@ -1,7 +1,5 @@
 """Each integration reports settings under which it would meet strangers or miss its replicas."""
 
-from __future__ import annotations
-
 import os
 
 import pytest

@@ -1,7 +1,5 @@
 """The client managers for python-socketio, below a real server but without sockets to clients."""
 
-from __future__ import annotations
-
 import asyncio
 import json
 import pickle

@@ -19,10 +19,10 @@ use crate::error::{failure, raise};
 use crate::group::{NativeGroup, check_role};
 use crate::job::NativeJob;
 use crate::keyring::NativeKeyring;
-use crate::log::{FirstSend, LogReader};
+use crate::log::LogReader;
 use crate::map::MapInfo;
 use crate::node::{Joined, Lease, Node, Receipt, Stats, Validity, Why, name_of, nodes, stats};
-use crate::pending::{Pending, limit, optional_span, seconds};
+use crate::pending::{Pending, Remember, limit, seconds};
 use crate::process;
 use crate::setup::Setup;
 use crate::subscription::{BlockingEvents, Subscription};
@@ -40,7 +40,6 @@ pub(crate) struct ClusterBase {
     /// Whether the cluster was closed during its start. It then closes as soon as the start
     /// completes.
     close_after_start: AtomicBool,
-    first_send: FirstSend,
     running: OnceLock<Cluster>,
     /// Key of the cluster in the list of running clusters.
     number: u64,
@@ -137,7 +136,6 @@ impl ClusterBase {
             way_to_start: class.getattr("_WAY_TO_START")?.extract()?,
             begun: AtomicBool::new(false),
             close_after_start: AtomicBool::new(false),
-            first_send: FirstSend::default(),
             running: OnceLock::new(),
             number: NEXT_NUMBER.fetch_add(1, Ordering::Relaxed),
         })
@@ -157,9 +155,9 @@ impl ClusterBase {
     }
 
     /// Selects the default ports for the workers of a server, and leaves at exit. Call this before the start.
-    fn _for_workers(&self) {
+    fn _for_workers(&self) -> PyResult<()> {
         self.setup.set_for_workers();
-        process::leave_at_exit(self.number);
+        process::leave_at_exit(self.number)
     }
 
     /// Starts the node, which joins the cluster in the background.
@@ -205,6 +203,11 @@ impl ClusterBase {
         Ok(Pending::nothing(self.cluster()?.leave(timeout)))
     }
 
+    /// Raises if the last leave has not delivered messages, and no earlier call has reported that.
+    fn _check_delivery(&self) -> PyResult<()> {
+        self.running.get().map_or(Ok(()), Cluster::check_delivery).map_err(raise)
+    }
+
     /// Returns None if the cluster is not running. If a start is in progress, the cluster closes
     /// when the start completes.
     fn _close(&self, py: Python<'_>) -> Option<Pending> {
@@ -237,6 +240,12 @@ impl ClusterBase {
         Ok(Pending::nothing(self.cluster()?.step_down(term)))
     }
 
+    fn _work_waits(&self, job: Option<&str>, term: u64) {
+        if let Some(cluster) = self.running.get() {
+            cluster.work_waits(job, term);
+        }
+    }
+
     fn _work_returned(&self, term: u64) {
         if let Some(cluster) = self.running.get() {
             cluster.work_returned(None, term);
@@ -247,8 +256,8 @@ impl ClusterBase {
         self.call(|cluster| NativeJob::new(cluster, name))
     }
 
-    fn _claim(&self, name: &str, remember: Option<f64>, timeout: Option<f64>) -> PyResult<Pending> {
-        let remember = optional_span("remember", remember)?;
+    fn _claim(&self, name: &str, remember: Remember, timeout: Option<f64>) -> PyResult<Pending> {
+        let remember = remember.span()?;
         Ok(Pending::of(self.cluster()?.claim_with(name, remember, Some(seconds(timeout)?))))
     }
 
@@ -260,10 +269,16 @@ impl ClusterBase {
         self.call(|cluster| CacheLink::open(cluster, first)).map(NativeCaches)
     }
 
-    fn _group(&self, name: &str, shares_state: bool, reads: bool) -> PyResult<NativeGroup> {
-        check_role(shares_state, reads)?;
+    fn _group(
+        &self,
+        name: &str,
+        shares_state: bool,
+        reads: bool,
+        weight: u8,
+    ) -> PyResult<NativeGroup> {
+        check_role(shares_state, reads, weight)?;
         let group = self.call(|cluster| match reads {
-            true => cluster.group_with(name, GroupOptions { shares_state }),
+            true => cluster.group_with_weight(name, GroupOptions { shares_state }, weight),
             false => cluster.group_for_sending(name),
         });
         group.map(NativeGroup::new)
@@ -519,7 +534,8 @@ impl ClusterBase {
     /// Send a short payload to every other healthy member, and return its label.
     ///
     /// The label identifies the broadcast. It has the form `ip:port:index`, and is unique until
-    /// this node restarts. The call does not wait for the network.
+    /// this node restarts. The call does not wait for the network. A new node queues the broadcast
+    /// until it has found its cluster.
     ///
     /// Each member receives the broadcast at most once, as a BroadcastEvent. Members that join
     /// later do not receive it. Broadcasts can arrive out of order; the index in the event shows
@@ -530,9 +546,9 @@ impl ClusterBase {
     ///
     /// Raises `payload_too_large` if the payload exceeds `max_broadcast_bytes` (256 by default,
     /// 1024 at most); `busy` if the queue is full. On failure, nothing was sent.
-    fn broadcast(&self, py: Python<'_>, bytes: &Payload<'_>) -> PyResult<String> {
+    fn broadcast(&self, bytes: &Payload<'_>) -> PyResult<String> {
         let payload = bytes_of("bytes", bytes)?;
-        self.call(|cluster| self.first_send.run(py, || cluster.broadcast(&payload)))
+        self.call(|cluster| cluster.broadcast(&payload))
     }
 
     /// Return the leader that was last announced.
@@ -648,7 +664,8 @@ impl ClusterBase {
     /// Nodes that see the same members get the same owner, in every language. Only members that
     /// have all of the given tags are considered.
     ///
-    /// Returns None if there is no such member.
+    /// Returns None if there is no such member, or if this node has left, waits for its name, or
+    /// has failed to find its cluster.
     #[pyo3(signature = (key, tags = None))]
     fn owner(&self, key: &Payload<'_>, tags: Option<&TagsArgument<'_>>) -> PyResult<Option<Node>> {
         let (key, tags) = (bytes_of("key", key)?, tags_of(tags)?);
@@ -657,8 +674,9 @@ impl ClusterBase {
 
     /// Return the first `count` owners of a key, in order of preference.
     ///
-    /// The list is shorter if there are not enough members. Its first entry is the member that
-    /// `owner` returns, and the tags select members in the same way as in that call.
+    /// The list is shorter if there are not enough members, and empty if this node has left, waits
+    /// for its name, or has failed to find its cluster. Its first entry is the member that `owner`
+    /// returns, and the tags select members in the same way as in that call.
     #[pyo3(signature = (key, count, tags = None))]
     fn owners(
         &self,

@@ -10,6 +10,7 @@ use pyo3::types::{
     PyTuple,
 };
 use seafoam::api::config::find;
+use seafoam::api::text::shown;
 use seafoam::api::value::{Accepts, Setting};
 use seafoam::{CONFIG_KEYS, Config, Settings, limits};
 
@@ -111,6 +112,9 @@ fn wrong_meta(value: &Bound<'_, PyAny>) -> PyErr {
 /// iterables of these.
 pub(crate) fn text(key: &str, value: &Bound<'_, PyAny>) -> PyResult<String> {
     if let Ok(map) = value.cast::<PyMapping>() {
+        if find(key).is_ok_and(|key| key.secret) {
+            return Err(refused(format!("{key} takes text, not a map")));
+        }
         return pairs(key, map);
     }
     if let Some(word) = try_scalar_text(key, value)? {
@@ -145,7 +149,9 @@ fn pairs(key: &str, map: &Bound<'_, PyMapping>) -> PyResult<String> {
         let (name, value): (Bound<'_, PyAny>, Bound<'_, PyAny>) = item.extract()?;
         let (name, value) = (scalar_text(key, &name)?, scalar_text(key, &value)?);
         if name.contains(['=', ',']) || value.contains(',') {
-            let text = format!("{key}: {name:?} = {value:?} contains a separator (= or ,)");
+            // The name can reveal that the value is a secret.
+            let pair = format!("{name}={value}");
+            let text = format!("{key}: {} contains a separator (= or ,)", shown(&pair));
             return Err(refused(text));
         }
         pairs.insert(name, value);

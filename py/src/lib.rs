@@ -139,6 +139,7 @@ fn _native(module: &Bound<'_, PyModule>) -> PyResult<()> {
     module.add_class::<sim_group::SimGroup>()?;
     module.add_class::<sim_hold::SimHold>()?;
     module.add_class::<subscription::BlockingEvents>()?;
+    module.add_class::<process::SignalMask>()?;
     module.add_class::<subscription::Subscription>()?;
     module.add_class::<wake::WakeHub>()?;
     event::add_classes(module)?;

@@ -23,23 +23,6 @@ pub(crate) struct LogReader {
     closed: AtomicBool,
 }
 
-/// Releases the GIL during the first send of a group or cluster. That call warns if no seed was
-/// reached, and waits for the logger, because a job process may call `os._exit` next.
-#[derive(Default)]
-pub(crate) struct FirstSend {
-    is_done: AtomicBool,
-}
-
-impl FirstSend {
-    pub(crate) fn run<T: Send>(&self, py: Python<'_>, send: impl FnOnce() -> T + Send) -> T {
-        if self.is_done.load(Ordering::Relaxed) {
-            return send();
-        }
-        self.is_done.store(true, Ordering::Relaxed);
-        py.detach(send)
-    }
-}
-
 /// Level and text of a log line, and the names of its cluster and its node.
 type Line = (Word<LogLevel>, String, String, String);
 

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use pyo3::prelude::*;
-use pyo3::types::{PyInt, PyString};
+use pyo3::types::{PyBytes, PyInt, PyString};
 use seafoam::{MapEventKind, MapOptions};
 
 use crate::arguments::Payload;
@@ -148,6 +148,27 @@ impl NativeMap {
 
     fn scan(&self, prefix: &str) -> Pending {
         Pending::new(self.0.scan(prefix), entries)
+    }
+
+    #[allow(clippy::needless_pass_by_value)] // PyO3 creates an owned list
+    fn get_each(&self, keys: Vec<String>) -> Vec<Pending> {
+        self.0.get_each(&keys).into_iter().map(pending_entry).collect()
+    }
+
+    #[allow(clippy::needless_pass_by_value)] // PyO3 creates an owned list
+    fn set_each(
+        &self,
+        entries: Vec<(String, Bound<'_, PyBytes>)>,
+        ttl: Option<f64>,
+    ) -> PyResult<Vec<Pending>> {
+        let ttl = duration("ttl", ttl)?;
+        let entries = entries.iter().map(|(key, value)| (key.as_str(), value.as_bytes(), ttl));
+        Ok(self.0.set_each(entries).into_iter().map(Pending::of).collect())
+    }
+
+    #[allow(clippy::needless_pass_by_value)] // PyO3 creates an owned list
+    fn delete_each(&self, keys: Vec<String>) -> Vec<Pending> {
+        self.0.delete_each(&keys).into_iter().map(pending_entry).collect()
     }
 
     fn serve_as_cache(&self) -> PyResult<()> {

@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 
 use pyo3::IntoPyObjectExt;
 use pyo3::prelude::*;
-use seafoam::{ErrorCode, Result, WakeOnce, limits};
+use seafoam::{ErrorCode, REMEMBER_FOREVER, Result, WakeOnce, limits};
 
 use crate::error::{failure, raise, refused};
 use crate::green::GreenSelect;
@@ -227,6 +227,17 @@ pub(crate) fn span(name: &str, seconds: f64) -> PyResult<Duration> {
         return Err(refused(text));
     }
     Ok(Duration::try_from_secs_f64(seconds).unwrap_or(limits::WAIT))
+}
+
+/// The `remember` of a claim: its seconds, and whether it is "forever".
+#[derive(FromPyObject)]
+pub(crate) struct Remember(Option<f64>, bool);
+
+impl Remember {
+    pub(crate) fn span(self) -> PyResult<Option<Duration>> {
+        let Self(seconds, is_forever) = self;
+        if is_forever { Ok(Some(REMEMBER_FOREVER)) } else { optional_span("remember", seconds) }
+    }
 }
 
 /// Like [`span`], for an optional argument.

@@ -1,6 +1,5 @@
 //! Tracks the process that a handle belongs to, and closes all clusters at exit.
 
-use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
@@ -68,23 +67,46 @@ pub(crate) fn unregister(number: u64) -> Option<Cluster> {
 }
 
 /// Makes a cluster leave if the process calls `exit` without ending the interpreter, as the master of uWSGI does.
-pub(crate) fn leave_at_exit(number: u64) {
-    const NONE: u64 = u64::MAX;
+#[cfg(unix)]
+pub(crate) fn leave_at_exit(number: u64) -> PyResult<()> {
+    use std::sync::atomic::{AtomicU64, Ordering};
+
     const TIMEOUT: Duration = Duration::from_secs(5);
-    static NUMBER: AtomicU64 = AtomicU64::new(NONE);
-    extern "C" fn leave() {
+    static NUMBER: AtomicU64 = AtomicU64::new(0);
+    fn leave() {
         if let Some(cluster) = unregister(NUMBER.load(Ordering::Acquire)) {
             let _unreportable = cluster.leave(TIMEOUT).wait_for(TIMEOUT);
         }
     }
-    unsafe extern "C" {
-        fn atexit(handler: extern "C" fn()) -> std::ffi::c_int;
+    NUMBER.store(number, Ordering::Release);
+    seafoam_os::call_at_exit(leave, TIMEOUT).map_err(|error| {
+        let text = format!("no thread for the leave at exit: {error}");
+        failure(ErrorCode::Busy, text.as_str())
+    })
+}
+
+/// Does nothing, because Windows ends the engine's thread before it runs the exit handlers of a library.
+#[cfg(not(unix))]
+#[allow(clippy::unnecessary_wraps)]
+pub(crate) fn leave_at_exit(_number: u64) -> PyResult<()> {
+    Ok(())
+}
+
+/// The signals that a thread blocks.
+#[pyclass(frozen, module = "seafoam._native")]
+pub(crate) struct SignalMask(seafoam_os::SignalMask);
+
+#[pymethods]
+impl SignalMask {
+    /// Blocks signals on this thread, and returns its previous mask.
+    #[staticmethod]
+    fn block() -> Self {
+        Self(seafoam_os::SignalMask::block())
     }
-    let is_first_call = NUMBER.swap(number, Ordering::AcqRel) == NONE;
-    // Windows ends the engine's thread before it runs the handlers of a library.
-    if is_first_call && cfg!(unix) {
-        // SAFETY: The declaration is that of the C standard, and Python never unloads an extension module.
-        unsafe { atexit(leave) };
+
+    /// Makes this the mask of the current thread.
+    fn restore(&self) {
+        self.0.restore();
     }
 }
 

@@ -158,23 +158,17 @@ impl NativeRun {
         self.0.can_complete()
     }
 
+    /// Returns `work_timeout_millis` in seconds. It is infinite if work has no limit.
+    fn work_timeout(&self) -> f64 {
+        self.0.work_timeout().map_or(f64::INFINITY, |timeout| timeout.as_secs_f64())
+    }
+
     fn retries_after_panic(&self) -> bool {
         self.0.runner().retries_after_panic()
     }
 
-    /// Makes the node keep the run for a function that nothing can interrupt. Returns false if it is not held.
-    fn begin_blocking(&self) -> bool {
-        // Set the flag first. Otherwise the node could give up the run right after the check.
-        self.0.set_blocking(true);
-        let is_held = self.0.is_held();
-        if !is_held {
-            self.0.set_blocking(false);
-        }
-        is_held
-    }
-
-    fn end_blocking(&self) {
-        self.0.set_blocking(false);
+    fn note_waiting(&self) {
+        self.0.note_idle();
     }
 
     fn progress(&self) {

@@ -9,7 +9,7 @@ use pyo3::IntoPyObjectExt;
 use pyo3::exceptions::{PyBaseException, PyValueError};
 use pyo3::prelude::*;
 use pyo3::types::PyDict;
-use seafoam::Config;
+use seafoam::{Config, require_remember};
 use seafoam_sim::cluster::{Ticket, WorkQuery, describe};
 use seafoam_sim::{Cluster, Options};
 
@@ -18,6 +18,7 @@ use crate::config::{bytes_of, config, tags_of, text, texts};
 use crate::error::raise;
 use crate::event::{EventObject, of_cluster};
 use crate::node::{Lease, Node, Stats, Validity, Why, nodes, stats};
+use crate::pending::Remember;
 use crate::process::lock;
 use crate::sim_work::rows;
 use crate::words::{event_kinds, value};
@@ -260,16 +261,11 @@ impl SimCluster {
         &self,
         node: &str,
         name: &str,
-        remember: Option<f64>,
+        remember: Remember,
         timeout: f64,
     ) -> PyResult<SimTicket> {
-        // Unlike other times of a simulation, this one can be years.
-        let remember = remember.map(|seconds| {
-            Duration::try_from_secs_f64(seconds).map_err(|_| {
-                PyValueError::new_err(format!("remember = {seconds} is refused: it takes seconds"))
-            })
-        });
-        let (remember, timeout) = (remember.transpose()?, Some(span("timeout", timeout)?));
+        let remember = Some(require_remember(remember.span()?).map_err(raise)?);
+        let timeout = Some(span("timeout", timeout)?);
         self.call(|cluster| cluster.claim_with(node, name, remember, timeout)).map(SimTicket)
     }
 

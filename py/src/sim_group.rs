@@ -29,10 +29,11 @@ impl SimGroup {
         name: &str,
         shares_state: bool,
         reads: bool,
+        weight: u8,
     ) -> PyResult<Self> {
-        check_role(shares_state, reads)?;
+        check_role(shares_state, reads, weight)?;
         let group = cluster.get().call(|sim| match reads {
-            true => sim.join_group(node, name, shares_state),
+            true => sim.join_group_with_weight(node, name, shares_state, weight),
             false => sim.join_group_for_sending(node, name),
         })?;
         Ok(Self { cluster, group })
@@ -128,6 +129,16 @@ impl SimGroup {
         Ok(self.call(|cluster, group| cluster.group_owner(group, &key))?.map(Node))
     }
 
+    fn owners(&self, key: &Payload<'_>, count: usize, nearest_first: bool) -> PyResult<Vec<Node>> {
+        let key = bytes_of("key", key)?;
+        self.call(|cluster, group| cluster.group_owners(group, &key, count, nearest_first))
+            .map(nodes)
+    }
+
+    fn set_weight(&self, weight: u8) -> PyResult<()> {
+        self.call(|cluster, group| cluster.set_weight(group, weight))
+    }
+
     fn ask(&self, to: Option<&str>, bytes: &Payload<'_>, timeout: f64) -> PyResult<SimTicket> {
         let (payload, timeout) = (bytes_of("bytes", bytes)?, span("timeout", timeout)?);
         self.call(|cluster, group| cluster.ask_group(group, to, &payload, timeout)).map(SimTicket)
@@ -148,12 +159,12 @@ impl SimGroup {
     }
 
     #[allow(clippy::needless_pass_by_value)] // PyO3 creates an owned list
-    fn share(&self, keys: Vec<String>, weight: u8) -> PyResult<()> {
+    fn share(&self, keys: Vec<String>, weight: Option<u8>) -> PyResult<()> {
         self.call(|cluster, group| cluster.share(group, &keys, weight))
     }
 
     #[allow(clippy::needless_pass_by_value)] // PyO3 creates an owned list
-    fn share_exclusively(&self, keys: Vec<String>, weight: u8) -> PyResult<()> {
+    fn share_exclusively(&self, keys: Vec<String>, weight: Option<u8>) -> PyResult<()> {
         self.call(|cluster, group| cluster.share_exclusively(group, &keys, weight))
     }
 

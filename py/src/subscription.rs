@@ -21,8 +21,8 @@ use crate::process::{Home, lock};
 use crate::wake::{Bell, WakeHub};
 
 /// Maximum number of events that are handed over at once. A large batch is efficient, but it must
-/// not block an event loop for long. It must also stay below 700 new objects, which start a garbage
-/// collection in Python 3.10 to 3.12.
+/// not block an event loop for long. It must also stay below 2000 new objects, which start a garbage
+/// collection.
 const BATCH: usize = 512;
 
 /// A subscription for an event loop. Its methods never wait.

@@ -16,7 +16,7 @@ from harness import store_directory
 os.environ["XDG_STATE_HOME"] = store_directory()
 
 # These modules need fork, or a loop or a layout of interpreters that Windows does not have.
-NOT_ON_WINDOWS = ("test_process.py", "test_pythons.py", "test_uvloop.py")
+NOT_ON_WINDOWS = ("test_process.py", "test_uvloop.py")
 
 
 class NotOnWindows(pytest.Module):

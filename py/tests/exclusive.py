@@ -1,7 +1,5 @@
 """Processes that share work exclusively, and the check that no two work on a key at once."""
 
-from __future__ import annotations
-
 import json
 import signal
 import sys

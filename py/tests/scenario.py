@@ -3,8 +3,6 @@
 # What the two kinds of cluster return is told apart by their drivers alone.
 # ruff: noqa: ANN401
 
-from __future__ import annotations
-
 import asyncio
 import json
 import math
@@ -22,6 +20,7 @@ from uuid import uuid4
 
 import seafoam
 from seafoam import blocking
+from story_handler import AsyncHandler, StoryHandler, ThreadHandler
 from support import TREE, until
 
 from harness import store_directory
@@ -50,6 +49,7 @@ PLAIN_CALLS: dict[str, list[str]] = {
     "withdraw": ["subject", "key"],
     "watch_presence": ["subject"],
     "unwatch_presence": ["subject"],
+    "set_weight": ["weight"],
     "share": ["keys"],
     "share_exclusively": ["keys"],
     "set_tags": ["tags"],
@@ -213,6 +213,22 @@ class Driver(ABC):
         """Return a function that waits for the next event of a map."""
 
     @abstractmethod
+    def serve(self, group: Any) -> StoryHandler:
+        """Serve a group in the background."""
+
+    @abstractmethod
+    def begin_cancellable(self, group: Any, *given: Any) -> Callable[[], object]:
+        """Begin a request, and return the function that cancels it."""
+
+    @abstractmethod
+    def next_part(self, parts: Any) -> bytes | None:
+        """Return the next part of a response, or None at its end."""
+
+    @abstractmethod
+    def close_parts(self, parts: Any) -> None:
+        """Cancel the request of a stream."""
+
+    @abstractmethod
     def end(self) -> None:
         """Release what the driver itself holds."""
 
@@ -250,6 +266,21 @@ class Blocking(Driver):
     def watch(self, shared: blocking.Map, prefix: str) -> Callable[[], Any]:
         return shared.watch(prefix, timeout=DEADLINE).__next__
 
+    def serve(self, group: blocking.Group) -> StoryHandler:
+        handler = ThreadHandler()
+        handler.serving = self.begin(group.serve, any_request=handler.handle)
+        return handler
+
+    def begin_cancellable(self, group: blocking.Group, *given: Any) -> Callable[[], object]:
+        # Only Ctrl-C cancels a blocking request, and only on the main thread. It makes this call.
+        return group._native.request(*given).give_up
+
+    def next_part(self, parts: blocking.Parts) -> bytes | None:
+        return next(parts, None)
+
+    def close_parts(self, parts: blocking.Parts) -> None:
+        parts.close()
+
     def end(self) -> None:
         self._threads.shutdown()
 
@@ -284,7 +315,7 @@ class Asyncio(Driver):
             try:
                 # With a timeout of 0, it would not take an event that is there.
                 return await asyncio.wait_for(events.__anext__(), max(seconds, 0.001))
-            except (StopAsyncIteration, asyncio.TimeoutError):
+            except TimeoutError, StopAsyncIteration:
                 return None
 
         event: seafoam.Event | None = self.call(one)
@@ -298,7 +329,7 @@ class Asyncio(Driver):
         async def limited() -> seafoam.Tenure:
             try:
                 return await asyncio.wait_for(enter(), seconds)
-            except asyncio.TimeoutError:
+            except TimeoutError:
                 raise seafoam.SeafoamTimeoutError("the tenure did not come") from None
 
         return self.call(limited)
@@ -313,6 +344,28 @@ class Asyncio(Driver):
     def watch(self, shared: seafoam.Map, prefix: str) -> Callable[[], Any]:
         events = shared.watch(prefix)
         return lambda: self.call(events.__anext__)
+
+    def serve(self, group: seafoam.Group) -> StoryHandler:
+        handler = AsyncHandler(self._loop)
+        handler.serving = self.begin(
+            group.serve,
+            request=lambda _sender, payload: handler.handle(payload),
+            subject_request=lambda _sender, _subject, payload: handler.handle(payload),
+        )
+        return handler
+
+    def begin_cancellable(self, group: seafoam.Group, *given: Any) -> Callable[[], object]:
+        return self.begin(group.request, *given).cancel
+
+    def next_part(self, parts: seafoam.Parts) -> bytes | None:
+        async def read() -> bytes | None:
+            return await anext(parts, None)
+
+        part: bytes | None = self.call(read)
+        return part
+
+    def close_parts(self, parts: seafoam.Parts) -> None:
+        self.call(parts.aclose)
 
     def end(self) -> None:
         self._loop.call_soon_threadsafe(self._loop.stop)
@@ -387,6 +440,9 @@ class Run:
         self.streams: dict[str, Stream] = {}
         self.groups: dict[str, Any] = {}
         self.requests: dict[str, Future[bytes]] = {}
+        self.parts: dict[str, Future[Any]] = {}
+        self.cancellers: dict[str, Callable[[], object]] = {}
+        self.handlers: dict[str, StoryHandler] = {}
         self.tenures: dict[str, Any] = {}
         self.numbers: dict[str, int] = {}
         self.maps: dict[str, Any] = {}
@@ -407,6 +463,8 @@ class Run:
             for cluster in self.clusters.values():
                 self.driver.call(cluster.close)
             self.disks.close()
+        for handler in self.handlers.values():
+            handler.serving.result(DEADLINE)
         for name, stream in self.streams.items():
             while stream.read(DEADLINE):
                 pass
@@ -532,7 +590,7 @@ class Run:
         assert until(lambda: sum(map(has_list, clusters)) == len(clusters)), "the list did not come"
 
     def do_join_group(self, step: Step) -> None:
-        options = {key: step[key] for key in ("shares_state", "reads") if key in step}
+        options = {key: step[key] for key in ("shares_state", "reads", "weight") if key in step}
         group = self.made(step, "group", step["group"], **options)
         self.groups[step["as"]] = group
         self.streams[step["as"]] = Stream(self.driver, group.events())
@@ -566,11 +624,51 @@ class Run:
         owner = self.made(step, "owner", step["key"])
         assert (owner and owner.name) == step.get("target")
 
+    def do_group_owners(self, step: Step) -> None:
+        order = {"nearest_first": step.get("nearest_first", False)}
+        owners = self.made(step, "owners", step["key"], step["members"], **order)
+        assert names_of(owners) == step["names"]
+
     def do_request(self, step: Step) -> None:
         group = self.groups[step["on"]]
         call = group.request_subject if "subject" in step else group.request
         given = (step.get("subject", step.get("target")), payload_of(step), seconds_of(step))
-        self.requests[step["as"]] = self.driver.begin(call, *given)
+        if {"do": "cancel", "on": step["as"]} in self.scenario["steps"]:
+            self.cancellers[step["as"]] = self.driver.begin_cancellable(group, *given)
+        else:
+            self.requests[step["as"]] = self.driver.begin(call, *given)
+
+    def do_stream(self, step: Step) -> None:
+        given = (step["target"], payload_of(step), seconds_of(step))
+        begun = self.parts[step["as"]] = self.driver.begin(self.groups[step["on"]].stream, *given)
+        begun.exception(DEADLINE)  # the step `parts` reports it
+        self.cancellers[step["as"]] = lambda: self.driver.close_parts(begun.result())
+
+    def do_parts(self, step: Step) -> None:
+        parts = self.parts[step["on"]].result()
+        for entry in step.get("entries", []):
+            try:
+                part = self.driver.next_part(parts)
+            except seafoam.SeafoamError as error:
+                raise AssertionError(f"{error} came in place of {entry}") from error
+            assert ("end" if part is None else digits(part)) == entry, part
+        if "error" in step:
+            self.driver.next_part(parts)
+
+    def do_cancel(self, step: Step) -> None:
+        self.cancellers[step["on"]]()
+
+    def do_serve(self, step: Step) -> None:
+        del self.streams[step["on"]]
+        self.handlers[step["on"]] = self.driver.serve(self.groups[step["on"]])
+
+    def do_handler(self, step: Step) -> None:
+        states, payload = self.handlers[step["on"]].states, step["text"].encode()
+        has_state = until(lambda: states.get(payload, "none") == step["value"])
+        assert has_state, f"the state did not come: {states}"
+
+    def do_release(self, step: Step) -> None:
+        self.handlers[step["on"]].release()
 
     def do_answer(self, step: Step) -> None:
         answer = self.requests[step["on"]].result(2 * DEADLINE)
@@ -607,8 +705,10 @@ class Run:
         self.driver.call(self.tenures[step["on"]].resign)
 
     def do_claim(self, step: Step) -> None:
-        options = {"timeout": DEADLINE}
-        if "remember_millis" in step:
+        options: dict[str, object] = {"timeout": DEADLINE}
+        if step.get("remember_forever"):
+            options["remember"] = "forever"
+        elif "remember_millis" in step:
             options["remember"] = step["remember_millis"] / 1000
         self.contend(step, **options)
 
@@ -624,6 +724,13 @@ class Run:
 
     def do_lose_lock(self, step: Step) -> None:
         self.run_blocks(step, loses=True, at_most=3600)
+
+    def do_lose_try_lock(self, step: Step) -> None:
+        (name,) = step["names"]
+        try_lock = self.clusters[name].try_lock
+        lock = self.driver.call(try_lock, step["key"], at_most=3600, timeout=DEADLINE)
+        assert lock
+        self.driver.begin(self.driver.run_block, lock, loses=True).result(2 * DEADLINE)
 
     def run_blocks(self, step: Step, *, loses: bool, **options: float) -> None:
         blocks = [self.clusters[name].lock(step["key"], **options) for name in step["names"]]

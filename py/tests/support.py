@@ -1,11 +1,8 @@
 """What the tests share: clusters of their own on loopback, the manifest, and subprocesses."""
 
-from __future__ import annotations
-
 import asyncio
 import json
 import os
-import shutil
 import subprocess
 import sys
 import textwrap
@@ -15,7 +12,7 @@ from collections.abc import AsyncIterator, Awaitable, Callable, Coroutine, Itera
 from contextlib import AsyncExitStack, ExitStack, asynccontextmanager, contextmanager
 from functools import wraps
 from pathlib import Path
-from typing import Any, ParamSpec, TypeVar
+from typing import Any
 from uuid import uuid4
 
 import pytest
@@ -47,9 +44,6 @@ needs_proc = pytest.mark.skipif(sys.platform != "linux", reason="reads /proc")
 needs_unix = pytest.mark.skipif(
     sys.platform == "win32", reason="Windows has neither fork nor signals"
 )
-
-P = ParamSpec("P")
-T = TypeVar("T")
 
 
 @contextmanager
@@ -107,19 +101,16 @@ async def until_true(condition: Callable[[], bool]) -> None:
         await asyncio.sleep(0.01)
 
 
-def run(main: Coroutine[Any, Any, T], seconds: float = SECONDS * 2) -> T:
+def run[T](main: Coroutine[Any, Any, T], seconds: float = SECONDS * 2) -> T:
     """Run a test's coroutine with a deadline."""
 
     async def limited() -> T:
         return await asyncio.wait_for(main, seconds)
 
-    if sys.version_info >= (3, 11) and new_loop is not None:
-        with asyncio.Runner(loop_factory=new_loop) as runner:
-            return runner.run(limited())
-    return asyncio.run(limited())
+    return asyncio.run(limited(), loop_factory=new_loop)
 
 
-def in_loop(test: Callable[P, Coroutine[Any, Any, None]]) -> Callable[P, None]:
+def in_loop[**P](test: Callable[P, Coroutine[Any, Any, None]]) -> Callable[P, None]:
     """Make a plain test of a coroutine function, which `run` runs."""
 
     @wraps(test)
@@ -218,7 +209,7 @@ def fails(code: seafoam.ErrorCode | None = None, match: str | None = None) -> It
     assert code is None or caught.value.code is code, caught.value
 
 
-async def in_time(awaitable: Awaitable[T]) -> T:
+async def in_time[T](awaitable: Awaitable[T]) -> T:
     """Wait for a result, before the deadline."""
     return await asyncio.wait_for(awaitable, SECONDS)
 
@@ -228,7 +219,7 @@ async def collect(events: seafoam.Events) -> list[seafoam.Event]:
     return [event async for event in events]
 
 
-async def next_of(events: seafoam.Events, kind: type[T]) -> T:
+async def next_of[T](events: seafoam.Events, kind: type[T]) -> T:
     """Return the next event of a class, before the deadline."""
     while True:
         event = await in_time(anext(events))
@@ -247,13 +238,6 @@ async def status_of(events: seafoam.Events, name: str, status: seafoam.NodeStatu
 def refuse_thread(_: threading.Thread) -> None:
     """Fail as `Thread.start` does at the limit of processes."""
     raise RuntimeError("can't start new thread")
-
-
-def interpreter(version: str) -> str | None:
-    """Find a Python on the search path, or among those that pyenv installed."""
-    root = Path(os.environ.get("PYENV_ROOT", Path.home() / ".pyenv"))
-    candidates = sorted(root.glob(f"versions/{version}.*/bin/python{version}"))
-    return next(map(str, candidates), None) or shutil.which(f"python{version}")
 
 
 def python(

@@ -1,7 +1,5 @@
 """The cluster for asyncio: its arguments, results, readers and scopes."""
 
-from __future__ import annotations
-
 import asyncio
 
 import pytest

@@ -1,7 +1,5 @@
 """The twin for threads: the same names, and what waits blocks its thread."""
 
-from __future__ import annotations
-
 import threading
 import time
 from concurrent.futures import ThreadPoolExecutor

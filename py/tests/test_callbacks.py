@@ -1,7 +1,5 @@
 """Callbacks: on the loop's thread, or on one of Python's; they may do everything."""
 
-from __future__ import annotations
-
 import asyncio
 import logging
 import sys

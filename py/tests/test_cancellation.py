@@ -1,10 +1,7 @@
 """A task that is cancelled takes no event along, and gives its operation up."""
 
-from __future__ import annotations
-
 import asyncio
 import socket
-import sys
 from collections.abc import Callable, Coroutine
 from contextlib import ExitStack, suppress
 from typing import Any
@@ -49,7 +46,7 @@ async def test_a_timeout_keeps_the_subscription() -> None:
     async with joined(2) as (one, two):
         events = two.events(kinds=EventKind.BROADCAST)
         for _ in range(3):
-            with pytest.raises(asyncio.TimeoutError):
+            with pytest.raises(TimeoutError):
                 await asyncio.wait_for(events.__anext__(), 0.01)
         one.broadcast("after")
         assert (await next_of(events, seafoam.BroadcastEvent)).bytes == b"after"
@@ -128,11 +125,8 @@ async def test_leaving_the_scope_closes_even_when_it_is_cancelled() -> None:
 
 
 async def within(seconds: float, wait: Coroutine[Any, Any, object]) -> None:
-    if sys.version_info >= (3, 11):
-        async with asyncio.timeout(seconds):
-            await wait
-    else:
-        await asyncio.wait_for(wait, seconds)
+    async with asyncio.timeout(seconds):
+        await wait
 
 
 def test_a_timeout_ends_every_wait() -> None:
@@ -147,7 +141,7 @@ def test_a_timeout_ends_every_wait() -> None:
                 lambda: one.ping_node(f"127.0.0.1:{silent.getsockname()[1]}"),
             ]
             for wait in waits:
-                with pytest.raises(asyncio.TimeoutError) as caught:
+                with pytest.raises(TimeoutError) as caught:
                     await within(0.05, wait())
                 # The limit's own, and not that of a ping, which comes after two seconds.
                 assert not isinstance(caught.value, seafoam.SeafoamError)

@@ -1,7 +1,5 @@
 """A node on loopback inside a container, which cannot see its replicas."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from contextlib import AbstractContextManager
 
@@ -13,12 +11,12 @@ MESSAGE = "no arbiter is set inside a container"
 
 
 def hold(block: AbstractContextManager[object]) -> None:
-    with block:
-        pass
+    with block as held:
+        assert held
 
 
 CALLS: dict[str, Callable[[blocking.Cluster], object]] = {
-    "claim": lambda cluster: cluster.claim("invoice"),
+    "claim": lambda cluster: cluster.claim("invoice", remember=86_400),
     "try_lock": lambda cluster: hold(cluster.try_lock("report")),
     "lock": lambda cluster: hold(cluster.lock("report")),
     "task": lambda cluster: cluster.run_task("report", None, print),
@@ -46,4 +44,4 @@ def test_each_call_that_needs_the_replicas_is_rejected(call: str) -> None:
 
 def test_a_single_container_can_be_confirmed() -> None:
     with blocking.Cluster(**own(arbiter="none")) as cluster:
-        assert cluster.claim("invoice")
+        assert cluster.claim("invoice", remember=86_400)

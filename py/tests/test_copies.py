@@ -1,7 +1,5 @@
 """What never changes can be copied, and travels between processes."""
 
-from __future__ import annotations
-
 import copy
 import multiprocessing
 import pickle

@@ -1,11 +1,12 @@
 """Everything public says what it does: shapes, units, errors."""
 
-from __future__ import annotations
-
 import enum
 import inspect
+import pydoc
 from collections.abc import Iterator
 from types import ModuleType
+from typing import get_type_hints
+from unittest import mock
 
 import pytest
 import seafoam
@@ -58,6 +59,19 @@ def text_of(item: object) -> str:
 def test_each_item_has_a_docstring(name: str) -> None:
     text = text_of(ITEMS[name])
     assert len(text) >= SHORTEST, f"{name} has no docstring: {text!r}"
+
+
+@pytest.mark.parametrize("module", [seafoam, blocking, sim])
+def test_tools_can_evaluate_each_annotation(module: ModuleType) -> None:
+    for name, item in public(module).items():
+        if inspect.isfunction(item):
+            assert set(get_type_hints(item)) <= {*inspect.signature(item).parameters, "return"}, (
+                name
+            )
+        elif inspect.isclass(item):
+            get_type_hints(item)
+    assert isinstance(mock.create_autospec(module.Cluster, instance=True), module.Cluster)
+    assert "class Cluster" in pydoc.plain(pydoc.render_doc(module))
 
 
 def test_the_check_finds_items() -> None:

@@ -28,7 +28,8 @@ def test_every_public_method_converts_its_durations() -> None:
             assert "float" not in str(annotation) or name in NOT_DURATIONS, (method, name)
             # `broadcast` passes its timeout on to another public method.
             if "Duration" in str(annotation) and method.__name__ != "broadcast":
-                assert f'to_seconds("{name}"' in inspect.getsource(method), (method, name)
+                call = "to_remember(" if name == "remember" else f'to_seconds("{name}"'
+                assert call in inspect.getsource(method), (method, name)
 
 
 def test_a_timedelta_counts_with_its_days_and_fractions(cluster: blocking.Cluster) -> None:
@@ -42,6 +43,14 @@ def test_another_type_is_rejected_with_the_name_of_the_argument() -> None:
     expected = "at_most takes seconds or a timedelta, not str"
     with blocking.Cluster(**own()) as cluster, pytest.raises(TypeError, match=expected):
         cluster.try_lock("report", at_most="5m")  # type: ignore[arg-type]
+
+
+@pytest.mark.parametrize("flag", [True, False])
+def test_a_boolean_is_no_duration(cluster: blocking.Cluster, flag: bool) -> None:
+    with pytest.raises(TypeError, match=r"remember takes seconds.* not bool"):
+        cluster.claim("order", remember=flag)
+    with pytest.raises(TypeError, match=r"at_most takes seconds.* not bool"):
+        cluster.try_lock("report", at_most=flag)
 
 
 def test_settings_and_subscriptions_take_a_timedelta() -> None:

@@ -1,7 +1,5 @@
 """Subscriptions and callbacks that are older than the start of their cluster miss nothing."""
 
-from __future__ import annotations
-
 import asyncio
 from queue import Queue
 

@@ -1,7 +1,5 @@
 """The web services and other programs of examples/python, each in a process of its own."""
 
-from __future__ import annotations
-
 import os
 import signal
 import socket

@@ -1,12 +1,10 @@
 """gevent and eventlet make greenlets of threads: no wait of seafoam may stop the others."""
 
-from __future__ import annotations
-
 from importlib.util import find_spec
 from itertools import product
 
 import pytest
-from support import output_of, python
+from support import needs_unix, output_of, python
 
 PATCHES = {
     "threads": "pass",  # the control: the same program without either
@@ -149,3 +147,93 @@ def test_a_wait_ignores_the_module_that_eventlet_lists_during_its_import() -> No
             print(cluster.events(kinds="message").next(0.01))
     """
     assert output_of(program) == "None\n"
+
+
+FORK_DURING_A_JOB = """
+import os, socket
+began, steps = threading.Event(), []
+reader, writer = socket.socketpair()
+
+def work(run):
+    try:
+        began.set()
+        WAIT
+    finally:
+        steps.append(os.getpid())
+
+def count_polls():
+    from gevent import get_hub
+    before = get_hub().loop.iteration
+    time.sleep(0.2)
+    return get_hub().loop.iteration - before
+
+worker = seafoam.shared().run_as_leader(work, job="mailer")
+began.wait()
+ended, end = os.pipe()
+if not (child := os.fork()):
+    os.read(ended, 1)
+    time.sleep(1.5)
+    with seafoam.shared().lock("table"):
+        print(steps, LIBRARY != "gevent" or count_polls() < 100, flush=True)
+    raise SystemExit
+writer.shutdown(socket.SHUT_WR)
+os.write(end, b"x")
+worker.stop()
+print(os.waitpid(child, 0)[1], len(steps))
+"""
+
+
+@needs_unix
+@pytest.mark.parametrize("library", ["gevent", pytest.param("eventlet", marks=pytest.mark.slow)])
+@pytest.mark.parametrize("wait", ["run.wait_lost()", "time.sleep(1)", "reader.recv(1)"])
+def test_a_job_does_not_continue_in_a_forked_child(library: str, wait: str) -> None:
+    if find_spec(library) is None:
+        pytest.skip(f"{library} is not installed")
+    program = FORK_DURING_A_JOB.replace("WAIT", wait).replace("LIBRARY", repr(library))
+    done = python("\n".join([PATCHES[library], IMPORTS, program]))
+    assert done.stdout == "[] True\n0 1\n", done.stderr
+    assert "Traceback" not in done.stderr
+
+
+@needs_unix
+def test_a_job_can_start_a_process_under_gevent() -> None:
+    if find_spec("gevent") is None:
+        pytest.skip("gevent is not installed")
+    program = """
+import os
+codes = []
+
+def work(run):
+    if not (child := os.fork()):
+        time.sleep(0.01)
+        os._exit(7)
+    codes.append(os.waitstatus_to_exitcode(os.waitpid(child, 0)[1]))
+    worker.stop()
+
+worker = seafoam.shared().run_as_leader(work, job="mailer")
+worker.wait()
+print(codes)
+"""
+    assert output_of("\n".join([PATCHES["gevent"], IMPORTS, program])) == "[7]\n"
+
+
+@needs_unix
+def test_a_job_is_rejected_in_a_patched_master_of_gunicorn() -> None:
+    if find_spec("gevent") is None or find_spec("gunicorn") is None:
+        pytest.skip("gevent or gunicorn is not installed")
+    done = python("""
+        from gevent import monkey; monkey.patch_all()
+        import seafoam
+        from gunicorn.app.base import BaseApplication
+
+        class Application(BaseApplication):
+            def load_config(self):
+                self.cfg.set("preload_app", True)
+
+            def load(self):
+                seafoam.shared().run_as_leader(print, job="mailer")
+                raise SystemExit
+
+        Application().run()
+    """)
+    assert "post_worker_init" in done.stderr

@@ -1,7 +1,5 @@
 """Groups: ordered messages, requests, shared state and shared work, for asyncio and threads."""
 
-from __future__ import annotations
-
 import asyncio
 import threading
 from functools import partial
@@ -103,8 +101,8 @@ def test_threads_share_state_and_work() -> None:
                 group.share(f"feed {number}" for number in range(50))
             assert done.wait(SECONDS)
             assert len(set(work[0] + work[1])) == 50
-            with pytest.raises(seafoam.SeafoamValueError, match="weight 0"):
-                members[0].share(["a"], weight=0)
+            with pytest.raises(seafoam.SeafoamValueError, match="weight 101"):
+                members[0].share(["a"], weight=101)
             for group in members:
                 group.leave()
 
@@ -134,8 +132,8 @@ async def test_serve_gives_a_key_to_at_most_one_member() -> None:
                 assert number is not None
                 held[index][key] = number
 
-        with fails(match="weight 0"):
-            members[0].share_exclusively(keys, weight=0)
+        with fails(match="weight 101"):
+            members[0].share_exclusively(keys, weight=101)
         for group in members:
             group.share_exclusively(keys)
         with fails(match="in the other way"):

@@ -2,8 +2,6 @@
 
 # Safety tests: never retried.
 
-from __future__ import annotations
-
 import asyncio
 import math
 
@@ -22,7 +20,7 @@ async def test_the_block_of_a_job_resigns_and_is_cancelled_with_its_tenure() -> 
 
     async with joined(2, **LONG_LEASE) as (cluster, other):
         async with other.leadership(job="mailer"):
-            with pytest.raises(asyncio.TimeoutError):
+            with pytest.raises(TimeoutError):
                 await asyncio.wait_for(until_closed(cluster), 0.01)
         await other.leave()
         async with cluster.leadership(job="mailer") as tenure:
@@ -42,9 +40,11 @@ def test_jobs_and_claims_check_their_arguments() -> None:
         for call in (cluster.is_leader, cluster.lease):
             with pytest.raises(ValueError, match="two words"):
                 call(job="two words")
-        for remember in (-1, math.nan):
+        for remember in (None, -1, math.nan, math.inf):
             with pytest.raises(ValueError, match="remember"):
                 cluster.claim("nightly", remember=remember)
         with pytest.raises(TypeError):
             cluster.claim(b"nightly")  # type: ignore[arg-type]
-        assert cluster.claim("nightly") is True
+        with pytest.raises(TypeError, match='"forever"'):
+            cluster.claim("nightly", remember="always")  # type: ignore[arg-type]
+        assert cluster.claim("nightly", remember="forever") is True

@@ -1,7 +1,5 @@
 """Joining by addresses, and tags of several libraries."""
 
-from __future__ import annotations
-
 import pytest
 import seafoam
 from seafoam import ErrorCode, JoinReason, blocking

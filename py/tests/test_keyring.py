@@ -1,7 +1,5 @@
 """Sealed clusters: keys are made, installed, rotated and retired, and never shown."""
 
-from __future__ import annotations
-
 import pytest
 import seafoam
 from seafoam import ErrorCode, blocking

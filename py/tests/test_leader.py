@@ -2,8 +2,6 @@
 
 # Safety tests: never retried.
 
-from __future__ import annotations
-
 import seafoam
 from seafoam import EventKind, NodeRank, TermQuality, ValidityBasis, ValidityState, blocking
 from support import SECONDS, own

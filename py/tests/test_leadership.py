@@ -4,8 +4,6 @@
 
 # ruff: noqa: PT012 - what a whole block raises at its end is what is tested
 
-from __future__ import annotations
-
 import asyncio
 import json
 import pickle
@@ -85,21 +83,22 @@ async def test_leaving_the_block_resigns() -> None:
         assert kept.held()
 
 
+@pytest.mark.parametrize("wrap", [lambda it: it, asyncio.gather, asyncio.create_task])
 @in_loop
-async def test_a_lost_lead_cancels_the_block_and_raises() -> None:
+async def test_a_lost_lead_cancels_the_block_and_raises(wrap) -> None:
     async with joined(1, **LONG_LEASE) as (cluster,):
         with pytest.raises(LeadershipLost) as caught:
             async with cluster.leadership() as tenure:
-                await cluster.resign()
-                await for_ever()
+                resigning = asyncio.create_task(cluster.resign())
+                await wrap(for_ever())
+        await resigning
         assert caught.value.code is ErrorCode.NOT_LEADER
         assert caught.value.term == tenure.term
         assert str(tenure.term) in caught.value.message
         assert pickle.loads(pickle.dumps(caught.value)).term == tenure.term
         task = asyncio.current_task()
         assert task is not None
-        if hasattr(task, "cancelling"):
-            assert task.cancelling() == 0
+        assert task.cancelling() == 0
         await asyncio.sleep(0)  # the task goes on
 
 
@@ -170,7 +169,7 @@ async def test_an_outer_cancellation_propagates() -> None:
             with pytest.raises(asyncio.CancelledError):
                 await task
         # A timeout around it, whose own cancellation must come out as such.
-        with pytest.raises((TimeoutError, asyncio.TimeoutError)) as caught:
+        with pytest.raises(TimeoutError) as caught:
             await asyncio.wait_for(block("inside"), 2)
         assert not isinstance(caught.value, seafoam.SeafoamError)
 

@@ -1,7 +1,5 @@
 """Starts and closes without number: nothing of them stays behind, and nobody hangs."""
 
-from __future__ import annotations
-
 import asyncio
 import sys
 import threading

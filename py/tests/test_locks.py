@@ -2,8 +2,6 @@
 
 # Safety tests: never retried.
 
-from __future__ import annotations
-
 import asyncio
 import threading
 import time
@@ -24,12 +22,23 @@ async def test_tasks_that_share_one_object_take_turns() -> None:
             tokens.append(lock.token)
             await asyncio.sleep(0.01)
             assert tokens[-1] == lock.token
-            with pytest.raises(RuntimeError, match="not reentrant"):
-                await locking.__aenter__()
 
     async with joined(2) as clusters:
         await asyncio.gather(*map(work, [cluster.lock("a") for cluster in clusters] * 3))
     assert (tokens, len(tokens)) == (sorted(set(tokens)), 6)
+
+
+def test_one_object_begins_no_block_beside_one_that_has_lost_the_lock() -> None:
+    with joined_blocking(1) as (cluster,):
+        locking = cluster.lock("a", at_most=3600, timeout=SECONDS)
+        lock = locking.__enter__()
+        lock.extend(at_most=0.05)
+        with pytest.raises(seafoam.LockLost, match="for each block"), locking:
+            pytest.fail("its end could be taken for that of the first block")
+        with pytest.raises(seafoam.LockLost):
+            locking.__exit__(None, None, None)
+        with locking as again:
+            assert again.token > lock.token
 
 
 @in_loop
@@ -90,6 +99,7 @@ async def test_a_block_lasts_as_long_as_its_thread(end: str) -> None:
             await cluster.try_lock("a") if end == "released" else cluster.lock("a", at_most=at_most)
         )
         async with block as lock:
+            assert lock
             locks.append(lock)
             if end in ("left", "released"):
                 beside.append(asyncio.create_task(lock.to_thread(migrate)))
@@ -172,3 +182,42 @@ def test_closing_ends_the_wait_of_a_thread() -> None:
         cluster.close()
         with fails(match="closed"):
             waiting.result(SECONDS)
+
+
+@pytest.mark.parametrize("inner", ["lock", "tenure", "task"])
+def test_wait_lost_returns_when_a_lock_around_it_is_lost(inner: str) -> None:
+    def wait(hold) -> None:
+        assert not hold.wait_lost(0)
+        outer.extend(at_most=0.3)
+        seen.append(hold.wait_lost(SECONDS))
+
+    seen: list[bool] = []
+    with joined_blocking(1) as (cluster,), pytest.raises(seafoam.LockLost):  # noqa: PT012, SIM117
+        with cluster.lock("outer", at_most=3600) as outer:
+            if inner == "task":
+                with fails("not_leader"):
+                    cluster.run_task("t", None, wait)
+            else:
+                with cluster.lock("a") if inner == "lock" else cluster.leadership(job="a") as hold:
+                    wait(hold)
+    assert seen == [True]
+
+
+@pytest.mark.parametrize("is_in_task", [False, True])
+def test_wait_lost_shows_the_stop_of_a_job_except_in_a_task(is_in_task: bool) -> None:
+    has_worker, seen = threading.Event(), []
+
+    def block(_) -> None:
+        with cluster.lock("a") as lock:
+            worker.stop()
+            seen.append(lock.wait_lost(0.3 if is_in_task else SECONDS))
+
+    def job(run) -> None:
+        assert has_worker.wait(SECONDS)
+        seen.append(cluster.run_task("t", None, block) if is_in_task else block(run))
+
+    with joined_blocking(1) as (cluster,):
+        worker = cluster.run_as_leader(job, job="mailer")
+        has_worker.set()
+        worker.wait()
+    assert seen == ([False, True] if is_in_task else [True, None])

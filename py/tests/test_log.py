@@ -1,7 +1,5 @@
 """The log arrives at `logging`, or at the program's own logger."""
 
-from __future__ import annotations
-
 import logging
 import threading
 from collections.abc import Iterator

@@ -1,7 +1,5 @@
 """Several loops, one after the other and at the same time."""
 
-from __future__ import annotations
-
 import asyncio
 import gc
 import sys

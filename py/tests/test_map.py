@@ -1,7 +1,5 @@
 """What Python adds to a shared map: arguments, results, and the loops over a watch."""
 
-from __future__ import annotations
-
 import asyncio
 import math
 from collections.abc import Callable, Iterator
@@ -84,7 +82,7 @@ async def test_cancelled_and_concurrent_readers_of_a_watch_get_each_event_once()
         rooms = first.map("rooms", copy=False, timeout=SECONDS)
         watch = second.map("rooms").watch()
         assert str((await anext(watch)).kind) == "synced"
-        with pytest.raises(asyncio.TimeoutError):
+        with pytest.raises(TimeoutError):
             await asyncio.wait_for(anext(watch), 0.01)
         readers = asyncio.gather(anext(watch), anext(watch))
         counter = await rooms.add("a", ttl=3600)

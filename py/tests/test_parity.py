@@ -1,7 +1,5 @@
 """The package offers what the manifest lists: nothing missing, nothing extra, nothing else."""
 
-from __future__ import annotations
-
 import inspect
 from enum import IntEnum
 from typing import Any, get_type_hints
@@ -47,13 +45,13 @@ OWN_CALLS = {"settings", *FORMS}
 # Names of arguments that Python has in another way.
 OWN_ARGUMENTS = {"start": {"config"}}
 # What Python adds: a receipt is asked for by an argument too, and a lead may be kept.
-# `reads` and `to` stand for calls of their own in Rust and C.
+# `reads`, `weight` and `to` stand for calls of their own in Rust and C.
 MORE_ARGUMENTS = {
     "broadcast": {"receipt", "timeout"},
     "on_event": {"initial"},
     "on_status": {"initial"},
     "leadership": {"resign"},
-    "group": {"reads"},
+    "group": {"reads", "weight"},
     "run_task": {"grace", "retries", "overlap", "lease"},
     "try_lock": {"at_least", "at_most", "lease", "timeout"},
     "lock": {"at_least", "at_most", "lease", "timeout"},

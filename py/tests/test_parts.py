@@ -1,7 +1,5 @@
 """How the binding converts the arguments for a part of a group, for senders and for metadata."""
 
-from __future__ import annotations
-
 import asyncio
 import socket
 from typing import Any
@@ -60,7 +58,7 @@ def test_ready_without_a_number_is_not_owed_the_broadcasts_before_the_join() -> 
                 return await asyncio.wait_for(anext(lagged), 4)
 
     port = free_port()
-    with socket.create_server(("127.0.0.1", port)), pytest.raises(asyncio.TimeoutError):
+    with socket.create_server(("127.0.0.1", port)), pytest.raises(TimeoutError):
         run(first_lagged(f"127.0.0.1:{port}"))
 
 

@@ -1,7 +1,5 @@
 """The process around a cluster: import, Ctrl-C, fork, and the end of the interpreter."""
 
-from __future__ import annotations
-
 import contextlib
 import platform
 import resource
@@ -275,7 +273,6 @@ def test_import_loads_neither_asyncio_nor_logging() -> None:
 
 
 def test_the_calls_for_threads_load_no_slow_modules() -> None:
-    # In Python 3.14, `logging` itself imports `inspect`.
     output = output_of(
         "import logging, sys; before = set(sys.modules); import seafoam; "
         "cluster = seafoam.shared(); "

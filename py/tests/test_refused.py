@@ -1,7 +1,5 @@
 """What is refused, and in which words: nothing bad starts, and every error names what it takes."""
 
-from __future__ import annotations
-
 import copy
 import pickle
 from collections import deque
@@ -27,7 +25,7 @@ REFUSED: list[tuple[dict[str, Any], str]] = [
     ({"initial_hosts": memoryview(b"a")}, "a list or a map, not memoryview"),
     ({"initial_hosts": ["a,b"]}, "an item of the list contains a comma"),
     ({"initial_hosts": ["a b"]}, 'initial_hosts = "a b" is refused: it takes a comma list'),
-    ({"tags": {"a=b": "c"}}, 'tags: "a=b" = "c" contains a separator (= or ,)'),
+    ({"tags": {"a=b": "c"}}, 'tags: "a=b=c" contains a separator (= or ,)'),
     ({"tags": {"a": "b,c"}}, "contains a separator"),
     ({"tags": {"a": "b" * 600}}, "512 bytes at most"),
     ({"name": "two words"}, 'name = "two words" is refused: it takes 1 to 253 bytes'),

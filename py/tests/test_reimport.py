@@ -6,7 +6,8 @@ PROGRAM = """
 import pickle, sys
 
 before = set(sys.modules)
-import seafoam as first, seafoam.blocking
+import seafoam as first
+first.blocking.Cluster
 for name in set(sys.modules) - before:
     del sys.modules[name]
 import seafoam.blocking
@@ -25,3 +26,18 @@ with seafoam.blocking.Cluster() as cluster:
 
 def test_a_second_import_keeps_the_classes() -> None:
     output_of(PROGRAM)
+
+
+def test_a_second_import_keeps_the_classes_if_all_imports_are_lazy(monkeypatch) -> None:
+    monkeypatch.setenv("PYTHON_LAZY_IMPORTS", "all")
+    output_of(PROGRAM)
+
+
+SECOND_INTERPRETER = """
+import _interpreters, seafoam
+print(_interpreters.exec(_interpreters.create("legacy"), "import seafoam").formatted)
+"""
+
+
+def test_a_second_interpreter_is_rejected_with_a_hint() -> None:
+    assert "WSGIApplicationGroup %{GLOBAL}" in output_of(SECOND_INTERPRETER)

@@ -1,7 +1,5 @@
 """`Group.serve`: one bad event or slow function harms only itself, and the end is graceful."""
 
-from __future__ import annotations
-
 import asyncio
 import logging
 import threading
@@ -259,6 +257,29 @@ async def test_a_cancelled_serve_finishes_running_handlers() -> None:
         with pytest.raises(asyncio.CancelledError):
             await in_time(serving)
         assert handled == [b"1", b"2"]
+
+
+@in_loop
+async def test_the_end_of_a_block_waits_for_a_long_request_but_not_for_a_hanging_handler() -> None:
+    async with groups(2, "end") as (asker, server):
+        begun = asyncio.Event()
+
+        async def message(*_: object) -> None:
+            begun.set()
+            await asyncio.Event().wait()
+
+        async def request(*_: object) -> bytes:
+            await asyncio.sleep(11)  # longer than a leave waits for other handlers
+            return b"done"
+
+        async with server:
+            serving = asyncio.create_task(server.serve(message=message, request=request))
+            response = asyncio.create_task(asker.request("n1", b"", 60))
+            await asyncio.sleep(0)
+            await asker.publish(b"")
+            await in_time(begun.wait())
+        assert serving.done()
+        assert await response == b"done"
 
 
 @in_loop

@@ -1,7 +1,5 @@
 """The cluster of the process, and the two forms of a cluster and of a group."""
 
-from __future__ import annotations
-
 import asyncio
 import logging
 import socket
@@ -131,71 +129,6 @@ def test_a_forked_child_has_its_own_node_and_each_process_leaves() -> None:
         assert statuses == {"child": "left", "parent": "left", "seed": "alive"}
 
 
-def test_a_sender_without_a_seed_has_warned_when_its_call_returns() -> None:
-    program = """
-        import os, sys, seafoam
-
-        config = dict(initial_hosts=sys.argv[1], listen_port=0, multicast_enabled=False)
-        group = seafoam.shared(**config).group("chat")
-        group.ready()
-        group.post(b"done")
-        os._exit(0)
-    """
-    errors = python(program, f"127.0.0.1:{free_port()}").stderr
-    assert "without having reached a seed" in errors
-    assert "refuses the connection" in errors
-
-
-@pytest.mark.parametrize(
-    ("setup", "reason"),
-    [
-        ("config['arbiter'] = sys.argv[1]", "the store has failed"),
-        ("server = lead(keys=[seafoam.generate_key()])", "which the arbiter lists"),
-        ("server = lead()", None),
-        ("pass", None),
-    ],
-)
-def test_a_sender_warns_if_the_arbiter_may_list_other_members(
-    setup: str, reason: str | None
-) -> None:
-    program = f"""
-        import os, sys, seafoam, seafoam.blocking
-
-        def lead(**changes):
-            server = seafoam.blocking.Cluster(**config | changes)
-            server.start()
-            server.ready(1, valid=True)
-            return server
-
-        config = dict(arbiter="in-process", keys=[seafoam.generate_key()])
-        config |= dict(listen_ip="127.0.0.1", listen_port=0, multicast_enabled=False)
-        {setup}
-        group = seafoam.shared(**config).group("chat")
-        group.ready()
-        group.post(b"done")
-        os._exit(0)
-    """
-    errors = python(program, f"postgres://shop@127.0.0.1:{free_port()}/shop").stderr
-    warnings = [line for line in errors.splitlines() if "without having reached a seed" in line]
-    assert len(warnings) == (reason is not None), errors
-    assert reason is None or reason in warnings[0]
-
-
-def test_a_message_before_the_join_causes_a_warning() -> None:
-    program = """
-        import socket, seafoam, seafoam.blocking
-
-        config = dict(listen_port=0, multicast_enabled=False)
-        with socket.create_server(("127.0.0.1", 0)) as silent:
-            port = silent.getsockname()[1]
-            sender = seafoam.shared(**config, initial_hosts=f"127.0.0.1:{port}")
-            sender.group("chat").post(b"early")
-        with seafoam.blocking.Cluster(**config | dict(listen_port=port)):
-            sender.ready(2)
-    """
-    assert "without having reached a seed" in python(program).stderr
-
-
 def test_one_group_serves_asyncio_and_threads() -> None:
     async def main(sender: blocking.Group, reader: seafoam.Group) -> list[bytes]:
         await sender.asyncio.ready(2, SECONDS)
@@ -228,3 +161,33 @@ def test_the_node_leaves_if_the_process_exits_without_ending_python(config: dict
     assert python(program).returncode == 0
     statuses = {node.name: node.status for node in cluster.all_nodes()}
     assert statuses["master"] is seafoam.NodeStatus.LEFT
+
+
+@needs_unix
+def test_a_signal_handler_can_interrupt_shared() -> None:
+    done = python("""
+        import signal
+        from seafoam import _shared, shared
+
+        def handle(*_):
+            try:
+                print(shared().is_closed())
+            except RuntimeError as error:
+                print("signal handler" in str(error))
+
+        def interrupt_once(name):
+            original = getattr(_shared._Running, name)
+
+            def call(*args):
+                setattr(_shared._Running, name, original)
+                signal.raise_signal(signal.SIGTERM)
+                original(*args)
+
+            setattr(_shared._Running, name, call)
+
+        signal.signal(signal.SIGTERM, handle)
+        for name in "__init__", "check":
+            interrupt_once(name)
+            shared()
+    """)
+    assert done.stdout == "True\nFalse\n", done.stderr

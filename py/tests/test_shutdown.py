@@ -2,12 +2,9 @@
 
 # Safety tests: never retried.
 
-from __future__ import annotations
-
 import asyncio
 import json
 import sys
-import tempfile
 import threading
 import time
 from collections.abc import Callable
@@ -95,31 +92,71 @@ def test_keys_move_after_a_busy_reader_has_confirmed() -> None:
         next(each for each in second.events(SECONDS) if isinstance(each, seafoam.WorkEvent))
         assert seen == ["added", "removed"]
         reader.join()
+        second.leave()
+        read(second)  # gives the key back
 
 
-def test_leave_does_not_wait_for_the_thread_that_calls_it() -> None:
+@pytest.mark.parametrize("kind", ["lead", "job", "task", "lock", "try_lock", "function"])
+def test_leave_does_not_wait_for_the_work_that_calls_it_but_keeps_its_hold(kind: str) -> None:
+    def work(_: object = None) -> None:
+        cluster.leave()
+        seen.append(cluster.local_node().status)
+
+    seen: list[object] = []
     with blocking.Cluster(**own(**LONG_LEASE, **PATIENT)) as cluster:
-        group = cluster.group("feeds")
-        group.share_exclusively(["feed"])
-        next(each for each in group.events(SECONDS) if isinstance(each, seafoam.WorkEvent))
-        with cluster.leadership(job="mailer"):
-            cluster.leave()
-            assert cluster.local_node().status == "left"
+        if kind == "task":
+            cluster.run_task("import", None, work)
+        elif kind == "function":
+            cluster.run_as_leader(work, job="mailer")
+        elif kind.endswith("lock"):
+            with getattr(cluster, kind)("import") as lock:
+                assert lock
+                work()
+        else:
+            with cluster.leadership(job="mailer" if kind == "job" else None):
+                work()
+        assert until(lambda: cluster.local_node().status == "left")
+        assert seen == ["alive"]
+
+
+def test_the_leave_of_one_cluster_says_nothing_about_the_work_of_another() -> None:
+    with joined_blocking(2, **LONG_LEASE, **PATIENT) as (node, other):
+        leaving = threading.Thread(target=node.leave)
+        with node.lock("import"):
+            other.leave()
+            leaving.start()
+            leaving.join(0.3)
+            assert leaving.is_alive()
+        leaving.join()
+
+
+@pytest.mark.parametrize("kind", ["task", "lock", "cleanup"])
+@in_loop
+async def test_leave_does_not_wait_for_the_coroutine_that_calls_it(kind: str) -> None:
+    async def work(_: object = None) -> None:
+        with suppress(asyncio.CancelledError):  # the leave tells the work to stop
+            await cluster.leave()
+        await cluster.leave()
+        seen.append(cluster.local_node().status)
+
+    seen: list[object] = []
+    async with joined(1, **LONG_LEASE, **PATIENT) as (cluster,):
+        with suppress(seafoam.SeafoamError, seafoam.LockLost, seafoam.LeadershipLost):
+            if kind == "task":
+                await cluster.run_task("import", None, work)
+            else:
+                async with cluster.lock("import") if kind == "lock" else cluster.leadership():
+                    await work()
+        assert seen == ["alive"]
+        await until_true(lambda: cluster.local_node().status == "left")
 
 
 @in_loop
-async def test_leave_does_not_wait_for_its_caller_or_for_tasks_that_have_ended() -> None:
-    async def read(group: seafoam.Group) -> None:
-        async for event in group:
-            if isinstance(event, seafoam.WorkEvent):
-                return
-
+async def test_leave_does_not_wait_for_its_handler_or_for_a_block_that_has_ended() -> None:
     async with joined(1, **LONG_LEASE, **PATIENT) as (cluster,):
         async with cluster.leadership(resign=False):
             pass
-        unread, served = cluster.group("unread"), cluster.group("served")
-        unread.share_exclusively(["feed"])
-        await asyncio.create_task(read(unread))
+        served = cluster.group("served")
         served.share_exclusively(["feed"])
 
         async def work(added: list[str], _: list[str]) -> None:
@@ -127,7 +164,8 @@ async def test_leave_does_not_wait_for_its_caller_or_for_tasks_that_have_ended()
                 await cluster.leave()
 
         await in_time(served.serve(work=work, stop_on_error=True))
-        assert cluster.local_node().status == "left"
+        # The node kept the key for the handler, and leaves in the background after its release.
+        await until_true(lambda: cluster.local_node().status == "left")
 
 
 @pytest.mark.skipif(sys.platform != "linux", reason="last wills need Linux")
@@ -215,7 +253,7 @@ def test_work_can_send_and_lock_while_its_node_leaves(kind: str) -> None:
             feeds.serve(work=lambda added, _: began.set() if added else finish())
         else:
             job = None if kind == "lead" else "mailer"
-            with node.try_lock("import") if kind == "lock" else node.leadership(job=job):
+            with node.lock("import") if kind == "lock" else node.leadership(job=job):
                 finish()
 
     began = threading.Event()
@@ -405,26 +443,6 @@ def test_a_hold_outlasts_close_until_its_work_ends(kind: str, leaves: bool) -> N
             assert until(lambda: other.node("n1").status == "left")
 
 
-def test_close_frees_the_state_dir_of_work_that_stops_quickly(tmp_path) -> None:
-    def work(run: blocking.Run) -> None:
-        began.set()
-        run.wait_lost()
-        time.sleep(0.05)
-
-    def can_restart() -> bool:
-        config = own(state_dir=tempfile.mkdtemp(dir=tmp_path), **LONG_LEASE)
-        began.clear()
-        with blocking.Cluster(**config) as first, first.run_as_leader(work, job="mailer"):
-            assert began.wait(SECONDS)
-            first.close()
-            with suppress(seafoam.SeafoamError), blocking.Cluster(**config):
-                return True
-        return False
-
-    began = threading.Event()
-    assert until(can_restart), "a slow machine can miss the time, but not always"
-
-
 @pytest.mark.parametrize("block", ["ignores", "checks", "awaits"])
 @in_loop
 async def test_a_block_that_outlasts_close_fails_only_if_it_could_see_its_stop(block: str) -> None:
@@ -433,7 +451,7 @@ async def test_a_block_that_outlasts_close_fails_only_if_it_could_see_its_stop(b
         time.sleep(0.1)  # for the cancellation of the block
         assert block != "checks" or not lock.held()
 
-    async with joined(1, **LONG_LEASE) as (node,):
+    async with joined(1, **LONG_LEASE, work_timeout_millis=500) as (node,):
         with nullcontext() if block == "ignores" else pytest.raises(seafoam.LockLost):
             async with node.lock("migrate") as lock:
                 await lock.to_thread(migrate, lock)

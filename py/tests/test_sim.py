@@ -2,8 +2,6 @@
 
 # Safety tests: never retried.
 
-from __future__ import annotations
-
 import subprocess
 import sys
 import threading
@@ -422,8 +420,12 @@ def test_one_node_wins_a_claim() -> None:
         cluster.run_until(lambda: all(claim.done() for claim in claims))
         assert [claim.has_won() for claim in claims].count(False) == 3
         cluster.cut("n3")
-        lost = cluster["n3"].claim("reminders", timeout=1)
+        lost = cluster["n3"].claim("reminders", remember="forever", timeout=1)
         assert lost.has_won() is None
+        with pytest.raises(TypeError, match="has_won"):
+            bool(lost)
+        with pytest.raises(ValueError, match="forever"):
+            cluster["n0"].claim("reminders")
         with pytest.raises(SeafoamTimeoutError, match="reminders"):
             cluster.run_until(lost.has_won, timeout=10)
 

@@ -2,8 +2,6 @@
 
 # Safety tests: never retried.
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 import pytest
@@ -40,6 +38,8 @@ def test_a_paused_holder_loses_its_lock_to_a_waiter(cluster: sim.Cluster) -> Non
     token = cluster.run_until(lambda: first.token)
     tried = cluster["n0"].try_lock("migrate")
     assert cluster.run_until(lambda: tried.holder) == "n3"
+    with pytest.raises(TypeError, match="held"):
+        bool(tried)
     with pytest.raises(SeafoamTimeoutError, match=r"migrate.*n3"):
         cluster.run_until(cluster["n1"].lock("migrate", timeout=1).done)
     second = cluster["n4"].lock("migrate")

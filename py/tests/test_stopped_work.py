@@ -100,10 +100,9 @@ def start(cluster, kind, work):
     return asyncio.create_task(call())
 
 
-@pytest.mark.parametrize("kind", ["task", "lock", "job"])
+@pytest.mark.parametrize("kind", ["lock", "job"])
 @in_loop
-async def test_one_cancellation_of_to_thread_does_not_interrupt_the_cleanup(kind, monkeypatch):
-    monkeypatch.setattr("seafoam._cancellation.GRACE_SECONDS", SECONDS)
+async def test_one_cancellation_of_to_thread_does_not_interrupt_the_cleanup(kind):
     step, seen = Step(), []
 
     async def work(hold):
@@ -118,7 +117,7 @@ async def test_one_cancellation_of_to_thread_does_not_interrupt_the_cleanup(kind
         await step.cancel_during_call(call.cancel)
         await asyncio.wait([call])
         assert call.cancelled()
-        assert seen == ["result"] * (kind == "task") + ["cleaned"]
+        assert seen == ["cleaned"]
 
 
 @pytest.mark.parametrize("kind", ["task", "lock", "job"])
@@ -149,7 +148,7 @@ async def test_the_timeout_of_one_step_stops_neither_the_task_nor_another_step()
             other.may_end.set()
 
         beside = asyncio.create_task(run.to_thread(lambda: other() and run.held()))
-        with pytest.raises(asyncio.TimeoutError):
+        with pytest.raises(TimeoutError):
             await asyncio.wait_for(run.to_thread(poll), 0.05)
         seen.append(await beside)
 
@@ -169,25 +168,70 @@ async def test_a_task_that_outlasts_the_block_of_its_cluster_raises_its_own_erro
         await call
 
 
-@pytest.mark.parametrize("source", ["grace", "second cancellation"])
 @in_loop
-async def test_a_task_that_gets_its_postponed_cancellation_has_failed(source, monkeypatch):
-    grace = 0.01 if source == "grace" else SECONDS
-    monkeypatch.setattr("seafoam._cancellation.GRACE_SECONDS", grace)
+async def test_a_cancelled_task_runs_on_after_a_completed_function():
     step, seen = Step(), []
 
     async def work(run):
         seen.append(await run.to_thread(step))
-        if source != "grace":
-            call.cancel()
-        with suppress(asyncio.CancelledError):
-            await asyncio.Event().wait()
+        async with cluster.lock("commit"):
+            await asyncio.sleep(0.1)
+        await asyncio.sleep(0.1)
+        seen.append("committed")
 
     async with joined(1, **LONG_LEASE) as (cluster,):
         call = start(cluster, "task", work)
         await step.cancel_during_call(call.cancel)
         await asyncio.wait([call])
-        assert (call.cancelled(), seen, await outcome_of(cluster)) == (True, ["result"], "failed")
+        assert (call.cancelled(), seen) == (True, ["result", "committed"])
+        assert await outcome_of(cluster) == "done"
+
+
+@pytest.mark.parametrize("end", ["timeout", "cancellation", "all", "loss"])
+@in_loop
+async def test_a_task_does_not_run_on_for_ever(end):
+    step, seen, tasks = Step(), [], []
+
+    async def work(run):
+        seen.append(await run.to_thread(step))
+        tasks.append(asyncio.current_task())
+        with suppress(asyncio.CancelledError):
+            await asyncio.Event().wait()
+        await asyncio.sleep(0.05)
+        seen.append("cleaned")
+
+    async def caller():
+        async with cluster.lock("outer") as locks["outer"]:
+            await cluster.run_task("report", None, work)
+
+    locks, millis = {}, 200 if end == "timeout" else 600_000
+    async with joined(1, **LONG_LEASE, work_timeout_millis=millis) as (cluster,):
+        call = asyncio.create_task(caller())
+        await step.cancel_during_call(call.cancel)
+        await until_true(lambda: tasks)
+        if end == "loss":
+            locks["outer"]._runner.end(None)
+        elif end != "timeout":
+            for task in [*tasks, call] if end == "all" else [call]:
+                task.cancel()
+        await asyncio.wait([call], timeout=SECONDS)
+        assert call.cancelled()
+        assert end == "all" or seen == ["result", "cleaned"]
+        assert await outcome_of(cluster) == "failed"
+
+
+@in_loop
+async def test_a_function_can_commit_on_the_loop_after_its_stop():
+    step, loop = Step(), asyncio.get_running_loop()
+
+    def compute_and_commit():
+        asyncio.run_coroutine_threadsafe(asyncio.sleep(0.01, step()), loop).result()
+
+    async with joined(1, **LONG_LEASE) as (cluster,):
+        call = start(cluster, "task", lambda run: run.to_thread(compute_and_commit))
+        await step.cancel_during_call(call.cancel)
+        await asyncio.wait([call])
+        assert await outcome_of(cluster) == "done"
 
 
 @in_loop
@@ -215,7 +259,6 @@ async def test_a_second_cancellation_ends_a_cleanup():
         assert (call.cancelled(), seen) == (True, [])
 
 
-@pytest.mark.skipif(sys.version_info < (3, 11), reason="asyncio.timeout needs Python 3.11")
 @in_loop
 async def test_the_timeout_of_a_step_is_raised_and_hides_no_later_stop():
     async def work(run):

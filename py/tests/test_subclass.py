@@ -1,14 +1,11 @@
 """Classes of a program's own that are clusters, and calls on one that does not run yet."""
 
-from __future__ import annotations
-
-from typing import Any
+from typing import Any, Unpack
 
 import pytest
 import seafoam
 from seafoam import Options, blocking
 from support import fails, in_loop, own
-from typing_extensions import Unpack
 
 
 def test_subclasses_may_have_arguments_of_their_own() -> None:

@@ -1,7 +1,5 @@
 """The handlers and arguments of subjects and presence. The stories cover what the calls do."""
 
-from __future__ import annotations
-
 import asyncio
 import threading
 from contextvars import ContextVar

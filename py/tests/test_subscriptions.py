@@ -1,7 +1,5 @@
 """Many subscriptions: bounded, independent, and none in the way of another or of the engine."""
 
-from __future__ import annotations
-
 from itertools import pairwise
 
 import seafoam

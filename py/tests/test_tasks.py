@@ -2,8 +2,6 @@
 
 # Safety tests: never retried.
 
-from __future__ import annotations
-
 import asyncio
 import gc
 import os
@@ -131,7 +129,8 @@ def test_the_run_of_a_killed_process_starts_elsewhere() -> None:
     program = (
         "import sys, time, seafoam.blocking\n"
         "def work(run): print(run.token, flush=True); time.sleep(60)\n"
-        "with seafoam.blocking.Cluster() as it: it.run_task('report', float(sys.argv[1]), work)\n"
+        "with seafoam.blocking.Cluster() as it:\n"
+        "    it.run_task('report', float(sys.argv[1]), work, lease=3)\n"
     )
     config, now = own(name="n0", **VOTER), time.time()
     runs: list[tuple[int, int]] = []
@@ -172,6 +171,7 @@ def test_a_lock_excludes_threads_and_names_its_holder(config: dict[str, Any]) ->
         clusters[1].leave()
         assert clusters[0].try_lock("kept").holder == "n1"
         short = clusters[0].try_lock("short", at_most=0.2)
+        assert short
         assert short.wait_lost(SECONDS)
         assert until(lambda: bool(clusters[0].try_lock("short", at_most=0.2)))
 
@@ -316,3 +316,21 @@ async def test_a_run_lasts_as_long_as_its_thread(is_awaited: bool) -> None:
             await task
         with pytest.raises(seafoam.LeadershipLost):
             await runs[0].to_thread(pytest.fail, "called after the run")
+
+
+def test_a_job_that_fails_during_a_leave_announces_no_retry(
+    caplog: pytest.LogCaptureFixture,
+) -> None:
+    has_begun = threading.Event()
+
+    def fail(run) -> None:
+        has_begun.set()
+        run.wait_lost()
+        raise OSError("intended")
+
+    with joined_blocking(1) as (cluster,):
+        cluster.run_as_leader(fail, job="mailer")
+        assert has_begun.wait(SECONDS)
+        cluster.leave()
+        assert until(lambda: "OSError: intended" in caplog.text)
+    assert "takes part again" not in caplog.text

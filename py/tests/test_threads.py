@@ -1,7 +1,5 @@
 """Threads that use the package at the same time, also without the global interpreter lock."""
 
-from __future__ import annotations
-
 import asyncio
 import threading
 from collections.abc import Callable

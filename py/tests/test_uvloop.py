@@ -2,8 +2,6 @@
 
 # ruff: noqa: F401 - pytest runs the imported tests
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Iterator
 from unittest.mock import patch
@@ -30,10 +28,6 @@ from test_cancellation import (
     test_no_event_is_lost_by_cancelling_a_reader,
 )
 from test_loops import test_a_loop_in_each_thread
-
-pytestmark = pytest.mark.skipif(
-    sys.version_info < (3, 11), reason="asyncio.Runner came with Python 3.11"
-)
 
 
 @pytest.fixture(autouse=True)

@@ -1,7 +1,5 @@
 """Nodes, statuses and tags in sets, `match` and JSON, and what a type checker makes of them."""
 
-from __future__ import annotations
-
 import base64
 import json
 import os

@@ -4,8 +4,6 @@ Without cargo, maturin alone downloads a whole toolchain without asking. With a 
 old, cargo complains about words in Cargo.toml that it does not know.
 """
 
-from __future__ import annotations
-
 import argparse
 import os
 import re

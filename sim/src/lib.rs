@@ -47,6 +47,9 @@ pub use coordination::store::Store;
 #[cfg(feature = "command")]
 pub use coordination::swarm_claims;
 #[cfg(feature = "command")]
+#[doc(hidden)]
+pub use coordination::swarm_functions;
+#[cfg(feature = "command")]
 pub use coordination::swarm_leaders;
 #[cfg(feature = "command")]
 #[doc(hidden)]

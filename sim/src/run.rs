@@ -5,6 +5,7 @@ use std::collections::VecDeque;
 use std::time::Duration;
 
 use seafoam_proto::election::StoredTerm;
+use seafoam_proto::unstable::HoldKey;
 use seafoam_proto::{Change, Notice, StreamFailure, StreamKind, Time, Transmit, WorkNotice};
 use seafoam_proto::{Event, GroupEvent, limits};
 
@@ -373,12 +374,9 @@ impl World {
         self.advance_holds(node);
         self.update_will(node);
         let Some(Host { engine: Some(engine), .. }) = self.hosts.get_mut(node) else { return };
-        let mut transmits = Vec::new();
+        let transmits: Vec<_> = std::iter::from_fn(|| engine.poll_transmit()).collect();
         self.trace.begin(self.now, node);
-        while let Some(transmit) = engine.poll_transmit() {
-            self.trace.transmit(&transmit);
-            transmits.push(transmit);
-        }
+        transmits.iter().for_each(|transmit| self.trace.transmit(transmit));
         let (mut leases, mut told_terms) = (Vec::new(), Vec::new());
         let (mut read, mut stopped) = (Vec::new(), Vec::new());
         let mut told = self.take_changes(node);
@@ -409,6 +407,7 @@ impl World {
                 }
                 Notice::Lease(lease) => leases.push(lease),
                 Notice::Left => host.left = true,
+                Notice::GroupSize { .. } => {}
                 outcome @ (Notice::Pong { .. }
                 | Notice::Sent { .. }
                 | Notice::Keys { .. }
@@ -417,6 +416,8 @@ impl World {
                 | Notice::GroupSent { .. }
                 | Notice::GroupCurrent { .. }
                 | Notice::GroupAnswer { .. }
+                | Notice::RequestCancelled { .. }
+                | Notice::StreamRoom { .. }
                 | Notice::Lighthouses { .. }
                 | Notice::NameTaken { .. }) => {
                     self.notices.push((node, outcome));
@@ -466,6 +467,9 @@ impl World {
             match notice {
                 WorkNotice::Report { ticket, report } => self.work_reports.push((ticket, *report)),
                 WorkNotice::GroupProbe { group } => read.push((group, 0)),
+                WorkNotice::FunctionGivenUp { job, term, .. } => {
+                    self.given_up.push((node, job.map_or(HoldKey::Lead, HoldKey::Job), term));
+                }
             }
         }
     }

@@ -182,6 +182,7 @@ impl Trace {
                 self.text(format_args!("work {ticket} {}", report.idle_count()));
             }
             WorkNotice::GroupProbe { group } => self.text(format_args!("group probe {group}")),
+            WorkNotice::FunctionGivenUp { .. } => self.text(format_args!("{notice:?}")),
         }
     }
 
@@ -205,6 +206,7 @@ impl Trace {
                 self.group_event(event);
             }
             Notice::GroupCurrent { group } => self.text(format_args!("group current {group}")),
+            Notice::GroupSize { .. } => {} // it follows from the members
             Notice::GroupSent { ticket, number, confirmed, missing } => {
                 let (confirmed, missing) = (confirmed.len(), missing.len());
                 self.text(format_args!("group sent {ticket} {number} {confirmed} {missing}"));
@@ -213,6 +215,8 @@ impl Trace {
                 self.text(format_args!("group answer {ticket} {is_last}"));
                 event.iter().for_each(|event| self.group_event(event));
             }
+            Notice::RequestCancelled { id, .. } => self.text(format_args!("cancelled {id}")),
+            Notice::StreamRoom { id, .. } => self.text(format_args!("stream room {id}")),
             Notice::Lease(lease) => self.text(format_args!("lease {lease:?}")),
             Notice::Resigned { ticket, done } => {
                 self.text(format_args!("resigned {ticket} {done}"));

@@ -12,8 +12,6 @@ A program prints lines with these fields, separated by tabs:
     DONE                      the program is about to exit
 """
 
-from __future__ import annotations
-
 import re
 from collections import Counter
 

@@ -1,8 +1,6 @@
 #!/usr/bin/env python3
 """Runs random sequences of careless calls, and exits with 1 if one of them finds a fault."""
 
-from __future__ import annotations
-
 import argparse
 import sys
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """Starts the program of one seeded sequence, and passes its output to the judge."""
 
-from __future__ import annotations
-
 import os
 import random
 import signal

@@ -15,13 +15,9 @@ static const uint64_t remember_millis = 3600000;
 static char job[LINE_BYTES];
 static atomic_bool has_job;
 
-static void elected(void* unused, uint64_t term, uint64_t remaining, seafoam_quality quality) {
-  (void)unused, (void)term, (void)remaining, (void)quality;
-}
+static void elected(void*, uint64_t, uint64_t, seafoam_quality) {}
 
-static void lost(void* unused, uint64_t term) {
-  (void)unused, (void)term;
-}
+static void lost(void*, uint64_t) {}
 
 static seafoam_code lead(const seafoam_cluster* cluster, const char* name, seafoam_error** error) {
   if (*name == '\0') {

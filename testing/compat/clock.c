@@ -12,7 +12,7 @@
 static time_t offset;
 
 /* PostgreSQL overwrites its environment later, to show its state in `ps`. */
-__attribute__((constructor)) static void read_offset(void) {
+[[gnu::constructor]] static void read_offset(void) {
   offset = atoll(getenv("CLOCK_OFFSET"));
 }
 
@@ -25,8 +25,7 @@ int clock_gettime(clockid_t clock, struct timespec* at) {
   return result;
 }
 
-int gettimeofday(struct timeval* restrict at, void* restrict zone) {
-  (void)zone;
+int gettimeofday(struct timeval* restrict at, void* restrict) {
   struct timespec now;
   int result = clock_gettime(CLOCK_REALTIME, &now);
   *at = (struct timeval){.tv_sec = now.tv_sec, .tv_usec = now.tv_nsec / 1000};

@@ -1,7 +1,5 @@
 """What the tests need of the last release, of the current version, and of the stores."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from pathlib import Path
 

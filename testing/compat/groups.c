@@ -8,9 +8,9 @@
  *   work MILLIS +KEY -KEY ...   keys were added and removed (CLOCK_MONOTONIC)
  *
  * Commands: join PAYLOAD (the member's state), ready MEMBERS, publish PAYLOAD, request NAME
- * PAYLOAD, ask PAYLOAD, share KEY,KEY, exclusively KEY,KEY, fence KEY, hold (read no events),
- * resume, cut (break all connections). Members answer requests with the same payload, and refuse
- * those that begin with "no". */
+ * PAYLOAD, stream NAME PAYLOAD, abandon NAME (cancel a request), ask PAYLOAD, share KEY,KEY,
+ * exclusively KEY,KEY, fence KEY, hold (read no events), resume, cut (break all connections).
+ * Members answer requests with the same payload, and refuse those that begin with "no". */
 #include <arpa/inet.h>
 #include <inttypes.h>
 #include <pthread.h>
@@ -22,6 +22,13 @@
 #include "member.h"
 
 enum { PERIOD_BYTES = 32, KEYS = 100, DESCRIPTORS = 1024 };
+
+/* The library of 0.6.0 lacks this function. */
+__attribute__((weak)) seafoam_code seafoam_group_stream(const seafoam_group* group,
+                                                        const char* node, const void* bytes,
+                                                        size_t length, int64_t timeout_millis,
+                                                        seafoam_events** parts,
+                                                        seafoam_error** error);
 
 struct payload {
   uint8_t* bytes;
@@ -107,8 +114,7 @@ static void work(const seafoam_event* event) {
   reply(event, NULL, 0);
 }
 
-static void* read_events(void* unused) {
-  (void)unused;
+static void* read_events(void*) {
   const seafoam_event* event = NULL;
   while (seafoam_events_next(events, -1, &event, NULL) == SEAFOAM_OK) {
     pthread_mutex_lock(&reading);
@@ -151,6 +157,36 @@ static seafoam_code request(char* argument, char* result, seafoam_error** error)
   }
   seafoam_event_free(event);
   free(payload.bytes);
+  return code;
+}
+
+/* Writes each part, and then "end" or the message of the error. */
+static seafoam_code stream(char* argument, char* result) {
+  char* text = argument + strcspn(argument, " ");
+  *text++ = '\0';
+  seafoam_events* parts = NULL;
+  seafoam_error* refusal = NULL;
+  const seafoam_event* event = NULL;
+  seafoam_group_stream(group, argument, text, strlen(text), ANSWER_MILLIS, &parts, &refusal);
+  while (refusal == NULL && seafoam_events_next(parts, -1, &event, NULL) == SEAFOAM_OK &&
+         seafoam_event_kind(event) == SEAFOAM_EVENT_ANSWER) {
+    describe(event, result);
+  }
+  const seafoam_error* error = refusal != NULL ? refusal : seafoam_event_error(event);
+  size_t used = strlen(result);
+  snprintf(result + used, LINE_BYTES - used, " %s",
+           error == NULL ? "end" : seafoam_error_message(error));
+  seafoam_events_free(parts);
+  seafoam_error_free(refusal);
+  return SEAFOAM_OK;
+}
+
+/* Sends a request, and cancels it when it has arrived. */
+static seafoam_code abandon(const char* name, seafoam_error** error) {
+  seafoam_call* call = NULL;
+  seafoam_code code = seafoam_group_request_async(group, name, "x", 1, ANSWER_MILLIS, &call, error);
+  code = code == SEAFOAM_OK ? seafoam_group_send(group, name, "after", 5, error) : code;
+  seafoam_call_free(call);
   return code;
 }
 
@@ -223,6 +259,10 @@ seafoam_code obey_group(const seafoam_cluster* cluster, const char* command, cha
     return publish(argument, result, error);
   } else if (strcmp(command, "request") == 0) {
     return request(argument, result, error);
+  } else if (strcmp(command, "stream") == 0) {
+    return stream(argument, result);
+  } else if (strcmp(command, "abandon") == 0) {
+    return abandon(argument, error);
   } else if (strcmp(command, "ask") == 0) {
     return ask(argument, result, error);
   } else if (strcmp(command, "share") == 0 || strcmp(command, "exclusively") == 0) {

@@ -19,8 +19,6 @@ Events, with times of CLOCK_MONOTONIC in milliseconds:
 Commands: `leader`, `transfer NAME`, `keys` (those of the map), `claim NAME`.
 """
 
-from __future__ import annotations
-
 import itertools
 import os
 import sys
@@ -90,7 +88,7 @@ def run_task() -> None:
 def claim() -> None:
     """Compete for a name that changes twice per second."""
     name = f"order-{now() // 500}"
-    if cluster.claim(name, timeout=CALL_SECONDS):
+    if cluster.claim(name, remember=86_400, timeout=CALL_SECONDS):
         say("won", name)
 
 
@@ -139,7 +137,7 @@ COMMANDS: dict[str, Callable[..., object]] = {
     "leader": lambda: getattr(cluster.leader(), "name", "-"),
     "transfer": transfer,
     "keys": lambda: " ".join(entry.key for entry in entries.scan()),
-    "claim": lambda name: cluster.claim(name, timeout=CALL_SECONDS),
+    "claim": lambda name: cluster.claim(name, remember=86_400, timeout=CALL_SECONDS),
 }
 
 say("started", seafoam.__file__)

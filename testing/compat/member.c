@@ -19,7 +19,6 @@
 #include <inttypes.h>
 #include <pthread.h>
 #include <stdatomic.h>
-#include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -36,8 +35,7 @@ uint64_t now(void) {
   return (uint64_t)at.tv_sec * 1000u + (uint64_t)at.tv_nsec / 1000000u;
 }
 
-static void log_line(void* unused, seafoam_level level, const char* line) {
-  (void)unused;
+static void log_line(void*, seafoam_level level, const char* line) {
   printf("log %s %s\n", seafoam_log_level_name(level), line);
   fflush(stdout);
 }

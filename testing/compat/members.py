@@ -1,7 +1,5 @@
 """Processes that run `member.c` or a program like it, and what they must have seen."""
 
-from __future__ import annotations
-
 import contextlib
 import queue
 import subprocess
@@ -13,15 +11,12 @@ from contextlib import ExitStack
 from dataclasses import dataclass
 from itertools import combinations
 from pathlib import Path
-from typing import TypeVar
 from uuid import uuid4
 
 import pytest
 
 from harness import Process, clean_environment, free_port
 from releases import Packages
-
-T = TypeVar("T")
 
 SECONDS = 30.0
 # A condition is checked this often at least, and at each event.
@@ -57,7 +52,7 @@ class Tenure:
 
 def compile_member(tree: Path, library: Path, directory: Path) -> Path:
     """Compile `member.c` with the header of a tree into a directory, and return the program."""
-    flags = ["-std=c11", "-Wall", "-Wextra", "-Werror", "-g", f"-I{tree / 'include'}"]
+    flags = ["-std=c23", "-Wall", "-Wextra", "-Werror", "-g", f"-I{tree / 'include'}"]
     sources = [Path(__file__).with_name(name) for name in ("member.c", "groups.c", "claims.c")]
     link = [f"-L{library}", "-lseafoam", "-lpthread"]
     subprocess.run(["cc", *flags, *sources, "-o", directory / "member", *link], check=True)
@@ -189,7 +184,7 @@ class Fleet:
         self._ends.callback(member.kill)
         return member
 
-    def wait(self, what: str, condition: Callable[[], T | None], seconds: float = SECONDS) -> T:
+    def wait[T](self, what: str, condition: Callable[[], T | None], seconds: float = SECONDS) -> T:
         """Return what the condition returns once that is true; look again at each event."""
         deadline = time.monotonic() + seconds
         while True:

@@ -8,8 +8,6 @@ Commands: `invalidate CACHE KEY`, `channel`, `send CHANNEL TEXT`, `group TEXT`, 
 `client` (its id), `enter CLIENT ROOM`, `add CHANNEL GROUP`. `group` also takes a name.
 """
 
-from __future__ import annotations
-
 import asyncio
 import json
 import os

@@ -3,8 +3,6 @@
 `stored/README.md` has the command, and describes the results.
 """
 
-from __future__ import annotations
-
 import json
 import re
 import shutil

@@ -1,7 +1,5 @@
 """The builds that the tests run: today's, and those of releases, whose files come from git."""
 
-from __future__ import annotations
-
 import fcntl
 import os
 import shutil

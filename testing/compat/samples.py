@@ -1,7 +1,5 @@
 """Restores copies of the samples in `stored`, for processes whose clock the test chooses."""
 
-from __future__ import annotations
-
 import base64
 import json
 import shutil

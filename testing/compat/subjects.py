@@ -5,8 +5,6 @@ Commands: `members`, `publish SUBJECT TEXT`, `presence SUBJECT`, and other calls
 group with their arguments. A request is answered with the name of the node.
 """
 
-from __future__ import annotations
-
 import os
 import sys
 import threading

@@ -6,8 +6,6 @@ Commands: `members`, `claim NAME`, `task NAME SCHEDULED` (the attempt that ran h
 and for a map `add KEY` (the new count) and `set KEY` (the version).
 """
 
-from __future__ import annotations
-
 import functools
 import shlex
 import sys
@@ -70,7 +68,7 @@ def shared_map() -> seafoam.blocking.Map:
 COMMANDS: dict[str, Callable[..., object]] = {
     "members": lambda: len(cluster.healthy_nodes()),
     "lead": lead,
-    "claim": lambda name: cluster.claim(name, timeout=20),
+    "claim": lambda name: cluster.claim(name, remember=86_400, timeout=20),
     "task": lambda *words: run_task(*words, hangs=False),
     "hang": lambda *words: run_task(*words, hangs=True),
     "lock": try_lock,

@@ -1,8 +1,7 @@
 """The admin endpoint: what clients of the last release send and read, with the current version."""
 
-from __future__ import annotations
-
 import json
+import subprocess
 import sys
 import time
 from http.client import HTTPConnection
@@ -28,6 +27,7 @@ class Client:
         """Ask the member with this name."""
         self.name = name
         self.address = fleet.members[name].ask("get", "admin_address")
+        self.headers = authorization(self.address)
         self.used: set[str] = set()
         self._paths = description["paths"]
         self._components = description["components"]
@@ -42,7 +42,9 @@ class Client:
         assert parse_qs(query).keys() == wanted, request
         self.used.add(request)
         connection = HTTPConnection(self.address, timeout=SECONDS)
-        connection.request(method, f"{template.format(**path)}?{query}", body.encode())
+        connection.request(
+            method, f"{template.format(**path)}?{query}", body.encode(), self.headers
+        )
         answer = connection.getresponse()
         if answer.headers.get_content_type() == "text/event-stream":
             text = next(line[5:] for line in answer if line.startswith(b"data:"))
@@ -75,10 +77,17 @@ def strict(schema: Any, optional: str = "") -> Any:  # noqa: ANN401
     return {**inner, "required": [name for name in inner["properties"] if name != optional]}
 
 
+def authorization(address: str) -> dict[str, str]:
+    """Return the header with the token that the command of the last release prints."""
+    words = [LAST.command(), "keys", "token", "--admin", address]
+    token = subprocess.check_output(words, env={"SEAFOAM_KEYS": KEYS[0]}, text=True)
+    return {"Authorization": f"Bearer {token.strip()}"}
+
+
 def get(address: str, path: str) -> str:
     """Return the body of an answer."""
     connection = HTTPConnection(address, timeout=SECONDS)
-    connection.request("GET", path)
+    connection.request("GET", path, headers=authorization(address))
     return connection.getresponse().read().decode()
 
 
@@ -92,7 +101,7 @@ def test_documented_requests_get_the_documented_answers(
     tmp_path: Path,
     asked: str,
 ) -> None:
-    settings = {"keys": KEYS[0], "admin_requires_key": "false", "tags": "role=api"}
+    settings = {"keys": KEYS[0], "admin_requires_key": "true", "tags": "role=api"}
     with Fleet(program, tmp_path, lighthouses="ab", **settings) as fleet:
         for name, library in {"a": released, "b": current}.items():
             fleet.start(name, library, admin_address="127.0.0.1:0").ask("join")

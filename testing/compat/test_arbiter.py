@@ -1,7 +1,5 @@
 """Released and current nodes share the records of one arbiter, and read its URL alike."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

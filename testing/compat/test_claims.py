@@ -1,7 +1,5 @@
 """Claims in clusters with voters of the last release and of the current version."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from itertools import pairwise
 from pathlib import Path

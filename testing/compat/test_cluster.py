@@ -1,7 +1,5 @@
 """Members of two versions in one cluster, each in a process of its own."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

@@ -1,7 +1,5 @@
 """The command `seafoam`: scripts for the last release, and endpoints of the other version."""
 
-from __future__ import annotations
-
 import json
 import re
 import subprocess
@@ -121,6 +119,25 @@ def test_commands_ask_endpoints_of_both_versions(
         assert fields(old["members --json"]) >= {"/members/*/name: str"}
         lost = {line: fields(old[line]) - fields(new[line]) for line in COMMANDS}
         assert {line: names for line, names in lost.items() if names} == {}
+
+
+def test_commands_without_settings_use_the_key_file_or_name_the_variables(
+    commands: tuple[Path, Path], program: Path, released: Path, current: Path, tmp_path: Path
+) -> None:
+    file = tmp_path / "keys"
+    file.touch(0o600)
+    file.write_text(KEYS[0])
+    settings = {"keys_file": str(file), "admin_requires_key": "true"}
+    with Fleet(program, tmp_path, lighthouses="a", **settings) as fleet:
+        addresses = [
+            fleet.start(name, library, admin_address="127.0.0.1:0").ask("get", "admin_address")
+            for name, library in {"a": released, "b": current}.items()
+        ]
+        for address in addresses:
+            assert run(commands[1], "tags", "role=api", "--admin", address)[0] == 0
+        words = [commands[0], "members", "--admin", addresses[1]]
+        done = subprocess.run(words, capture_output=True, text=True, check=False, timeout=60)
+        assert (done.returncode, "SEAFOAM_KEYS_FILE" in done.stderr) == (4, True), done.stderr
 
 
 def script(fleet: Fleet, command: Path, node: list[str], names: dict[str, str]) -> dict[str, str]:

@@ -1,7 +1,5 @@
 """Groups with members of the last release and of the current version."""
 
-from __future__ import annotations
-
 import socket
 from collections.abc import Iterable
 from dataclasses import dataclass
@@ -83,6 +81,23 @@ def received(fleet: Fleet, name: str, since: int) -> list[str]:
     return [line.words[1] for line in lines if (line.member, line.kind) == (name, "received")]
 
 
+def test_a_released_member_rejects_streams_and_ignores_cancellations(
+    program: Path, released: Path, current: Path, tmp_path: Path
+) -> None:
+    with Fleet(program, tmp_path, lighthouses="b") as fleet:
+        old, new = join(fleet, "a", released), join(fleet, "b", current)
+        join(fleet, "c", current)
+        assert new.ask("stream", "c whole") == "whole*1 end"
+        assert "0.6.0, which cannot stream" in new.ask("stream", "a whole")
+        for caller, reader, name in ((new, old, "a"), (old, new, "b")):
+            reader.ask("hold")
+            caller.ask("abandon", name)
+            reader.ask("resume")
+            assert caller.ask("request", f"{name} next") == "next*1"
+        assert complaints(fleet.history) == []
+        assert fleet.unreadable() == {}
+
+
 def test_encrypted_messages_of_all_sizes_arrive_in_both_directions(
     program: Path, released: Path, current: Path, tmp_path: Path
 ) -> None:
@@ -147,6 +162,39 @@ def test_members_divide_work(program: Path, released: Path, current: Path, tmp_p
             fleet.members[name].leave()
             fleet.wait("the others take over", lambda: divided(fleet))
         assert fleet.unreadable() == {}
+
+
+def test_each_key_keeps_a_worker_while_a_released_member_comes_and_goes(
+    program: Path, released: Path, current: Path, tmp_path: Path
+) -> None:
+    with Fleet(program, tmp_path, lighthouses="a") as fleet:
+        for name in "ab":
+            join(fleet, name, current).ask("share", ",".join(JOBS))
+        fleet.wait("both have jobs", lambda: divided(fleet))
+        first = workers(fleet)
+        since = max(shift.start for shift in shifts(fleet.history))
+
+        # The group takes the scores of the release, so jobs move between a and b too.
+        old = join(fleet, "c", released)
+        old.ask("share", ",".join(JOBS))
+        fleet.wait("all three have jobs", lambda: divided(fleet))
+        assert {pair for pair in workers(fleet) if pair[1] != "c"} - set(first)
+        assert idle_jobs(fleet.history, since) == set()
+
+        old.ask("share", "")
+        fleet.wait(
+            "the others take over",
+            lambda: (
+                len(dict(workers(fleet))) == len(JOBS)
+                and "c" not in {name for _, name in workers(fleet)}
+            ),
+        )
+        since = max(shift.start for shift in shifts(fleet.history))
+        old.leave()
+        fleet.wait("the jobs return to their first workers", lambda: workers(fleet) == first)
+        assert idle_jobs(fleet.history, since) == set()
+        # The control: no job had a worker before the start.
+        assert idle_jobs(fleet.history, 0) == set(JOBS)
 
 
 def test_no_two_members_do_exclusive_work_at_once(
@@ -223,6 +271,17 @@ def divided(fleet: Fleet) -> bool:
     """Return whether each job has one worker, and each member a job."""
     now = workers(fleet)
     return [job for job, _ in now] == sorted(JOBS) and {name for _, name in now} == {*fleet.members}
+
+
+def idle_jobs(history: Iterable[Line], since: int) -> set[str]:
+    """Return the jobs that had no worker at some time, from `since` on."""
+    found = shifts(history)
+    moments = {since, *(s.end for s in found if s.end is not None and s.end > since)}
+
+    def worked_at(moment: int) -> set[str]:
+        return {s.job for s in found if s.start <= moment and (s.end is None or moment < s.end)}
+
+    return {job for moment in moments for job in set(JOBS) - worked_at(moment)}
 
 
 def double_work(history: Iterable[Line]) -> list[str]:

@@ -1,7 +1,5 @@
 """The framework integrations of the last release and of today exchange their messages."""
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Iterator
 from dataclasses import dataclass

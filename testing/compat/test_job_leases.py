@@ -1,7 +1,5 @@
 """The upgrade of a cluster with voters that runs the last release without `job_leases`."""
 
-from __future__ import annotations
-
 import shlex
 import subprocess
 from collections.abc import Iterator

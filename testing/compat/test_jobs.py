@@ -3,8 +3,6 @@
 Such nodes cannot be told from the others, so the mix must be safe: one holder, and rising tokens.
 """
 
-from __future__ import annotations
-
 import signal
 from collections.abc import Callable
 from pathlib import Path

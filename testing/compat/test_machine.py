@@ -1,7 +1,5 @@
 """One machine without voters: the last release decides by other means than today's store."""
 
-from __future__ import annotations
-
 import shlex
 import signal
 import time

@@ -1,7 +1,5 @@
 """Today's nodes reject those of a version before the last release, and name the upgrade step."""
 
-from __future__ import annotations
-
 import subprocess
 import time
 from collections.abc import Iterator

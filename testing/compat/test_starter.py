@@ -1,7 +1,5 @@
 """The starter for Spring Boot works beside replicas with that of the last release."""
 
-from __future__ import annotations
-
 import subprocess
 import sys
 from dataclasses import dataclass

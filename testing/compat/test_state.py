@@ -1,7 +1,5 @@
 """Directories of `state_dir` that the last release has just written, opened by today's version."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 from members import Fleet, complaints, wrong_leaders

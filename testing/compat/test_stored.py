@@ -3,8 +3,6 @@
 Stored claims, tasks and locks expire, so nodes and servers get a clock from the sample's time.
 """
 
-from __future__ import annotations
-
 import json
 import re
 import shlex
@@ -54,7 +52,7 @@ def clock_at() -> Iterator[ClockAt]:
     with tempfile.TemporaryDirectory() as directory:
         Path(directory).chmod(0o755)
         library, source = Path(directory, "clock.so"), Path(__file__).with_name("clock.c")
-        flags = ["-std=c11", "-Wall", "-Wextra", "-Werror", "-shared", "-fPIC"]
+        flags = ["-std=c23", "-Wall", "-Wextra", "-Werror", "-shared", "-fPIC"]
         subprocess.run(["cc", *flags, source, "-o", library], check=True)
         yield lambda seconds: Clock.showing(seconds, library)
 

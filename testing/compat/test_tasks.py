@@ -1,7 +1,5 @@
 """Tasks, locks and maps in clusters with the last release and the current version."""
 
-from __future__ import annotations
-
 import time
 from itertools import permutations
 from pathlib import Path

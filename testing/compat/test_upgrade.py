@@ -1,7 +1,5 @@
 """The rolling upgrade from the last release and the rollback, under load, as the manual says."""
 
-from __future__ import annotations
-
 import subprocess
 from collections import Counter, defaultdict
 from collections.abc import Sequence

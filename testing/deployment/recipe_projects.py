@@ -85,7 +85,7 @@ def _express(project: Path, redis_url: str | None) -> None:
 def _nest(project: Path, redis_url: str | None) -> None:
     storage = "@nest-lab/throttler-storage-redis"
     parts = (f"@nestjs/{part}" for part in ("common", "core", "platform-express", "throttler"))
-    _install(project, *parts, "reflect-metadata", "rxjs", "@types/node@20", storage, "ioredis")
+    _install(project, *parts, "reflect-metadata", "rxjs", "@types/node@26", storage, "ioredis")
     # The manual shows these files.
     shutil.copytree(TOP / "examples/node/nestjs", project, dirs_exist_ok=True)
     (project / "main.ts").write_text(NEST_MAIN)

@@ -36,7 +36,7 @@ def serve(cluster: Cluster, holds: contextlib.ExitStack) -> None:
         "job": take_job,
         "has-job": lambda name: jobs[name].held(),
         "lock": lambda name: bool(holds.enter_context(cluster.try_lock(name, timeout=TIMEOUT_S))),
-        "claim": lambda name: cluster.claim(name, timeout=TIMEOUT_S),
+        "claim": lambda name: cluster.claim(name, remember=86_400, timeout=TIMEOUT_S),
         "task": lambda time: cluster.run_task("report", float(time), lambda _: None, grace=300),
         "count": lambda _: len(cluster.healthy_nodes()),
         "serve": answer_requests,

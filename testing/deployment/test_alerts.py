@@ -1,7 +1,5 @@
 """Evaluates examples/deploy/alerts.yaml with promtool, on the metrics of real nodes."""
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import json
@@ -103,7 +101,7 @@ class Series:
 async def use_features(
     cluster: seafoam.Cluster, group: seafoam.Group | None, scheduled: float
 ) -> None:
-    await cluster.claim(str(scheduled), timeout=60)
+    await cluster.claim(str(scheduled), remember=86_400, timeout=60)
     await cluster.run_task("report", scheduled, lambda _: asyncio.sleep(0.1), retries=1)
     async with cluster.lock("order"):
         if group is not None:

@@ -1,4 +1,4 @@
-"""Causes each failure of docs/guide/failures.md, and compares what callers see with its table."""
+"""Causes each failure in the table of docs/reference/guarantees.md, and checks what callers see."""
 
 import itertools
 import os
@@ -21,7 +21,8 @@ TOLERANCE_S = 3
 
 
 def read_table() -> dict[str, dict[str, str]]:
-    section = (TOP / "docs/guide/failures.md").read_text().split("\n## ")[1]
+    page = (TOP / "docs/reference/guarantees.md").read_text()
+    section = page.split("\n## What a caller sees\n")[1].split("\n## ")[0]
     header, _, *rows = (line.split(" | ") for line in re.findall(r"(?m)^\| (.*) \|$", section))
     return {name: dict(zip(header[1:], cells, strict=True)) for name, *cells in rows}
 

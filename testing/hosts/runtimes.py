@@ -61,26 +61,21 @@ def deno(subcommand: str, *words: str | Path) -> Command:
     return [_from_npm("@deno/*/deno"), subcommand, "--cached-only", *permissions, *words]
 
 
-def uwsgi(*options: str | Path, port: int | None = None, is_debian: bool = False) -> Command:
-    """Return a command line of uWSGI. That of Debian 12 runs no threads by default."""
-    if is_debian:
-        found = shutil.which("uwsgi_python3")
-        start: Command = [found or pytest.skip("Debian's uwsgi-plugin-python3 is not installed")]
-    else:
-        pip = (sys.executable, "-m", "pip", "install", "--target=.", "-r", "requirements.txt")
-        directory = _installed("requirements.txt", *pip)
-        path = os.pathsep.join([str(directory), os.environ.get("PYTHONPATH", "")])
-        start = ["env", f"PYTHONPATH={path}", sys.executable, directory / "bin" / "pyuwsgi"]
+def uwsgi(*options: str | Path, port: int | None = None) -> Command:
+    """Return a command line of uWSGI, in the form that needs no libpython."""
+    pip = (sys.executable, "-m", "pip", "install", "--target=.", "-r", "requirements.txt")
+    directory = _installed("requirements.txt", *pip)
+    path = os.pathsep.join([str(directory), os.environ.get("PYTHONPATH", "")])
     return [
-        *start,
+        *("env", f"PYTHONPATH={path}", sys.executable, directory / "bin" / "pyuwsgi"),
         *("--http-socket", f"127.0.0.1:{port or free_port()}", "--need-app", "--die-on-term"),
         *("--pythonpath", TOP / "py" / "python", *options),
     ]
 
 
-def _in_uwsgi(*options: str, is_debian: bool = False) -> Callable[[Path], Command]:
-    launcher: Command = ["--master", "--wsgi-file", PROGRAMS / "in_uwsgi.py", "--enable-threads"]
-    return lambda program: uwsgi(*launcher, *options, "--pyargv", program, is_debian=is_debian)
+def _in_uwsgi(*options: str) -> Callable[[Path], Command]:
+    launcher: Command = ["--master", "--wsgi-file", PROGRAMS / "in_uwsgi.py"]
+    return lambda program: uwsgi(*launcher, *options, "--pyargv", program)
 
 
 def _in_gevent(program: Path) -> Command:
@@ -96,7 +91,6 @@ THREADS: dict[str, Callable[[Path], Command]] = {
     "uwsgi": _in_uwsgi(),
     "uwsgi-lazy-apps": _in_uwsgi("--lazy-apps"),
     "uwsgi-fork-hooks": _in_uwsgi("--py-call-uwsgi-fork-hooks"),
-    "uwsgi-debian": _in_uwsgi("--lazy-apps", is_debian=True),
 }
 ANYIO: dict[str, Callable[[Path], Command]] = {
     "anyio": lambda program: [sys.executable, PROGRAMS / "in_anyio.py", program]

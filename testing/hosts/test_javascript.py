@@ -1,4 +1,4 @@
-"""What is special in Bun and Deno: call sites and the test runners."""
+"""What is special in Bun and Deno: leadership loops and the test runners."""
 
 import shutil
 
@@ -9,7 +9,7 @@ from harness import LONG_S
 
 
 @pytest.mark.parametrize("host", JAVASCRIPT)
-def test_the_body_of_a_leadership_loop_can_await_resign_and_leave(stage, host):
+def test_the_body_of_a_leadership_loop_can_resign_its_tenure_and_leave(stage, host):
     process = stage.run(host, PROGRAMS / "leaves.mjs", SEAFOAM_WORK_TIMEOUT_MILLIS="600000")
     stage.line(process, "left")
     assert process.wait(LONG_S) == 0

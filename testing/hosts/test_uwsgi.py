@@ -14,22 +14,22 @@ def get(port, path):
         return urllib.request.urlopen(f"http://127.0.0.1:{port}/{path}", timeout=10).read().decode()
 
 
-@pytest.mark.parametrize("is_debian", [False, True], ids=["pypi", "debian"])
 @pytest.mark.parametrize(
-    ("options", "warns"),
+    ("options", "has_no_hooks"),
     [
         ("--master", True),
         ("", True),
         ("--master --set=own-hook=1", True),
+        ("--master --set=py-call-uwsgi-fork-hooks=false", True),
         ("--master --lazy-apps", False),
         ("--master --py-call-uwsgi-fork-hooks", False),
     ],
 )
-def test_each_worker_gets_the_invalidations(stage, is_debian, options, warns):
+def test_each_worker_gets_the_invalidations(stage, options, has_no_hooks):
     port, price = free_port(), stage.directory / "price"
     price.write_text("10")
-    words = ["--wsgi-file", PROGRAMS / "shop.py", "--workers=2", "--enable-threads"]
-    server = stage.start(uwsgi(*words, *options.split(), port=port, is_debian=is_debian))
+    words = ["--wsgi-file", PROGRAMS / "shop.py", "--workers=2"]
+    server = stage.start(uwsgi(*words, *options.split(), port=port))
     served = {}
 
     def both_serve(expected):
@@ -40,15 +40,13 @@ def test_each_worker_gets_the_invalidations(stage, is_debian, options, warns):
     price.write_text("12")
     assert get(port, "invalidate")
     until("the new price", lambda: both_serve("12"))
-    assert ("add --lazy-apps" in server.output()) == warns
+    assert ("threads before the fork: 1\n" in server.output()) == has_no_hooks
     assert ("own hook" in server.output()) == ("own-hook" in options)
-    assert "--enable-threads" not in server.output()
 
 
-def test_without_threads_the_start_names_the_option(stage):
-    words = ["--wsgi-file", PROGRAMS / "shop.py", "--master", "--lazy-apps"]
-    server = stage.start(uwsgi(*words, is_debian=True))
-    stage.line(server, "WSGI app 0")
-    if "threads support is disabled" not in server.output():
-        pytest.skip("this version of uWSGI always runs threads")
-    assert "add --enable-threads" in server.output()
+def test_a_second_interpreter_that_would_miss_the_fork_names_the_option(stage):
+    first = stage.directory / "first.py"
+    first.write_text("application = print")
+    mounts = [f"--mount=/first={first}", f"--mount=/shop={PROGRAMS / 'shop.py'}"]
+    server = stage.start(uwsgi(*mounts, "--master"))
+    until("the error", lambda: "add --single-interpreter" in server.output())

@@ -24,8 +24,6 @@ CPP := $(if $(shell command -v c++),cpp-agent)
 GO := $(if $(shell go env GOVERSION 2>/dev/null | grep -E '^go1\.(2[3-9]|[3-9][0-9])'),go-agent)
 # Java takes part in the demo only.
 JAVA := $(if $(shell python3 $(TOP)/tools/jdk.py 2>/dev/null),java-agent)
-STRICT := -std=c11 -D_POSIX_C_SOURCE=200809L -Wall -Wextra -Werror -pedantic -I$(TOP)/include
-STRICT_CPP := -std=c++17 -Wall -Wextra -Werror -pedantic -Wshadow -I$(TOP)/include
 
 .PHONY: help demo lab soak lead engine agents c-agent cpp-agent rust-agent go-agent java-agent
 
@@ -53,11 +51,11 @@ engine:
 
 c-agent: engine
 	@echo "build: the member in C"
-	@cc $(STRICT) -g agents/agent.c agents/work.c -o $(OUT)/agent-c $(LINK) -lseafoam -lpthread
+	@cc $(STRICT_C) -g agents/agent.c agents/work.c -o $(OUT)/agent-c $(LINK) -lseafoam -lpthread
 
 cpp-agent: engine
 	@echo "build: the member in C++"
-	@c++ $(STRICT_CPP) agents/agent.cpp -o $(OUT)/agent-cpp $(LINK) -lseafoam -lpthread
+	@c++ $(STRICT_CXX) agents/agent.cpp -o $(OUT)/agent-cpp $(LINK) -lseafoam -lpthread
 
 rust-agent: engine
 	@ln -sf $(TARGET)/$(PROFILE)/agent-rust $(OUT)/agent-rust

@@ -5,8 +5,6 @@ Exits with 0 only if every node saw what it should. Leases last one second inste
 the demo is short.
 """
 
-from __future__ import annotations
-
 import argparse
 import asyncio
 import contextlib
@@ -235,7 +233,7 @@ def main(argv: Sequence[str]) -> int:
         demo = Demo(console, Path(folder), spoken, arguments.verbose)
         try:
             asyncio.run(_run(demo))
-        except (KeyboardInterrupt, asyncio.CancelledError):
+        except KeyboardInterrupt, asyncio.CancelledError:
             console.print("interrupted; every node was ended", style="red")
             return INTERRUPTED
     if arguments.json is not None:
@@ -254,7 +252,7 @@ async def _run(demo: Demo) -> None:
     cancel_on(signal.SIGTERM)
     try:
         await asyncio.wait_for(demo.play(), DEADLINE_S)
-    except asyncio.TimeoutError:
+    except TimeoutError:
         demo.failures.append(f"not finished within {DEADLINE_S:.0f} s")
     except AgentError as error:
         demo.failures.append(str(error))

@@ -5,8 +5,6 @@ Without root it prints the reason and exits with 0. The reports of all nodes are
 checked as a whole, and drawn.
 """
 
-from __future__ import annotations
-
 import argparse
 import asyncio
 import signal
@@ -53,7 +51,7 @@ def main(argv: Sequence[str]) -> int:
         figures: list[Figures] = []
         try:
             asyncio.run(_run(stage, chosen, arguments.long, figures))
-        except (KeyboardInterrupt, asyncio.CancelledError):
+        except KeyboardInterrupt, asyncio.CancelledError:
             console.print("interrupted; processes and namespaces are gone", style="red")
             return INTERRUPTED
     return _conclude(console, history, figures, arguments.out)
@@ -75,7 +73,7 @@ async def _run(stage: Stage, chosen: Sequence[Scene], long: bool, figures: list[
             await asyncio.wait_for(scene.play(stage, long), limit)
         stage.show.quiet = True  # leaders change while all nodes quit
         stage.figures.failures += await stage.fleet.quit()
-    except asyncio.TimeoutError:
+    except TimeoutError:
         stage.figures.failures.append("not finished in time")
     except (AgentError, netns.NetworkError) as error:
         stage.figures.failures.append(str(error))

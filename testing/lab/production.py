@@ -6,8 +6,6 @@ The rigs are independent and run side by side. They have consecutive seeds, and 
 turn. SIGINT or SIGTERM ends the run early, with the summary so far.
 """
 
-from __future__ import annotations
-
 import argparse
 import contextlib
 import itertools

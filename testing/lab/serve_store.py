@@ -3,8 +3,6 @@
 Prints a value for `arbiter`, or `skip: ` and a reason. The server runs until standard input closes.
 """
 
-from __future__ import annotations
-
 import sys
 
 from stores import POSTGRES, Kubernetes, Postgres, find, servers

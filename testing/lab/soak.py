@@ -4,8 +4,6 @@
 Without root for the network namespaces, it prints the reason and exits with 0.
 """
 
-from __future__ import annotations
-
 import argparse
 import asyncio
 import platform
@@ -56,7 +54,7 @@ def main(argv: Sequence[str]) -> int:
         cluster = SoakCluster(cast, Path(folder), history, Show(console, history), record)
         try:
             asyncio.run(_run(cluster, arguments))
-        except (KeyboardInterrupt, asyncio.CancelledError):
+        except KeyboardInterrupt, asyncio.CancelledError:
             record.write(arguments.out / "record.json")
             text = "interrupted; processes and namespaces are gone, --report judges what was seen"
             console.print(text, style="red")
@@ -94,7 +92,7 @@ async def _run(cluster: SoakCluster, arguments: argparse.Namespace) -> None:
         await asyncio.wait_for(_rounds(cluster, chance, end), arguments.minutes * 60 + END_S)
         sampling.cancel()  # it would report each process that quits as gone
         cluster.record.failures += await cluster.fleet.quit()
-    except asyncio.TimeoutError:
+    except TimeoutError:
         cluster.fail(f"not finished in time: {cluster.word}")
     except (AgentError, netns.NetworkError) as error:
         cluster.fail(str(error))

@@ -1,7 +1,5 @@
 """Real servers for tests and benchmarks. They listen on loopback, or on a host of the rig."""
 
-from __future__ import annotations
-
 import contextlib
 import json
 import os

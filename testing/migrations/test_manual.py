@@ -3,8 +3,6 @@
 Each test runs twice: the migration creates the tables, or it finds those that a node has created.
 """
 
-from __future__ import annotations
-
 import os
 import re
 import shutil

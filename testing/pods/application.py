@@ -4,8 +4,6 @@ It sends what it does to the check by UDP, because a deleted pod takes its log w
 START_SECONDS delays its start, and SIGUSR1 makes it crash.
 """
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import itertools

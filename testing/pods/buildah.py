@@ -17,7 +17,7 @@ from program import PROGRAM
 
 from stores import call
 
-PYTHON = "3.12"
+PYTHON = "3.15"
 PACKAGES = ("fastapi", "uvicorn", "psycopg[binary]")
 # Python and its extensions load these parts of glibc, in addition to those that the programs need.
 GLIBC = (
@@ -112,7 +112,7 @@ class Builder:
 def pack_wheel(directory: Path) -> None:
     """Pack the existing module and command. `make packages` tries the real wheels."""
     package, name = Path(seafoam.__file__).parent, f"seafoam-{seafoam.__version__}"
-    tag = f"cp310-abi3-{sysconfig.get_platform().replace('-', '_')}"
+    tag = f"cp315-abi3-{sysconfig.get_platform().replace('-', '_')}"
     metadata = {
         "METADATA": f"Metadata-Version: 2.1\nName: seafoam\nVersion: {seafoam.__version__}\n",
         "WHEEL": f"Wheel-Version: 1.0\nRoot-Is-Purelib: false\nTag: {tag}\n",

@@ -1,7 +1,5 @@
 """Receives the reports of the applications on the control host."""
 
-from __future__ import annotations
-
 import contextlib
 import json
 import socket

@@ -4,8 +4,6 @@ The machine's root has no id in them, so nothing inside can change a cgroup, sys
 firewall rule of the machine. No interface connects them to the machine's network.
 """
 
-from __future__ import annotations
-
 import contextlib
 import os
 import signal

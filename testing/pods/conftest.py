@@ -1,7 +1,5 @@
 """Starts the cluster once, judges the history after each test, and reports the times."""
 
-from __future__ import annotations
-
 import contextlib
 import os
 import shutil

@@ -1,7 +1,5 @@
 """A Docker engine in rootless mode, on a host without links."""
 
-from __future__ import annotations
-
 import contextlib
 import json
 import sysconfig

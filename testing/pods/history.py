@@ -1,7 +1,5 @@
 """What the applications of one namespace have reported, and the guarantees that it must meet."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, field

@@ -1,7 +1,5 @@
 """A Kubernetes cluster: one host with the control plane and DNS, which routes between the nodes."""
 
-from __future__ import annotations
-
 import json
 import secrets
 import time
@@ -9,7 +7,7 @@ from collections.abc import Callable, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass
 from pathlib import Path
-from typing import Any, TypeVar
+from typing import Any
 
 from confinement import Host
 
@@ -90,10 +88,8 @@ KUBELET = {
     "volumePluginDir": "/run/volume-plugins",
 }
 
-T = TypeVar("T")
 
-
-def poll(what: str, ask: Callable[[], T], within_s: float = PATIENCE_S) -> T:
+def poll[T](what: str, ask: Callable[[], T], within_s: float = PATIENCE_S) -> T:
     """Retry a command until it succeeds with a true result. Each attempt costs a process."""
     errors = [""]
 

@@ -1,7 +1,5 @@
 """Installs the servers into .tools/pods, and builds the images. Only `install` uses the network."""
 
-from __future__ import annotations
-
 import shutil
 import tempfile
 from pathlib import Path
@@ -33,7 +31,7 @@ USER 0
 RUN python -c "import fastapi_app, uvicorn; uvicorn.Config(fastapi_app.app).load()"
 USER 65534
 """
-DATABASE = """FROM python:3.12-slim
+DATABASE = """FROM python:3.15-slim
 COPY postgresql /opt/postgresql
 COPY postgres.sh /
 RUN echo postgres:x:999:999::/:/bin/sh >/etc/passwd && install -d -o 999 /var/lib/postgresql/data

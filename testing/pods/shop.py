@@ -1,7 +1,5 @@
 """One recipe of the manual in a namespace of its own, and what an operator does with it."""
 
-from __future__ import annotations
-
 import re
 import time
 from collections.abc import Callable, Iterable, Sequence
@@ -15,7 +13,7 @@ from kubernetes import PATIENCE_S, Cluster, poll
 from harness import StuckError, until
 from stores import TOP
 
-MANUAL = TOP / "docs/reference/deployment.md"
+MANUAL = TOP / "docs/reference/kubernetes.md"
 REPLICAS = 3
 MAP_LEASE_S = 90
 

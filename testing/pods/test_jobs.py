@@ -22,6 +22,7 @@ class Job:
         if command:
             job = yaml.safe_load(manifest)
             job["spec"]["template"]["spec"]["containers"][0]["command"] = ["seafoam", *command]
+            job["spec"]["backoffLimit"] = 0  # the tests read the exit code of the first pod
             manifest = json.dumps(job)
         self._cluster = cluster
         self._name = self._kubectl(

@@ -27,7 +27,6 @@ PYTHON_LIBRARIES = [
     "gevent",
     "httpx",
     "trio",
-    "typing_extensions",
     "uvicorn",
     "uvloop",
 ]

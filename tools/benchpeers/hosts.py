@@ -1,7 +1,5 @@
 """Jobs in which each node is a process with its own link: cuts, pauses and processor quotas."""
 
-from __future__ import annotations
-
 import base64
 import os
 import re

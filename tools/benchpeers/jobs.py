@@ -1,7 +1,5 @@
 """One job: a cluster of one peer is started, measured, and ended."""
 
-from __future__ import annotations
-
 import json
 import os
 import select

@@ -1,7 +1,5 @@
 """The compared libraries, and how each one is built."""
 
-from __future__ import annotations
-
 import os
 import subprocess
 import sys

@@ -1,7 +1,5 @@
 """Writes the results: all of them to build/peers, and a summary to the documentation."""
 
-from __future__ import annotations
-
 import re
 import statistics
 from collections import defaultdict

@@ -1,7 +1,5 @@
 """A network namespace for one run: its counters, its losses, and the processes in it."""
 
-from __future__ import annotations
-
 import json
 import os
 import shutil

@@ -5,8 +5,6 @@ The rules are those of apple_rules.c, and a limit of 256 descriptors. The comman
 build for Linux, so this tests none of the code that only macOS compiles.
 """
 
-from __future__ import annotations
-
 import os
 import resource
 import subprocess

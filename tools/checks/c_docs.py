@@ -6,8 +6,6 @@ it fails where it can, and whose its results are where it gives any away. In C++
 function has one, but constructors, operators, and overloads of what was documented right above.
 """
 
-from __future__ import annotations
-
 import re
 import sys
 from collections.abc import Iterator

@@ -1,8 +1,6 @@
 #!/usr/bin/env python3
 """Compare the C and C++ sources with .clang-format; with --fix, rewrite them."""
 
-from __future__ import annotations
-
 import subprocess
 import sys
 from pathlib import Path

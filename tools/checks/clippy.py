@@ -5,8 +5,6 @@ With `bindings.LINTING`, clippy is the compiler. Cargo stores the warnings of ea
 them again, so a command that has run before compiles nothing.
 """
 
-from __future__ import annotations
-
 import json
 import shlex
 import subprocess

@@ -10,8 +10,6 @@ their anchors.
 `FILE#NAME` selects the part that begins with the comment `snippet NAME`.
 """
 
-from __future__ import annotations
-
 import json
 import re
 import sys

@@ -9,8 +9,6 @@ that cargo compiles it once for all of them. So the command must not enable Toki
 which would open descriptors in every application.
 """
 
-from __future__ import annotations
-
 import subprocess
 import sys
 from pathlib import Path

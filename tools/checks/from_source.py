@@ -10,8 +10,6 @@ usage: from_source.py [pip] [npm] [clone] [cargo]
 The last line is `N passed, N failed`.
 """
 
-from __future__ import annotations
-
 import os
 import re
 import shlex
@@ -60,9 +58,10 @@ def node(url: str, folder: Path) -> None:
 
 
 def node_from_clone(url: str, folder: Path) -> None:
-    """Install with the README's command, which later commands of npm must not undo."""
+    """Install with the manual's command, which later commands of npm must not undo."""
     (folder / "package.json").write_text("{}")
-    (command,) = re.findall(r".*npm pack .*", (TREE / "README.md").read_text(encoding="utf-8"))
+    page = (TREE / "docs/reference/install.md").read_text(encoding="utf-8")
+    (command,) = re.findall(r".*npm pack .*", page)
     path = shlex.quote(urllib.parse.unquote(url.removeprefix("file://")))
     _run(folder, "sh", "-c", f"{command.replace('/path/to/clone', path)} && npm ci")
     _try_node(folder)

@@ -5,8 +5,6 @@ A file depends on each file whose items it names by a path. Re-exports are follo
 defines the item. Comments, strings and test modules do not count.
 """
 
-from __future__ import annotations
-
 import re
 import sys
 from collections.abc import Iterator, Mapping, Sequence

@@ -6,8 +6,6 @@ A call on `self` goes to that method of the same type. Any other call goes to th
 its name, if only one file of the crate defines it.
 """
 
-from __future__ import annotations
-
 import re
 import sys
 from collections import Counter, defaultdict

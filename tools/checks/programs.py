@@ -11,8 +11,6 @@ must print the greeting.
 The last line is `N passed, N failed`.
 """
 
-from __future__ import annotations
-
 import os
 import re
 import shutil

@@ -4,8 +4,6 @@ The packages are those that `make build` has built. Each function returns the co
 program in its folder.
 """
 
-from __future__ import annotations
-
 import json
 import os
 import re
@@ -100,7 +98,7 @@ def _rust(code: str, folder: Path) -> list[str]:
     built = json.loads((LIBRARIES / bindings.CRATES_FILE).read_text())
     crates = [f"--extern={name}={built[name]}" for name in ("seafoam", "futures")]
     (folder / "main.rs").write_text(code)
-    dependencies = f"dependency={LIBRARIES / 'deps'}"
+    dependencies = f"dependency={LIBRARIES / bindings.DEPENDENCIES}"
     _run(folder, "rustc", "--edition=2024", "-Dwarnings", "-L", dependencies, *crates, "main.rs")
     return ["./main"]
 
@@ -120,7 +118,7 @@ LANGUAGES = {
     "js": Language(_node),
     "go": Language(_go, ("go",)),
     "java": Language(_java, (_JAVA,)),
-    "c": Language(_compiled("main.c", "cc", "-std=c11"), ("pkg-config",)),
-    "cpp": Language(_compiled("main.cpp", "c++", "-std=c++17"), ("c++", "pkg-config")),
+    "c": Language(_compiled("main.c", "cc", "-std=c23"), ("pkg-config",)),
+    "cpp": Language(_compiled("main.cpp", "c++", "-std=c++23"), ("c++", "pkg-config")),
     "rust": Language(_rust),
 }

@@ -5,8 +5,6 @@ Unit tests and the fuzzer do not count, because they do not check the guarantees
 `build/coverage/missed.txt` receives the other lines.
 """
 
-from __future__ import annotations
-
 import json
 import os
 import shutil

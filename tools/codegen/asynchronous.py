@@ -4,8 +4,6 @@ A blocking function starts its operation with `let call = ...;` and then waits f
 asynchronous form has the same statements up to that one, and the parameters that they use.
 """
 
-from __future__ import annotations
-
 import re
 
 from codegen import exports
@@ -38,6 +36,7 @@ use seafoam_core::{{Cluster, Group, Map, Result, limits}};
 
 use crate::abi::{{Out, Texts}};
 use crate::call::{{WithoutValue, seafoam_call}};
+use crate::claim::remembered;
 use crate::group::MOST_NAMES;
 use crate::invalidator::{{cache_key, seafoam_invalidator}};
 use crate::job::job_deposed;

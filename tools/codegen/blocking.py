@@ -3,8 +3,6 @@
 A class for threads gets each method of the class for asyncio that it does not define itself.
 """
 
-from __future__ import annotations
-
 import re
 
 from codegen.python import PACKAGE
@@ -24,7 +22,7 @@ _CLASSES = {
     "limits.AsyncStorage": "limits.Storage",
     "socketio.AsyncManager": "socketio.Manager",
 }
-_ONLY_FOR_ASYNCIO = ("blocking", "held", "to_thread", "_threads")
+_ONLY_FOR_ASYNCIO = ("blocking", "held", "to_thread", "_threads", "_watch_block", "_note_stop")
 # What turns the source for asyncio into that for threads, in this order.
 _REPLACEMENTS = {
     r"await result\(\s*(.*[\w)])\s*\)": r"\1.wait()",

@@ -1,7 +1,5 @@
 """Reads the table of calls, and writes it as Rust for the manifest."""
 
-from __future__ import annotations
-
 import json
 import re
 from dataclasses import dataclass

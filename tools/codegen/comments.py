@@ -3,8 +3,6 @@
 A comment has three parts: the promise, the notes that are written by hand, and the errors.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """The C++ headers that follow from the manifest: words, settings and the structs of events."""
 
-from __future__ import annotations
-
 from codegen.text import NOTICE, WIDTH, pascal, prefixed, wrap
 from codegen.tree import VOCABULARIES, WORD_KEYS, Row, Sources, Vocabulary, plain_default
 

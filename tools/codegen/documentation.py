@@ -1,7 +1,5 @@
 """Where each language declares its calls, and the step that writes their comments."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field
 
 from codegen import exports, spellings
@@ -43,11 +41,13 @@ _CLASSES = "Cluster Job Keyring Group Map"
 _JOBS = ("Job.leadership", "Job.is_leader", "Job.lease")
 _SETTLED = dict.fromkeys(("Cluster.settled", "Group.settled"), "`ready` without a number")
 _CHANGES = {"Map.changes": "`watch`"}
+_WEIGHT = {"Cluster.group_with_weight": "`group` with `weight`"}
 # Python and Node have named arguments where the other languages have further calls.
 _BY_ARGUMENT = {
     **_SETTLED,
     **_CHANGES,
     "Cluster.group_for_sending": "`group` with `reads` set to false",
+    **_WEIGHT,
     "Cluster.job": "the argument `job` of the cluster's calls",
     "Job.leadership": "`cluster.leadership` with `job`",
     "Job.lease": "`cluster.lease` with `job`",
@@ -92,7 +92,7 @@ CPP = Language(
         Place(_CLASSES, "include/seafoam/*.hpp", r"class {owner} .*\npublic:", _METHOD, _CPP),
         Place("Process", "include/seafoam/process.hpp", "", r"inline \S+ ", _CPP),
     ),
-    instead=_SETTLED | _CHANGES,
+    instead=_SETTLED | _CHANGES | _WEIGHT,
 )
 GO = Language(
     spellings.Go,
@@ -101,7 +101,11 @@ GO = Language(
         Place("Cluster", "go/cluster.go", "", "func ", _GO),
         Place("Process", "go/*.go", "", "func ", _GO),
     ),
-    instead={"Cluster.group_for_sending": "`Group` with `OnlySends()`", **_CHANGES},
+    instead={
+        "Cluster.group_for_sending": "`Group` with `OnlySends()`",
+        "Cluster.group_with_weight": "`Group` with `Weight(n)`",
+        **_CHANGES,
+    },
 )
 JAVA = Language(
     spellings.Java,
@@ -116,7 +120,7 @@ JAVA = Language(
         Place("Process", f"{_JAVA}/Seafoam.java", "", _METHOD, _JAVADOC),
     ),
     own=("Cluster.close", "Cluster.leadership", *_JOBS),
-    instead=_SETTLED | _CHANGES,
+    instead=_SETTLED | _CHANGES | _WEIGHT,
 )
 NODE = Language(
     spellings.Node,

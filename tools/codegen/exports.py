@@ -7,8 +7,6 @@ A function that returns a `Result` gets the parameter `error`, and returns a cod
 returns 0, false, -1 or NULL instead of `None`, and if an argument is not accepted.
 """
 
-from __future__ import annotations
-
 import re
 from typing import NamedTuple
 

@@ -1,7 +1,5 @@
 """The generated files of the Go package, in the format of gofmt."""
 
-from __future__ import annotations
-
 import json
 import re
 

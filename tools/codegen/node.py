@@ -1,7 +1,5 @@
 """The type declarations and the tables of the Node package that follow from the manifest."""
 
-from __future__ import annotations
-
 import json
 
 from codegen.text import NOTICE, camel, with_region

@@ -1,7 +1,5 @@
 """Turns the text of a call into the paragraphs of a comment, in the words of one language."""
 
-from __future__ import annotations
-
 import re
 from dataclasses import dataclass
 from itertools import pairwise

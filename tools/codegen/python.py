@@ -1,7 +1,5 @@
 """The files of the Python package that follow from the manifest."""
 
-from __future__ import annotations
-
 import textwrap
 
 from codegen.text import NOTICE, pascal, with_region
@@ -74,17 +72,14 @@ def options(api: Row) -> str:
         NOTICE,
         '"""',
         "",
-        "from __future__ import annotations",
-        "",
         "from collections.abc import Callable, Collection, Mapping",
         "from datetime import timedelta",
         "from enum import IntEnum",
         "from ipaddress import IPv4Address, IPv6Address",
         "from os import PathLike",
-        "from typing import TYPE_CHECKING, TypedDict",
+        "from typing import TypedDict",
         "",
-        "if TYPE_CHECKING:",
-        "    from seafoam._log import ClusterLogger",
+        "lazy from seafoam._log import ClusterLogger",
         "",
         "",
         "class Options(TypedDict, total=False):",
@@ -134,8 +129,8 @@ def events(api: Row) -> str:
     exports = "".join(f'    "{each}",\n' for each in sorted(names))
     union = "\n    | ".join(names)
     return (
-        f"from seafoam._native import (  # noqa: E402\n{imports})\n\n"
-        f'Event: TypeAlias = (\n    {union}\n)\n"""Any event that a subscription yields."""\n\n'
+        f"from seafoam._native import (\n{imports})\n\n"
+        f'Event = (\n    {union}\n)\n"""Any event that a subscription yields."""\n\n'
         f"__all__ += [\n{exports}]\n"
     )
 

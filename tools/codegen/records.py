@@ -1,7 +1,5 @@
 """Describes the types of the reference, from the comments of Rust's structs and the manifest."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 

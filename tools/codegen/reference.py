@@ -1,7 +1,5 @@
 """Writes the page that documents each call in words common to all languages."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 

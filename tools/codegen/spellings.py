@@ -1,7 +1,5 @@
 """The words of each language for calls, arguments, errors and other names."""
 
-from __future__ import annotations
-
 import re
 from dataclasses import replace
 from typing import ClassVar

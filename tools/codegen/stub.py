@@ -3,8 +3,6 @@
 The patterns rely on the layout of rustfmt. stubtest compares the result with the compiled module.
 """
 
-from __future__ import annotations
-
 import re
 
 from codegen.python import PACKAGE
@@ -17,13 +15,11 @@ _HEAD = f"""\
 # fmt: off
 import builtins
 from collections.abc import Iterable, Mapping, Sequence
-from typing import Any, ClassVar, Final, Literal, final, type_check_only
-
-from typing_extensions import Self, disjoint_base
+from typing import Any, ClassVar, Final, Literal, Self, disjoint_base, final, type_check_only
 
 from seafoam import Event
 from seafoam._arguments import Kinds, Payload
-from seafoam._duration import Duration
+from seafoam._duration import Duration, Remember
 from seafoam._locks import HoldTimes
 from seafoam._words import {", ".join(it.name for it in VOCABULARIES)}
 
@@ -45,6 +41,7 @@ _TYPES = {
     "f64": "float",
     "String": "str",
     "PyString": "str",
+    "PyBytes": "bytes",
     "PyAny": "Any",
     "PyDict": "dict[str, Any]",
     "PyTuple": "tuple[Any, ...]",

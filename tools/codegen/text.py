@@ -1,7 +1,5 @@
 """Names, lines and lists, for the sources of any language."""
 
-from __future__ import annotations
-
 import re
 import textwrap
 from collections.abc import Iterable

@@ -1,7 +1,5 @@
 """The sources that generators read and write, and the manifest."""
 
-from __future__ import annotations
-
 import fnmatch
 import json
 from functools import cache, cached_property

@@ -3,8 +3,6 @@
 The facade and the C function are written by hand. `documentation.py` adds the comments.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import NamedTuple
 
@@ -14,7 +12,10 @@ from codegen.tree import SourceError, Sources
 
 
 class _Form(NamedTuple):
-    """An argument or a result in one language. `{0}` is the name or the value."""
+    """An argument or a result in one language. `{0}` is the name or the value.
+
+    For a result in JavaScript, `{1}` is the method and a function that makes its call.
+    """
 
     declared: str
     converted: str = "{0}"
@@ -98,8 +99,9 @@ _RESULTS = {
         ),
         "go": _Form("([]*Node, error)", "takeNodes(result)"),
         "java": _Form("List<Node>", "return Results.nodes({0});"),
-        "napi": _Form("Buffer", "Ok(nodes(&{0}?))"),
-        "js": _Form("", "return decodeNodes({0})"),
+        "napi": _Form("Float64Array", "Ok(self.nodes.list(&{0}?))"),
+        # The list is reused while the member table is unchanged, so it must depend on nothing else.
+        "js": _Form("", "return this.#listTable({1})"),
         "ts": _Form("Node[]"),
         "pyo3": _Form("Vec<Node>", "{0}.map(nodes)"),
         "python": _Form("list[Node]"),
@@ -241,7 +243,7 @@ def _js(call: Call) -> str:
         name, made = f"async {name}", f"this.#settle({passed}, signal)"
         parameters.append("options")
         body.append("const signal = args.onlySignal(options)")
-    body.append(result.converted.format(made))
+    body.append(result.converted.format(made, passed))
     return f"  {name}({', '.join(parameters)}) {{\n{prefixed('    ', body)}  }}\n"
 
 
@@ -271,6 +273,8 @@ def _python(call: Call) -> str:
     body = [f"await result(self._{call.name}({', '.join(arguments)}))"]
     if call.returns != "nothing":
         body = [f"value: {result.declared} = {body[0]}", "return value"]
+    if call.name in ("resign", "transfer_leadership"):  # they wait for the leader's work
+        body.insert(0, "self._work.before_wait(only_lead=True)")
     head = f"    async def {call.name}({', '.join(['self', *parameters])}) -> {result.declared}:\n"
     return head + prefixed(" " * 8, ['"""."""', *body])
 

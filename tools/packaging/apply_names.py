@@ -1,8 +1,6 @@
 #!/usr/bin/env python3
 """Write the names of distribution.ini into the sources: `make names`."""
 
-from __future__ import annotations
-
 import argparse
 import sys
 from collections.abc import Sequence

@@ -1,8 +1,6 @@
 #!/usr/bin/env python3
 """Builds everything that users install, for all platforms: see tools/packaging/README.md."""
 
-from __future__ import annotations
-
 import sys
 from pathlib import Path
 

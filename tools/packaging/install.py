@@ -7,8 +7,6 @@ folder with libraries that were built already; without it, cargo builds them, wi
 in SEAFOAM_BUILD_PROFILE.
 """
 
-from __future__ import annotations
-
 import json
 import os
 import re

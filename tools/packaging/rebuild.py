@@ -1,8 +1,6 @@
 #!/usr/bin/env python3
 """Build the libraries of a Go module from these sources, and compare them byte for byte."""
 
-from __future__ import annotations
-
 import argparse
 import hashlib
 import json

@@ -1,7 +1,5 @@
 """Choose the steps of a run: by name, or by the files that have changed."""
 
-from __future__ import annotations
-
 import re
 import shlex
 import subprocess

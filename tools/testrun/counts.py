@@ -4,8 +4,6 @@ The rule everywhere: what cannot be read is not a pass. A reader returns None wh
 no summary at all, and the judge (`judge.py`) turns that into a failure.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable
 from dataclasses import dataclass

@@ -3,8 +3,6 @@
 This is a quick answer and no proof. `make test CHANGED=1` runs all that a change can affect.
 """
 
-from __future__ import annotations
-
 import re
 import shlex
 from collections.abc import Sequence

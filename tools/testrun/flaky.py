@@ -5,8 +5,6 @@ safety test. Any other failure counts immediately, and no step is repeated as a 
 now and then is often a race.
 """
 
-from __future__ import annotations
-
 import re
 import shlex
 from collections.abc import Sequence

@@ -1,7 +1,5 @@
 """Turn an exit code and an output into a verdict. Every doubt counts as a failure."""
 
-from __future__ import annotations
-
 from testrun.counts import Counts, Reader
 
 

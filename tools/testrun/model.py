@@ -1,7 +1,5 @@
 """What a step is, and what running it gave."""
 
-from __future__ import annotations
-
 import enum
 import os
 import re
@@ -94,7 +92,7 @@ def rust_target(triple: str) -> Need:
 
 
 def java() -> Need:
-    """Need a JDK for the Java binding, which is rarely the default one."""
+    """Need a JDK for the Java binding."""
     return Need(f"no JDK {jdk.OLDEST} or later is installed", lambda env: jdk.find(env) is not None)
 
 

@@ -7,8 +7,6 @@ that the variable TEST_NOTES names, as one line of three fields separated by tab
     retried  TEST  REASON    the test, or a measurement in it, ran again
 """
 
-from __future__ import annotations
-
 import dataclasses
 import os
 import re

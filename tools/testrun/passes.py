@@ -5,8 +5,6 @@ files, the toolchains and the variables that can change a result. Commits play n
 clones and working trees of one machine share their passes.
 """
 
-from __future__ import annotations
-
 import hashlib
 import json
 import os
@@ -72,7 +70,7 @@ class Passes:
                 flaky=tuple(record["flaky"]),
                 retries=tuple(record["retries"]),
             )
-        except (KeyError, TypeError):
+        except KeyError, TypeError:
             return None
 
     def failed_runs(self, step: Step) -> int:
@@ -129,7 +127,7 @@ class Passes:
         """Return the record of a step. A missing or damaged one is empty, so the step runs."""
         try:
             record = json.loads(self._file(step).read_bytes())
-        except (OSError, ValueError):
+        except OSError, ValueError:
             return {}
         return record if isinstance(record, dict) else {}
 
@@ -152,7 +150,7 @@ def _stamps(tree: Path) -> dict[str, tuple[int, int, int]]:
     for file in (*os.fsdecode(listed.stdout).split("\0")[:-1], *_LOCAL_FILES):
         try:
             status = (tree / file).lstat()
-        except (FileNotFoundError, NotADirectoryError):
+        except FileNotFoundError, NotADirectoryError:
             continue
         if not stat.S_ISDIR(status.st_mode):  # another repository inside this one
             found[file] = (status.st_mtime_ns, status.st_size, status.st_mode)

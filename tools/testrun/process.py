@@ -1,7 +1,5 @@
 """Run one command while it makes progress, with its output in a file. Leave nothing behind."""
 
-from __future__ import annotations
-
 import contextlib
 import os
 import signal

@@ -1,7 +1,5 @@
 """What a person sees: a line for each step, and the lines of the logs that name a failure."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping, Sequence
 from pathlib import Path

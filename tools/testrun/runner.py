@@ -1,7 +1,5 @@
 """Run the lanes side by side, each step after those that it uses, and collect the results."""
 
-from __future__ import annotations
-
 import os
 import shlex
 import sys

@@ -4,8 +4,6 @@ A safety test checks that there are never two leaders, holders, workers or winne
 is reordered, duplicated or lost. The markers are comments, because Rust and Go have no tags.
 """
 
-from __future__ import annotations
-
 import re
 import subprocess
 from pathlib import Path

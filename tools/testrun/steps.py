@@ -10,8 +10,6 @@ evidence once, with fixed seeds. Repetitions with new seeds, other versions and 
 to `_NIGHTLY` and `_WEEKLY`, which gate nothing.
 """
 
-from __future__ import annotations
-
 import shlex
 from collections.abc import Callable
 from dataclasses import replace
@@ -83,9 +81,9 @@ _ABOVE_THE_ENGINE = (
 # The reasons for which a release can do without a test, as globs. Any other skip fails its check.
 EXPECTED_SKIPS = (
     # Another step or an exploration runs these.
-    *("slow; *SLOW_TESTS=1*", "needs SLOW_TESTS=1", "long", "Node 22.10 or later"),
+    *("slow; *SLOW_TESTS=1*", "needs SLOW_TESTS=1", "long"),
     *("runs only with real nodes", "runs only with the mock endpoint, *"),
-    *("SEAFOAM_WHEEL is not set; *", "Python 3.* is not at hand"),
+    "SEAFOAM_WHEEL is not set; *",
     "the program fork cannot run under this memory checker",
     # These are no checks.
     *("other tests run it as *", "another test runs it as *", "measures: *"),
@@ -97,7 +95,8 @@ _COMPILED = (*_BINDINGS, "tests of the engine")
 _WITH_JAR = (*_BINDINGS, "jar for java")
 
 _GCC, _GXX, _VALGRIND = tool("gcc"), tool("g++"), tool("valgrind")
-_GO_NEEDS = (go_since(23), _GCC)  # cgo and the race detector need a C compiler
+_GO_TOOL = go_since(27)
+_GO_NEEDS = (_GO_TOOL, _GCC)  # cgo and the race detector need a C compiler
 _JAVA_NEEDS = (java(), tool("mvn"))  # Maven fetches JUnit and the formatter
 _INSTALL_NEEDS = (_GXX, tool("cmake"), tool("pkg-config"))
 
@@ -164,8 +163,8 @@ def _ciphers(name: str, triple: str, emulator: str) -> Step:
     if triple.endswith("musl"):
         env[f"{target}_LINKER"] = "rust-lld"
         # With clang, the C code of ring needs no headers of the target.
-        env |= {f"CC_{triple}": "clang", f"AR_{triple}": "ar"}
-        needs += (tool("clang"),)
+        env |= {f"CC_{triple}": "clang-22", f"AR_{triple}": "ar"}
+        needs += (tool("clang-22"),)
         command += f" --target {triple}"
     command += " --lib --test net cipher"
     covers = (*_RUNTIME, "core/*")
@@ -182,7 +181,7 @@ def _rig(name: str, options: str, after: tuple[str, ...] = _BINDINGS) -> Step:
 
 def _map_rig(name: str, options: str) -> Step:
     step = _rig(name, f"--map --deciders postgres pgbouncer voters {options}")
-    return replace(step, needs=(ROOT, go_since(23)))
+    return replace(step, needs=(ROOT, _GO_TOOL))
 
 
 def _histories(name: str, seeds: str) -> Step:
@@ -190,7 +189,7 @@ def _histories(name: str, seeds: str) -> Step:
         _make("testing/histories", f"SEEDS={seeds}"),
         (*_SIMULATOR, "testing/histories/*"),
     )
-    step = Step(name, "unit", command, plain, covers, _COMPILED, needs=(go_since(23),))
+    step = Step(name, "unit", command, plain, covers, _COMPILED, needs=(_GO_TOOL,))
     return replace(step, ignores=_ABOVE_THE_ENGINE)
 
 
@@ -253,6 +252,8 @@ _OTHER_FEATURES = (
 )
 
 _RIVALS = "testing/bench/rivals"
+_WIDE = "testing/bench/wide"
+_REQUESTS = "testing/bench/requests"
 _LINT = (
     _lint("tidy", "python3 tools/tidy.py", "*"),
     _lint("rust format", "cargo fmt --all --check", *_RUST),
@@ -268,16 +269,13 @@ _LINT = (
     # The second directory checks the types that applications get.
     _types("py/python", "py/tests/types"),
     *map(_types, ("py/bench", "py/frameworks/apps", "ffi-c/abi")),
-    *map(_types, ("examples/python", "examples/tutorial")),
+    *map(_types, ("examples/python", "examples/sessions", "examples/tutorial")),
     _types("examples/mixed", "--exclude", "/test_"),
     _types("examples/fenced/run_job.py", "examples/fenced/run_crawler.py"),
     _types("testing/lab", "--exclude", "/tests/"),
     _types("testing/lab/demo.py", "--platform=darwin", "--cache-dir=.mypy_cache/darwin"),
     _types("testing/compat", "--exclude", "/(test_|conftest)"),
-    _types("testing/bench/locks"),
-    replace(_types("testing/bench/maps"), env={"MYPYPATH": _RIVALS}),
     _types("testing/bench/delivery"),
-    replace(_types("testing/bench/callbacks"), env={"MYPYPATH": "testing/lab"}),
     replace(_types("testing/calls", "--exclude", "/tests/"), env={"MYPYPATH": "testing/calls"}),
     replace(_types("testing/hosts", "--exclude", "/test_"), env={"MYPYPATH": "testing/hosts"}),
     replace(
@@ -286,6 +284,15 @@ _LINT = (
     ),
     replace(_types(_RIVALS), env={"MYPYPATH": _RIVALS}),
     replace(_lint("benchmark style", _make(_RIVALS, "lint"), f"{_RIVALS}/*"), needs=_GO_NEEDS),
+    replace(_types(_WIDE), env={"MYPYPATH": f"{_WIDE}:{_WIDE}/workers:{_RIVALS}"}),
+    replace(
+        _lint("style of the wide benchmark", _make(_WIDE, "lint"), f"{_WIDE}/*"), needs=_GO_NEEDS
+    ),
+    replace(_types(_REQUESTS), env={"MYPYPATH": _REQUESTS}),
+    replace(
+        _lint("style of the requests' benchmark", _make(_REQUESTS, "lint"), f"{_REQUESTS}/*"),
+        needs=_GO_NEEDS,
+    ),
     _lint("generated sources", "python3 tools/generate.py --check", "*"),
     replace(_lint("java style", "make -C java lint", "*.java"), needs=_JAVA_NEEDS),
     _lint("types of node", "npm --prefix node run typecheck", "node/*", "examples/node/*"),
@@ -301,7 +308,7 @@ _LINT = (
         _lint(
             "workflows", "go run github.com/rhysd/actionlint/cmd/actionlint@v1.7.12", ".github/*"
         ),
-        needs=(go_since(25),),
+        needs=(_GO_TOOL,),
         env={"GOTOOLCHAIN": "local"},
     ),
 )
@@ -324,9 +331,9 @@ _C_AND_CPP = (
     _c("header with gcc", "python3 tools/checks/headers.py gcc g++", _GCC, _GXX),
     _c(
         "header with clang",
-        "python3 tools/checks/headers.py clang clang++",
-        tool("clang"),
-        tool("clang++"),
+        "python3 tools/checks/headers.py clang-22 clang++-22",
+        tool("clang-22"),
+        tool("clang++-22"),
     ),
     replace(
         _c("interface of c", _make("ffi-c/tests", "abi"), tool("abidw"), _GCC),
@@ -345,7 +352,7 @@ _IN_VIRTUAL_TIME = (
     ),
     _rust("fuzz", "unit", "--test corpus", (*_ENGINE, "testing/fuzz/*")),
     _rust("doc examples", "unit", "--doc", (*_RUST, *_PAGES)),
-    _rust("simulator", "unit", "--test world", _SIMULATOR),
+    _rust("simulator", "unit", "--test world --test map_copies", _SIMULATOR),
     _histories("histories of a map", "0..10"),
     _histories("history of a map with two primaries", "674..675"),
 )
@@ -377,7 +384,7 @@ _ON_SOCKETS = (
         "network",
         f"npm --prefix {_PAGE} run test:programs",
         node,
-        _COMMAND,
+        _PYTHON,
         _COMPILED,
     ),
     Step(
@@ -488,7 +495,7 @@ _SHORT_LEASE = "--lease 1 --seed {seed}"
 _ON_KUBERNETES = f"{_SHORT_LEASE} --deciders kubernetes"
 # Those of the parts `seeds` and `new-seeds`. Other steps run `matrix` and `maps`.
 SCENARIOS = (
-    *("swarm", "programs", "leaders", "workers", "claims", "members", "regions"),
+    *("swarm", "programs", "leaders", "workers", "functions", "claims", "members", "regions"),
     *("deployments", "arbiter", "tasks", "jobs", "messages"),
 )
 _PLATFORMS = (
@@ -524,11 +531,6 @@ def _slow(name: str, after: tuple[str, ...] = ()) -> Step:
     """Repeat a step of `make test`, which includes its slow tests when it runs in a part."""
     (quick,) = (step for step in _QUICK if step.name == name)
     return replace(quick, name=f"{name}, with slow tests", after=after or quick.after)
-
-
-def _on_java(version: int) -> Step:
-    command = _make("java", f"check-{version}")
-    return replace(_slow("java"), name=f"java {version}", command=command)
 
 
 def _spring(name: str, target: str, reads: Callable[[str], Counts | None]) -> Step:
@@ -660,6 +662,7 @@ _RELEASE = (
         _as_on_macos("guide", _page_example("guide", "guide")),
         _as_on_macos("demo", Step("demo", "network", "make demo", None, _EXAMPLES, _WITH_JAR)),
         _example("work is shared", "sharing"),
+        _example("sharded sessions", "sessions"),
         _example("sharded cache", "sharded_cache", (*_GO_NEEDS, _GXX)),
         *(
             _example(f"three_nodes {name}", f"three_nodes-{name}")
@@ -692,12 +695,25 @@ _RELEASE = (
         ),
     ),
     *_part("go", _slow("go")),
-    # `make test` has run the suite on a later version.
-    *_part("java", _on_java(17)),
     *_part(
         "spring",
         _spring("spring starter", "check", plain),
         _spring("spring applications", f"example \"ARGS=-k '{_EACH_APPLICATION_ONCE}'\"", pytest),
+    ),
+    *_part(
+        "upstream",
+        Step(
+            "keyv's own tests",
+            "bindings",
+            "node --test '--test-name-pattern=oldest|current' "
+            "node/test/nightly/map-adapters.test.mjs",
+            node,
+            _NODE,
+            _BINDINGS,
+        ),
+        replace(
+            _slow("java"), name="reactive streams tck", command=_make("java", "tck"), reads=plain
+        ),
     ),
     *_part(
         "c",
@@ -742,7 +758,7 @@ _RELEASE = (
         "compat",
         _compat("mixed clusters", "cluster state groups claims"),
         _compat("upgrades of one machine and of voters", "machine job_leases"),
-        _compat("integrations, endpoint and command", "integrations admin command"),
+        _compat("integrations, endpoint and command", "integrations admin command once"),
     ),
     *_part(
         "compat-stores",
@@ -795,7 +811,6 @@ _NIGHTLY = (
             env=bindings.LINTING,
         ),
     ),
-    *_part("other-java", *map(_on_java, (21, 25))),
     *_part(
         "spring-variants",
         _spring(

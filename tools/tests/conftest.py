@@ -1,7 +1,5 @@
 """What several test files use."""
 
-from __future__ import annotations
-
 import subprocess
 from collections.abc import Callable
 from pathlib import Path

@@ -1,7 +1,5 @@
 """The report on other libraries shows what was measured, and names the best one."""
 
-from __future__ import annotations
-
 import subprocess
 import sys
 from pathlib import Path

@@ -1,7 +1,5 @@
 """The check of the headers sees what is not documented."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

@@ -1,7 +1,5 @@
 """The checks that are programs of their own can fail."""
 
-from __future__ import annotations
-
 import shutil
 from collections.abc import Callable
 from pathlib import Path
@@ -57,6 +55,12 @@ def test_headers_are_really_compiled(
         (tmp_path / "seafoam.h").write_text(header)
     monkeypatch.setattr(headers, "INCLUDE", tmp_path)
     assert headers.main(["gcc", "g++"]) == status
+
+
+def test_the_examples_of_the_headers_are_found() -> None:
+    *_, program = headers.cases("gcc", "g++", has_hpp=True)
+    assert "cluster.start();" in program.source
+    assert "{ EventKind::status | EventKind::leader; }" in program.source
 
 
 def test_headers_check_doubts_a_compiler_that_takes_everything() -> None:

@@ -1,7 +1,5 @@
 """`make test CHANGED=1` runs the steps that a change can affect, and `make check` the closest."""
 
-from __future__ import annotations
-
 import io
 import subprocess
 from collections.abc import Callable

@@ -1,7 +1,5 @@
 """The control of the step `clippy`."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

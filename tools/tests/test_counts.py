@@ -1,7 +1,5 @@
 """Every runner's summary is read right, and what is no summary is not read at all."""
 
-from __future__ import annotations
-
 import pytest
 from testrun import counts
 from testrun.counts import Counts, Reader

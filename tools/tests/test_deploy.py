@@ -1,7 +1,5 @@
 """The manifests of examples/deploy are YAML, and what they say of seafoam fits together."""
 
-from __future__ import annotations
-
 import json
 import re
 import subprocess
@@ -38,7 +36,7 @@ def test_an_image_chooses_its_wheel_among_those_of_all_platforms(
     project = (TREE / "py" / "pyproject.toml").read_text(encoding="utf-8")
     name = re.findall(r'^name = "(.+)"', project, re.MULTILINE)[0]
     stem = re.sub(r"[-.]+", "_", name).lower() + "-1.0"
-    for tag in ("py3-none-any", "cp314-cp314t-win_amd64"):
+    for tag in ("py3-none-any", "cp315-cp315t-win_amd64"):
         with zipfile.ZipFile(tmp_path / f"{stem}-{tag}.whl", "w") as wheel:
             metadata = f"Metadata-Version: 2.1\nName: {name}\nVersion: 1.0\n"
             wheel.writestr(f"{stem}.dist-info/METADATA", metadata)

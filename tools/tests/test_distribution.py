@@ -1,7 +1,5 @@
 """`make names`, on a copy of the tree."""
 
-from __future__ import annotations
-
 import json
 import re
 import shutil

@@ -1,7 +1,5 @@
 """The check of the documentation sees what it should, and mends it."""
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Callable

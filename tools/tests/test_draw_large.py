@@ -1,7 +1,5 @@
 """The chart of large clusters shows what the table of the page says."""
 
-from __future__ import annotations
-
 import draw_large
 import pytest
 

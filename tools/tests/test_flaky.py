@@ -1,7 +1,5 @@
 """After a failure, only a single test on real sockets runs again."""
 
-from __future__ import annotations
-
 import io
 import shlex
 import subprocess

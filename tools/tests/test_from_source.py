@@ -1,16 +1,14 @@
 """The errors of an installation from source. `make from-source` tests those that succeed."""
 
-from __future__ import annotations
-
 import json
 import os
 import shutil
 import subprocess
 import sys
+import tomllib
 from pathlib import Path
 
 import pytest
-import tomllib
 
 TREE = Path(__file__).resolve().parents[2]
 HOOKS = "import build_backend; print(build_backend.get_requires_for_build_wheel())"

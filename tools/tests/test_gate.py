@@ -1,7 +1,5 @@
 """The gate of instructions lets through what it should, and nothing else."""
 
-from __future__ import annotations
-
 import gate
 import pytest
 

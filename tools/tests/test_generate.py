@@ -1,7 +1,5 @@
 """The generators, on the project's own sources with changes that stay in memory."""
 
-from __future__ import annotations
-
 import re
 
 import pytest

@@ -1,7 +1,5 @@
 """The check of import cycles reads Rust's paths as the compiler does."""
 
-from __future__ import annotations
-
 import pytest
 from checks.imports import Crate, flattened
 

@@ -1,5 +1,3 @@
-from __future__ import annotations
-
 from pathlib import Path
 
 import jdk
@@ -22,13 +20,13 @@ def install(home: Path, version: str, program: str = "javac") -> Path:
 def test_a_new_jdk_is_found_beside_an_old_default(tmp_path: Path) -> None:
     old = install(tmp_path / "jvm" / "a", "17.0.15")
     install(tmp_path / "jvm" / "b", "25", program="java")  # cannot compile
-    new = install(tmp_path / "jvm" / "c", "22.0.2")
+    new = install(tmp_path / "jvm" / "c", "25.0.2")
     assert jdk.find({"JAVA_HOME": str(old), "PATH": str(old / "bin")}) == new
 
 
 def test_java_home_comes_first(tmp_path: Path) -> None:
     install(tmp_path / "jvm" / "a", "25")
-    chosen = install(tmp_path / "chosen", "23")
+    chosen = install(tmp_path / "chosen", "26")
     assert jdk.find({"JAVA_HOME": str(chosen), "PATH": ""}) == chosen
 
 
@@ -36,11 +34,9 @@ def test_the_complaint_names_what_was_found(tmp_path: Path) -> None:
     install(tmp_path / "jvm" / "a", "1.8.0_472")
     install(tmp_path / "jvm" / "b", "21.0.1")
     assert jdk.find({"PATH": ""}) is None
-    assert "JDK 22 or later, and this machine has only JDK 8, 21" in jdk.complaint({"PATH": ""})
+    assert "JDK 25 or later, and this machine has only JDK 8, 21" in jdk.complaint({"PATH": ""})
 
 
-def test_a_version_is_found_among_those_that_setup_installed(tmp_path: Path) -> None:
-    install(tmp_path / "jvm" / "a", "25")
-    own = install(tmp_path / "tools/jdk-21/lib/jvm", "21.0.9")
-    assert jdk.find({"PATH": ""}, 21, 21) == own
-    assert "JDK 17, and this machine has only JDK 21, 25" in jdk.complaint({"PATH": ""}, 17, 17)
+def test_the_jdk_that_setup_installed_is_found(tmp_path: Path) -> None:
+    own = install(tmp_path / "tools/jdk/lib/jvm", "25.0.1")
+    assert jdk.find({"PATH": ""}) == own

@@ -1,7 +1,5 @@
 """No doubt is ever resolved in favour of a pass."""
 
-from __future__ import annotations
-
 import itertools
 
 import pytest

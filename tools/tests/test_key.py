@@ -1,7 +1,5 @@
 """`make key` prints what `keys` takes, also where openssl is absent."""
 
-from __future__ import annotations
-
 import base64
 import os
 import subprocess

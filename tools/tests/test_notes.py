@@ -1,7 +1,5 @@
 """The report names each skip with its reason, and each retry."""
 
-from __future__ import annotations
-
 import io
 import shlex
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """The tiers and their parts, and the passes that let a run resume."""
 
-from __future__ import annotations
-
 import fnmatch
 import io
 import os

@@ -1,7 +1,5 @@
 """The check of the manuals' programs tells programs from fragments."""
 
-from __future__ import annotations
-
 import pytest
 from checks import docs, programs
 

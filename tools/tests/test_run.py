@@ -1,7 +1,5 @@
 """The runner as a whole: real commands, exit codes, the closing line, what is left behind."""
 
-from __future__ import annotations
-
 import io
 import math
 import os
@@ -200,15 +198,15 @@ def test_lacking_tool_is_a_skip_counted_apart(run: Run) -> None:
 
 @pytest.mark.parametrize(
     ("answer", "met"),
-    [("go1.23.0", True), ("go1.26.8", True), ("go1.19.8", False), ("devel", False), ("", False)],
+    [("go1.27.0", True), ("go1.28.1", True), ("go1.26.8", False), ("devel", False), ("", False)],
 )
 def test_go_that_is_too_old_is_not_there(tmp_path: Path, answer: str, met: bool) -> None:
     program = tmp_path / "go"
     program.write_text(f"#!/bin/sh\necho '{answer}'\n")
     program.chmod(0o700)
-    assert go_since(23).met({"PATH": str(tmp_path)}) is met
+    assert go_since(27).met({"PATH": str(tmp_path)}) is met
     program.unlink()
-    assert not go_since(23).met({"PATH": str(tmp_path)})
+    assert not go_since(27).met({"PATH": str(tmp_path)})
 
 
 def test_run_in_which_all_is_skipped_proves_nothing(run: Run) -> None:
@@ -296,7 +294,7 @@ def ends(pid: int, within_s: float = 20.0) -> bool:
         try:
             if state.read_text().rpartition(")")[2].split()[0] == "Z":
                 return True
-        except (FileNotFoundError, ProcessLookupError):
+        except FileNotFoundError, ProcessLookupError:
             return True
         time.sleep(0.05)
     return False
@@ -357,7 +355,8 @@ def test_every_integration_test_has_a_step() -> None:
     files = [path for path in files if not path.is_relative_to("testing/model")]
     named = {path.stem for path in files if path.parent.name == "tests"}
     named |= {path.parent.name for path in files if path.match("tests/*/main.rs")}
-    words = [pair for one in STEPS for pair in pairwise(one.command.split())]
+    commands = [one.command for one in STEPS if "cargo" in one.command]
+    words = [pair for command in commands for pair in pairwise(command.split())]
     picks = [word for option, word in words if option == "--test" and word != "*"]
     assert {name for name in named if not any(fnmatchcase(name, pick) for pick in picks)} == set()
     assert {pick for pick in picks if not any(fnmatchcase(name, pick) for name in named)} == set()

@@ -1,7 +1,5 @@
 """The conversion of the manual's pages for the site."""
 
-from __future__ import annotations
-
 import site_pages
 from site_pages import CONFIG, TREE
 

@@ -1,7 +1,5 @@
 """The check for banned texts finds them and nothing else."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Rules for the hosted workflows that actionlint does not check."""
 
-from __future__ import annotations
-
 import re
 from pathlib import Path
 from typing import Any

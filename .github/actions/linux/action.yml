@@ -15,10 +15,27 @@ runs:
   using: composite
   steps:
     - uses: ./.github/actions/rust
+    - uses: ./.github/actions/interpreters
     - uses: actions/setup-go@b7ad1dad31e06c5925ef5d2fc7ad053ef454303e # v7.0.0
       with:
-        go-version: "1.26"
+        go-version: "1.27"
         cache: false
+    - name: Select Java, Maven, GCC and CMake, whose defaults on the runner are older
+      shell: bash
+      run: |
+        programs=$RUNNER_TEMP/programs
+        mkdir "$programs"
+        sudo add-apt-repository --yes ppa:ubuntu-toolchain-r/test
+        sudo apt-get install --yes --no-install-recommends g++-16
+        for link in cc:gcc gcc:gcc c++:g++ g++:g++; do
+          ln -s "/usr/bin/${link#*:}-16" "$programs/${link%:*}"
+        done
+        "$CONDA/bin/conda" create --yes --quiet --prefix "$RUNNER_TEMP/cmake" --override-channels --channel conda-forge cmake=4.4
+        mvn --quiet --batch-mode --strict-checksums dependency:unpack -DoutputDirectory="$RUNNER_TEMP" -DmarkersDirectory="$RUNNER_TEMP" \
+          -Dartifact=org.apache.maven:apache-maven:3.10.3:tar.gz:bin
+        ln -s "$RUNNER_TEMP"/cmake/bin/{cmake,ctest} "$RUNNER_TEMP"/apache-maven-*/bin/mvn "$programs"
+        printf '%s\n' "$programs" "$JAVA_HOME_25_X64/bin" >>"$GITHUB_PATH"
+        echo "JAVA_HOME=$JAVA_HOME_25_X64" >>"$GITHUB_ENV"
     - name: Install system packages
       shell: bash
       env:

@@ -8,7 +8,7 @@ runs:
       env:
         # Pinned here and not in a rust-toolchain.toml, with which rustup would download this
         # version for everyone who installs seafoam from source.
-        VERSION: "1.95.0"
+        VERSION: "1.100.1"
       run: |
         rustup toolchain install --no-self-update --profile minimal --component clippy,rustfmt "$VERSION"
         echo "RUSTUP_TOOLCHAIN=$VERSION" >>"$GITHUB_ENV"

@@ -7,13 +7,10 @@ mod reload;
 #[cfg_attr(not(target_os = "linux"), path = "no_systemd.rs")]
 mod service;
 
-use std::pin::Pin;
-use std::sync::Arc;
 use std::time::Duration;
 
 use clap::Args;
-use futures_core::Stream;
-use seafoam::{Cluster, Event, EventOptions, Events, LogLevel, Prepared, log};
+use seafoam::{Cluster, Event, EventOptions, LogLevel, NodeStatus, Prepared, log};
 
 use crate::config::{ENDPOINT_KEY, Loaded, Reaction, Source};
 use crate::outcome::{Failure, Outcome, REFUSED};
@@ -32,9 +29,9 @@ pub const PROGRAM: &str = "seafoam";
 /// Options of `seafoam agent`.
 #[derive(Args, Debug)]
 pub struct Agent {
-    /// Run a program on these events, with the event as JSON on its standard input. EVENTS is a list
-    /// such as dead,left,leader; COMMAND is split into words, without a shell. Up to four programs
-    /// run concurrently, but those for the changes of one member run in order. Can be repeated
+    /// Run a program on these events, with the event as a line of JSON on its standard input. EVENTS is
+    /// a list such as dead,left,leader; COMMAND is split into words, without a shell. Programs run one at
+    /// a time, in the order of the events. Can be repeated
     #[arg(long, num_args = 2, value_names = ["EVENTS", "COMMAND"])]
     on: Vec<String>,
 
@@ -47,48 +44,42 @@ pub struct Agent {
 }
 
 impl Agent {
-    /// Runs until a signal asks it to end, or until the member closes by itself.
+    /// Runs until a signal asks it to end, or until the member leaves or closes.
     pub async fn run(self) -> Outcome {
         let Loaded { config, reactions, spare_endpoint } = self.load()?;
         let mut signals = Signals::open(&[INT, TERM])?;
         let mut reloads = Signals::open(&[HUP])?;
-        let mut reactions = Reactions::new(self.reactions(reactions)?, self.on_timeout)?;
+        let reactions = self.reactions(reactions)?;
         let settings = config.resolve()?;
         let mut applied = Applied::new(&settings);
         // All kinds, because a reload can add reactions. A whole table can arrive at once.
         let capacity = Some(reactions::MAX_WAITING.max(settings.event_capacity as usize));
-        let subscribe =
-            |prepared: &Prepared| prepared.events(EventOptions { capacity, ..Default::default() });
+        // The first state lets the programs undo what those of a killed agent have left behind.
+        let options = EventOptions { capacity, initial: true, ..Default::default() };
+        let subscribe = |prepared: &Prepared| prepared.events(options);
         let starting = member::start_beside(config, spare_endpoint, subscribe);
-        let Ok((cluster, mut events)) = member::start_unless(starting, signals.next()).await?
-        else {
+        let Ok((cluster, events)) = member::start_unless(starting, signals.next()).await? else {
             return Ok(0);
         };
+        let name = cluster.local_node()?.name.clone();
+        let mut reactions = Reactions::new(&cluster, events, reactions, self.on_timeout)?;
         service::ready(&cluster);
         let outcome = loop {
             tokio::select! {
-                event = next_event(&mut events), if reactions.has_capacity() => match event {
-                    Ok(event) => reactions.on_event(&event),
-                    Err(failure) => break Err(failure),
+                event = reactions.next_event() => if let Some(outcome) = end_of(&name, &event) {
+                    break outcome;
                 },
-                () = reactions.reap_and_start() => {}
                 _ = reloads.next() => self.reload(&cluster, &mut applied, &mut reactions),
                 _ = signals.next() => break Ok(0),
             }
         };
         service::stopping();
-        // Events that have already arrived still get their programs.
-        while reactions.has_capacity()
-            && let Ok(Some(event)) = events.try_next()
-        {
-            reactions.on_event(&event);
-        }
-        // The programs may still need the endpoint.
-        reactions.finish(signals.next()).await;
-        if outcome.is_ok() {
-            member::stop(&cluster).await;
-        }
-        outcome
+        // Further signals change nothing: a supervisor or npm's script can repeat one, and the programs that give up
+        // a role must still run.
+        stop(&cluster, &mut reactions).await;
+        let code = outcome?;
+        cluster.check_delivery()?; // the endpoint accepts broadcasts before the cluster is found
+        Ok(code)
     }
 
     fn reload(&self, cluster: &Cluster, applied: &mut Applied, reactions: &mut Reactions) {
@@ -96,8 +87,7 @@ impl Agent {
         let reloaded = self.load().and_then(|loaded| {
             let changed = self.reactions(loaded.reactions)?;
             applied.update(cluster, &loaded.config.resolve()?);
-            reactions.replace(changed);
-            Ok(())
+            reactions.replace(changed)
         });
         if let Err(error) = reloaded {
             log(LogLevel::Error, &format!("not reloaded: {error}"));
@@ -139,11 +129,28 @@ impl Agent {
     }
 }
 
-/// Returns the next event. Fails if the member has closed.
-async fn next_event(events: &mut Events) -> Outcome<Arc<Event>> {
-    let event = std::future::poll_fn(|context| Pin::new(&mut *events).poll_next(context)).await;
-    let closed = || Failure::new(REFUSED, "the member has closed");
-    let event = event.ok_or_else(closed)?;
-    let Event::Closed { error } = &*event else { return Ok(event) };
-    Err(error.as_ref().map_or_else(closed, |error| Failure::new(REFUSED, error.message())))
+/// Returns the agent's result if the event shows that the agent with this name is no member any more.
+fn end_of(name: &str, event: &Event) -> Option<Outcome> {
+    if let Event::Closed { error } = event {
+        let why = error.as_ref().map_or("the member has closed", |error| error.message());
+        return Some(Err(Failure::new(REFUSED, why)));
+    }
+    let Event::Status { node, status: NodeStatus::Left, .. } = event else { return None };
+    (*node.name == *name).then_some(Ok(0))
+}
+
+/// Leaves the cluster, and runs the programs for all events up to `closed`.
+async fn stop(cluster: &Cluster, reactions: &mut Reactions) {
+    // The lead ends at once, so its programs must not wait for the acknowledgements of the others.
+    let mut leaving = std::pin::pin!(member::leave(cluster));
+    loop {
+        tokio::select! {
+            () = &mut leaving => break,
+            _ = reactions.next_event() => {}
+        }
+    }
+    reactions.finish().await; // before the close, because the programs may need the endpoint
+    member::close(cluster).await;
+    reactions.finish().await;
+    member::flush_log();
 }

@@ -4,10 +4,12 @@ use std::io;
 use std::process::{Command, ExitStatus, Stdio};
 use std::time::Duration;
 
-use seafoam::{Event, event_json};
+use seafoam::{Cluster, Event, event_json};
 use tokio::io::AsyncWriteExt;
 
 use crate::child::{Child, spawn};
+use crate::client::{ADDRESS_VARIABLE, AGENT_ADDRESS_VARIABLE, AGENT_TOKEN_VARIABLE};
+use crate::show::printable_json;
 use crate::tripwire::Tripwire;
 
 /// Time between SIGTERM and SIGKILL.
@@ -21,7 +23,7 @@ pub struct Program {
 }
 
 impl Program {
-    pub fn start(words: &[String], event: &Event) -> io::Result<Self> {
+    pub fn start(words: &[String], event: &Event, agent: &Cluster, name: &str) -> io::Result<Self> {
         let (program, arguments) = words.split_first().ok_or(io::ErrorKind::InvalidInput)?;
         let word = if let Event::Status { status, .. } = event {
             status.word()
@@ -30,12 +32,13 @@ impl Program {
         };
         let mut command = Command::new(program);
         command.args(arguments).stdin(Stdio::piped()).env("SEAFOAM_EVENT", word);
-        if let Some(node) = event.node() {
-            command.env("SEAFOAM_NODE", &*node.name);
-        }
+        set_variable(&mut command, "SEAFOAM_NODE", event.node().map(|node| &*node.name));
+        command.env("SEAFOAM_AGENT_NAME", name);
+        pass_endpoint(&mut command, agent);
         seafoam_os::start_group(&mut command);
         let tripwire = Tripwire::attach(&mut command)?;
-        Ok(Self { child: spawn(command)?, input: event_json(event), tripwire })
+        let input = printable_json(&event_json(event)) + "\n";
+        Ok(Self { child: spawn(command)?, input, tripwire })
     }
 
     pub fn id(&self) -> u32 {
@@ -66,6 +69,26 @@ impl Program {
             }
         }
     }
+}
+
+/// Makes the command `seafoam` in a program ask this agent, and no other node of the machine. The
+/// variables are not settings, because those would also apply to a node that the program starts.
+fn pass_endpoint(command: &mut Command, agent: &Cluster) {
+    let address = agent.settings().ok().and_then(|settings| settings.admin_address);
+    command.env(AGENT_ADDRESS_VARIABLE, address.as_deref().unwrap_or("none"));
+    set_variable(command, AGENT_TOKEN_VARIABLE, agent.endpoint_token().as_deref());
+    if std::env::var_os(ADDRESS_VARIABLE).is_some() {
+        // It takes precedence, and can name a range of ports, or the endpoint of another node.
+        set_variable(command, ADDRESS_VARIABLE, address.as_deref());
+    }
+}
+
+/// Sets a variable, or removes the value that the program would inherit.
+fn set_variable(command: &mut Command, name: &str, value: Option<&str>) {
+    match value {
+        Some(value) => command.env(name, value),
+        None => command.env_remove(name),
+    };
 }
 
 fn check_status(status: ExitStatus) -> Result<(), String> {

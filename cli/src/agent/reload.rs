@@ -9,12 +9,13 @@ use seafoam::{CONFIG_KEYS, Cluster, ConfigKey, ErrorCode, LogLevel, Settings, lo
 pub struct Applied {
     values: BTreeMap<&'static str, String>,
     tags: BTreeMap<String, String>,
+    at_start: Settings,
 }
 
 impl Applied {
     pub fn new(settings: &Settings) -> Self {
         let values = CONFIG_KEYS.iter().map(|key| (key.name, value(settings, key))).collect();
-        Self { values, tags: settings.tags.clone() }
+        Self { values, tags: settings.tags.clone(), at_start: settings.clone() }
     }
 
     /// Applies the keys that have changed in the configuration. Values that were changed at run
@@ -27,7 +28,15 @@ impl Applied {
                 continue;
             }
             let merged = (key.name == "tags").then(|| self.merge_tags(cluster, settings, key));
-            if apply(cluster, key, merged.as_ref().unwrap_or(&text)) {
+            let is_applied = if key.name == "initial_hosts" {
+                apply_seeds(cluster, &settings.initial_hosts)
+            } else if !key.live && !settings.is_given(key.name) && !self.at_start.is_given(key.name)
+            {
+                false // only a default that follows from other keys has changed
+            } else {
+                apply(cluster, key, merged.as_ref().unwrap_or(&text))
+            };
+            if is_applied {
                 self.values.insert(key.name, text);
                 if merged.is_some() {
                     self.tags.clone_from(&settings.tags);
@@ -92,6 +101,18 @@ fn apply(cluster: &Cluster, key: &ConfigKey, text: &str) -> bool {
             false
         }
     }
+}
+
+/// Replaces the seeds. Returns whether they are in force.
+fn apply_seeds(cluster: &Cluster, seeds: &[String]) -> bool {
+    let result = cluster.set_seeds(seeds);
+    match &result {
+        Ok(()) => {
+            log(LogLevel::Info, &format!("reload: initial_hosts is now {:?}", seeds.join(",")));
+        }
+        Err(error) => log(LogLevel::Warn, &format!("reload: initial_hosts is unchanged: {error}")),
+    }
+    result.is_ok()
 }
 
 fn reload_keys(cluster: &Cluster) {

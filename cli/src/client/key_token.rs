@@ -1,4 +1,4 @@
-//! Proves to a node with `admin_requires_key` that this user can read one of its keys.
+//! Proves to a node with keys that this user can read one of them.
 
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
@@ -7,11 +7,11 @@ use hyper::body::Incoming;
 use hyper::header::WWW_AUTHENTICATE;
 use hyper::{Response, StatusCode};
 use seafoam::Settings;
-use seafoam::unstable::{KeySource, Realm};
+use seafoam::unstable::{KeySource, PublicSettings, Realm};
 use serde::de::DeserializeOwned;
 
 use super::{Address, Client, Key, RESPONSE_TIMEOUT, Request, variable};
-use crate::outcome::{Failure, NO, Outcome, REFUSED};
+use crate::outcome::{Failure, NO, Outcome, REFUSED, UNREACHABLE};
 
 /// Variable with the keys of the cluster.
 pub const KEYS_VARIABLE: &str = "SEAFOAM_KEYS";
@@ -29,12 +29,41 @@ impl Client {
     pub async fn key_token(&self) -> Outcome<String> {
         self.prove_key().await?.and_then(|client| client.token).ok_or_else(|| {
             let text = format!(
-                "{} asks for no such token: it has no admin_requires_key, or it has an \
-                 admin_token_file or a Unix socket",
+                "{} asks for no such token: it has no key, or it has an admin_token_file or a \
+                 Unix socket",
                 self.address
             );
             Failure::new(NO, text)
         })
+    }
+
+    /// Returns the node's settings. If this user lacks its key, returns only `cluster_name`, `listen_ip` and
+    /// `keys_file`, so that a caller does not mistake such a node for none.
+    pub async fn visible_config(&self) -> Outcome<BTreeMap<String, String>> {
+        let failure = match self.config().await {
+            Err(failure) if failure.exit != UNREACHABLE => failure,
+            outcome => return outcome,
+        };
+        let request = Request::get("/config");
+        let response = self.in_time(self.send(&request)).await?;
+        public_settings(&response).ok_or(failure)
+    }
+
+    /// Returns the address and the token with which the endpoint admits this user, for a browser.
+    pub async fn admission(&self) -> Outcome<(Address, Option<String>)> {
+        let admitted = async {
+            let request = Request::get("/tags");
+            let response = self.send(&request).await?;
+            let client = self.with_key_token(&response).await?.unwrap_or_else(|| self.clone());
+            client.successful(client.send(&request).await?).await?;
+            Ok((client.address, client.token))
+        };
+        self.in_time(admitted).await
+    }
+
+    async fn in_time<T>(&self, step: impl Future<Output = Outcome<T>>) -> Outcome<T> {
+        let outcome = tokio::time::timeout(RESPONSE_TIMEOUT, step).await;
+        outcome.map_err(|_| self.timed_out(RESPONSE_TIMEOUT))?
     }
 
     /// Returns a client that sends the token for a key, or `None` if this user cannot get one.
@@ -46,13 +75,11 @@ impl Client {
     async fn prove_key(&self) -> Outcome<Option<Self>> {
         let anonymous = Self { token: None, ..self.clone() };
         let proved = async {
-            // Reading payloads needs a key, so this request gets the challenge.
+            // A node of 0.6.0 sends its challenge only for changes and payloads.
             let response = anonymous.send(&Request::get("/events?kinds=broadcast")).await?;
             anonymous.with_key_token(&response).await
         };
-        tokio::time::timeout(RESPONSE_TIMEOUT, proved)
-            .await
-            .map_err(|_| self.timed_out(RESPONSE_TIMEOUT))?
+        self.in_time(proved).await
     }
 
     /// Returns the client with which to retry a request, if its response asks for a key.
@@ -67,8 +94,7 @@ impl Client {
             return Ok(None);
         };
         let rejected = |why: &str| {
-            let text =
-                format!("{} requires a key of the cluster for this, but {why}", self.address);
+            let text = format!("{} requires a key of the cluster, but {why}", self.address);
             Failure::new(REFUSED, text)
         };
         let node = realm.address();
@@ -80,19 +106,25 @@ impl Client {
                  on the node's machine, and pass the token with --token-file"
             )));
         }
-        let source = self.key_source().await?.ok_or_else(|| {
-            rejected(&format!("neither {KEYS_VARIABLE} nor {KEYS_FILE_VARIABLE} is set"))
+        let remedy = format!(
+            "Set {KEYS_VARIABLE} or {KEYS_FILE_VARIABLE} as for the node, or run this command as a user who \
+             can read the node's keys_file. Under `seafoam lead` or `seafoam once`, add --pass-keys"
+        );
+        let source = self.key_source(response).await?.ok_or_else(|| {
+            rejected(&format!("neither {KEYS_VARIABLE} nor {KEYS_FILE_VARIABLE} is set. {remedy}"))
         })?;
         let keys: Vec<Key> = self.read_open("/keys").await?;
         let ids: Vec<_> = keys.iter().map(|key| &*key.id).collect();
-        let token = realm.token(&source, &ids).map_err(|error| rejected(error.message()))?;
+        let token = realm
+            .token(&source, &ids)
+            .map_err(|error| rejected(&format!("{}. {remedy}", error.message())))?;
         // A host name could resolve to another process next time.
         let address = Address::Tcp { host: node.ip().to_string(), port: node.port() };
         Ok(Some(Self { address, token: Some(token.to_string()), keys: None }))
     }
 
     /// Returns the keys of the options or of the environment, or else the node's own `keys_file`.
-    async fn key_source(&self) -> Outcome<Option<KeySource>> {
+    async fn key_source(&self, challenge: &Response<Incoming>) -> Outcome<Option<KeySource>> {
         if let Some(keys) = &self.keys {
             return Ok(Some(keys.clone()));
         }
@@ -103,7 +135,10 @@ impl Client {
         if let Some(path) = variable(KEYS_FILE_VARIABLE) {
             return Ok(Some(KeySource::File(path)));
         }
-        let mut config: BTreeMap<String, String> = self.read_open("/config").await?;
+        let mut config = match public_settings(challenge) {
+            Some(settings) => settings,
+            None => self.read_open("/config").await?, // a node of 0.6.0
+        };
         let path = config.remove("keys_file").filter(|path| !path.is_empty());
         // The path is one on the node's machine.
         Ok(path.filter(|_| self.address.is_here()).map(KeySource::File))
@@ -114,4 +149,9 @@ impl Client {
         let response = self.successful(self.send(&Request::get(path)).await?).await?;
         self.parse(&self.body(response).await?)
     }
+}
+
+/// Returns the settings that come with a challenge.
+fn public_settings(response: &Response<Incoming>) -> Option<BTreeMap<String, String>> {
+    Some(PublicSettings::parse(response.headers().get(PublicSettings::HEADER)?.to_str().ok()?))
 }

@@ -3,15 +3,17 @@
 mod address;
 mod connection;
 mod key_token;
-mod model;
 mod stream;
 mod target;
 
 pub use address::{Address, DEFAULT, Endpoints};
 pub use key_token::{KEYS_FILE_VARIABLE, KEYS_VARIABLE};
-pub use model::*;
+pub use seafoam::unstable::model::*;
 pub use stream::EventStream;
-pub use target::{ADDRESS_VARIABLE, TOKEN_VARIABLE, Target, variable};
+pub use target::{
+    ADDRESS_VARIABLE, AGENT_ADDRESS_VARIABLE, AGENT_TOKEN_VARIABLE, TOKEN_VARIABLE, Target,
+    variable,
+};
 
 use std::collections::BTreeMap;
 use std::fmt::Display;
@@ -41,7 +43,7 @@ const PLAIN: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'.').remove(b'_'
 pub struct Client {
     pub address: Address,
     token: Option<String>,
-    /// Keys from the options of the command, for a node with `admin_requires_key`.
+    /// Keys from the options of the command, for a node that requires one.
     keys: Option<KeySource>,
 }
 

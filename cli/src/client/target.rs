@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use clap::Args;
-use seafoam::api::text::{bare, trimmed};
+use seafoam::api::text::{bare, shown, shown_path, trimmed};
 
 use super::{Address, Client, DEFAULT, Endpoints, Request, unreachable};
 use crate::input;
@@ -14,6 +14,11 @@ use crate::outcome::{Failure, Outcome, UNREACHABLE};
 pub const ADDRESS_VARIABLE: &str = "SEAFOAM_ADMIN_ADDRESS";
 /// Variable that names the file with the token of the endpoint.
 pub const TOKEN_VARIABLE: &str = "SEAFOAM_ADMIN_TOKEN_FILE";
+/// Variable with which an agent names its endpoint to its programs, or `none`. Unlike [`ADDRESS_VARIABLE`], it does
+/// not affect a node that such a program starts.
+pub const AGENT_ADDRESS_VARIABLE: &str = "SEAFOAM_AGENT_ADDRESS";
+/// Variable with a token for the endpoint in [`AGENT_ADDRESS_VARIABLE`].
+pub const AGENT_TOKEN_VARIABLE: &str = "SEAFOAM_AGENT_TOKEN";
 
 /// Time for each port of a range to answer. A paused process accepts connections and stays silent.
 const SEARCH_TIME: Duration = Duration::from_secs(3);
@@ -58,7 +63,7 @@ impl Target {
         match self.client().await {
             Ok(client) => {
                 if let Some(wanted) = cluster_name
-                    && let Ok(config) = client.config().await
+                    && let Ok(config) = client.visible_config().await
                 {
                     return config.get("cluster_name").is_some_and(|name| name != wanted);
                 }
@@ -94,7 +99,8 @@ impl Target {
 
     /// Returns clients of up to `most` nodes, in the order of their ports, and at least one.
     async fn search(&self, most: usize) -> Outcome<Vec<Client>> {
-        let (endpoints, token) = (self.endpoints()?, self.token()?);
+        let endpoints = self.endpoints()?;
+        let token = self.token(&endpoints)?;
         let client = |address| Client { address, token: token.clone(), keys: None };
         if let [address] = endpoints.all() {
             return Ok(vec![client(address.clone())]);
@@ -117,15 +123,34 @@ impl Target {
         if let Some(endpoints) = &self.admin {
             return Ok(endpoints.clone());
         }
-        let text = variable(ADDRESS_VARIABLE).unwrap_or_else(|| DEFAULT.to_owned());
-        text.parse().map_err(|why| Failure::usage(format!("{ADDRESS_VARIABLE} = {text:?}: {why}")))
+        let given = |name| Some((name, variable(name)?));
+        let given = given(ADDRESS_VARIABLE).or_else(|| given(AGENT_ADDRESS_VARIABLE));
+        let (name, text) = given.unwrap_or_else(|| (ADDRESS_VARIABLE, DEFAULT.to_owned()));
+        // The node at the default address could belong to another cluster.
+        if name == AGENT_ADDRESS_VARIABLE && text == "none" {
+            let text =
+                "the agent that has started this program has closed, or has no admin_address";
+            return Err(Failure::new(UNREACHABLE, text));
+        }
+        text.parse().map_err(|why| Failure::usage(format!("{name} = {}: {why}", shown(&text))))
     }
 
-    fn token(&self) -> Outcome<Option<String>> {
+    fn token(&self, endpoints: &Endpoints) -> Outcome<Option<String>> {
+        // Another endpoint must not learn the agent's token.
+        let of_agent = variable(AGENT_ADDRESS_VARIABLE).and_then(|text| text.parse().ok());
+        if self.token_file.is_none()
+            && of_agent.as_ref() == Some(endpoints)
+            && let Ok(token) = std::env::var(AGENT_TOKEN_VARIABLE)
+            && !token.is_empty()
+        {
+            return Ok(Some(token));
+        }
         let path = self.token_file.clone().or_else(|| variable(TOKEN_VARIABLE).map(PathBuf::from));
         let Some(path) = path else { return Ok(None) };
-        let refused =
-            |why| Failure::usage(format!("cannot read the token in {}: {why}", path.display()));
+        let name = shown_path(&path.to_string_lossy());
+        let refused = |why| {
+            Failure::usage(format!("cannot read the token in {}: {why}", name.trim_matches('"')))
+        };
         let text = input::file(&path).map_err(refused)?;
         let token = trimmed(&text);
         if token.is_empty() || !token.bytes().all(|byte| byte.is_ascii_graphic()) {

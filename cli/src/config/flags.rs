@@ -15,7 +15,7 @@ impl Flags {
     pub fn config(&self) -> Outcome<Config> {
         let mut config = Config::new();
         for (key, text) in &self.0 {
-            config.set(key.name, text).map_err(|error| {
+            config.set_typed(key.name, text).map_err(|error| {
                 // Most messages begin with the name of the key.
                 let message = error.message();
                 let rest = message.strip_prefix(key.name).map(str::to_owned);

@@ -13,6 +13,7 @@ use std::path::PathBuf;
 use clap::Args;
 use seafoam::Config;
 use seafoam::api::error::Cause;
+use seafoam::api::text::shown_path;
 
 use crate::client::{ADDRESS_VARIABLE, Address, Endpoints, variable};
 use crate::input;
@@ -51,12 +52,18 @@ impl Source {
     /// `USAGE`. The message names the option, the variable, or the file, line and key.
     pub fn load(&self) -> Outcome<Loaded> {
         let mut config = self.flags.config()?;
+        // The file must not excuse a misspelled variable, which was meant to override it.
+        config.check_variable_names().map_err(|error| Failure::usage(error.message()))?;
         let has_option = config.given().any(|key| key == ENDPOINT_KEY);
         let (mut reactions, mut file_endpoint) = (Vec::new(), String::new());
         if let Some(path) = &self.config {
             let shown = path.display().to_string();
-            let text = input::file(path)
-                .map_err(|why| Failure::usage(format!("cannot read {shown}: {why}")))?;
+            let text = input::file(path).map_err(|why| {
+                Failure::usage(format!(
+                    "cannot read {}: {why}",
+                    shown_path(&shown).trim_matches('"')
+                ))
+            })?;
             let file = file::File::parse(&shown, &text, path)?;
             reactions = file.apply(&mut config)?;
             file_endpoint = file.string(ENDPOINT_KEY).unwrap_or_default().to_owned();

@@ -1,5 +1,6 @@
 //! Programs that run on events: which events, and which program.
 
+use seafoam::api::text::shown;
 use seafoam::{Event, EventKind, NodeStatus};
 
 /// A program and the events on which it runs.
@@ -36,7 +37,8 @@ impl Trigger {
                 let kinds = EventKind::ALL.iter().map(|kind| kind.word());
                 let words: Vec<_> = statuses.chain(kinds).collect();
                 return Err(format!(
-                    "{word:?} is not an event: expected all, or a list of {}",
+                    "{} is not an event: expected all, or a list of {}",
+                    shown(word),
                     words.join(", ")
                 ));
             }
@@ -69,7 +71,8 @@ impl Reaction {
     /// # Errors
     /// A quote is not closed.
     pub fn words(command: &str) -> Result<Vec<String>, String> {
-        shlex::split(command).ok_or_else(|| format!("{command:?} has a quote without its end"))
+        shlex::split(command)
+            .ok_or_else(|| format!("{} has a quote without its end", shown(command)))
     }
 }
 

@@ -1,5 +1,6 @@
 //! Names the usual mistakes in TOML. The parser reports them as malformed numbers or missing quotes.
 
+use seafoam::api::text::shown;
 use seafoam::api::value::Accepts;
 use seafoam::{CONFIG_KEYS, Config};
 use toml::de::DeTable;
@@ -68,13 +69,15 @@ fn lookalike(each: char) -> Option<String> {
 fn unquoted(name: &str, value: &str) -> String {
     let key = CONFIG_KEYS.iter().find(|key| key.name == name);
     if key.is_some_and(|key| key.accepts == Accepts::Bool) {
+        let value = shown(value);
+        let value = value.trim_matches('"');
         return format!("{name} = {value} is refused: write true or false, in lower case");
     }
     if let Some(Err(error)) = key.map(|_| Config::new().set(name, value)) {
         return error.message().to_owned(); // quotes would not help
     }
     // An unknown key can be a misspelled secret one.
-    let is_shown = key.is_some_and(|key| !key.secret);
+    let is_shown = key.is_some_and(|key| !key.secret) && shown(value) == format!("{value:?}");
     let quote = if value.contains('\\') { '\'' } else { '"' };
     let value = if is_shown { value } else { "..." };
     format!("a text needs quotes: write {name} = {quote}{value}{quote}")

@@ -60,24 +60,12 @@ pub async fn check(node: &Running) -> Vec<Finding> {
     if has_arbiter && node.table.problems.iter().all(|problem| problem.check != "arbiter") {
         findings.push(Finding::ok("arbiter", "the running node reports no failure of the arbiter"));
     }
-    findings.extend(open_endpoint(&node.subject));
     let linked: Vec<_> = node.table.links.keys().collect();
     if !linked.is_empty() {
         let text = format!("the running node has a one-way link to {}", list(&linked, 4));
         findings.push(Finding::problem("links", text, "check firewalls and routes on both hosts"));
     }
     findings
-}
-
-/// Returns a note if the cluster has keys, but the node's endpoint admits every user of its machine.
-fn open_endpoint(subject: &Subject) -> Option<Finding> {
-    let is_open = !subject.get("keys").is_empty()
-        && subject.get("admin_token_file").is_empty()
-        && subject.get("admin_requires_key") == "false"
-        && !subject.get("admin_address").starts_with("unix:");
-    let text = "every user of the node's machine can read payloads, send and change keys through its \
-                endpoint; admin_requires_key = true admits only those who can read a key";
-    is_open.then(|| Finding::note("endpoint", text))
 }
 
 /// Converts a problem that the node has found itself. One that resolves by itself is only a note.

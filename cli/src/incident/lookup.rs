@@ -12,7 +12,7 @@ pub fn matching<'a>(members: &'a [Node], text: &str) -> Vec<&'a Node> {
     }
     let ip = text.trim_start_matches('[').trim_end_matches(']').parse::<std::net::IpAddr>().ok();
     let matches = |node: &&Node| {
-        let host = node.about.as_ref().map(|about| &about.host);
+        let host = node.about().map(|about| &about.host);
         let mut names = [&node.name, &node.address].into_iter().chain(host);
         names.any(|name| !name.is_empty() && name.eq_ignore_ascii_case(text))
             || (ip.is_some() && node.socket().map(|at| at.ip()) == ip)

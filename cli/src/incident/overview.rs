@@ -82,7 +82,7 @@ impl Overview {
     /// Returns the columns to omit, the least important one first.
     fn optional(&self) -> [&'static str; 9] {
         let running = self.selected.members.iter().filter(|node| node.is_healthy());
-        let versions = running.map(|node| node.about.as_ref().map(|about| &about.version));
+        let versions = running.map(|node| node.about().map(|about| &about.version));
         let mut optional = OPTIONAL;
         if versions.collect::<BTreeSet<_>>().len() > 1 {
             // During an upgrade, SEAFOAM is omitted only after the next four columns.
@@ -116,7 +116,7 @@ impl Overview {
             None => node.status.clone(),
         };
 
-        let about = |text: fn(&About) -> String| node.about.as_ref().map(text).unwrap_or_default();
+        let about = |text: fn(&About) -> String| node.about().map(text).unwrap_or_default();
         let is_local = node.name == self.selected.local;
         [
             node.name.as_str().into(),

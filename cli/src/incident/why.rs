@@ -148,7 +148,7 @@ fn cause(node: &Node, why: &client::Why) -> [Fact; 2] {
 }
 
 fn process(node: &Node) -> Vec<Fact> {
-    let Some(about) = &node.about else { return Vec::new() };
+    let Some(about) = node.about() else { return Vec::new() };
     let (pid, started) = (about.pid, span(about.uptime_millis()));
     vec![
         ("program", format!("{} ({}, seafoam {})", about.program, about.language, about.version)),

@@ -177,6 +177,7 @@ async fn next_tenure(role: &Role, mut after: u64, pause: Duration) -> Outcome<Le
         if tokio::time::timeout(pause, role.deposed(after)).await.is_err() {
             return Ok(granted);
         }
+        role.step_down(after).await?;
     }
 }
 

@@ -1,28 +1,20 @@
-//! Claims a name through a node that runs on this host.
+//! Finds a node that runs on this host, and claims names through it.
 
 use std::collections::BTreeMap;
 use std::net::IpAddr;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use seafoam::api::lighthouses::LighthouseEntry;
+use seafoam::limits::{CLAIM_FOREVER, CLAIM_REMEMBER_RANGE};
 use seafoam::unstable::once_dir;
 use seafoam::{Config, Settings};
-use serde::Deserialize;
 
-use super::Claim;
-use crate::client::{Client, DEFAULT, Endpoints, Request, Target};
-use crate::outcome::{Failure, NO, Outcome, UNREACHABLE};
+use crate::client::{Claim, Client, DEFAULT, Endpoints, Request, Target};
+use crate::outcome::{Failure, Outcome, UNREACHABLE, USAGE};
 
-/// The longest timeout that the endpoint accepts.
-const MAX_TIMEOUT: Duration = Duration::from_secs(60);
 /// File whose presence shows that a node of a larger cluster was found earlier.
 const MARKER_FILE: &str = "node-was-found";
-
-#[derive(Deserialize)]
-struct Answer {
-    claimed: bool,
-}
 
 /// Returns whether the configuration names a cluster.
 pub fn is_configured(config: &Config, settings: &Settings) -> bool {
@@ -48,7 +40,7 @@ pub async fn of_cluster(settings: &Settings, token_file: Option<&Path>) -> Outco
     };
     for mut client in clients {
         client.use_keys(settings);
-        if client.config().await.is_ok_and(|node| is_same_cluster(settings, &node)) {
+        if client.visible_config().await.is_ok_and(|node| is_same_cluster(settings, &node)) {
             return Ok(Some(client));
         }
     }
@@ -68,30 +60,31 @@ pub async fn across_hosts(
     let found = async {
         let mut client = target.clients().await?.swap_remove(0);
         client.use_keys(settings);
-        let node = client.config().await?;
+        let node = client.visible_config().await?;
         let ip = node.get("listen_ip").and_then(|ip| ip.parse::<IpAddr>().ok());
         Ok::<_, Failure>(ip.is_some_and(|ip| !ip.is_loopback()).then_some(client))
     };
-    let mark = once_dir(&settings.cluster_name).map(|folder| folder.join(MARKER_FILE));
+    let marks = marker_files(settings);
     let has_token = token_file.is_some() || settings.admin_token_file.is_some();
-    match (found.await, mark) {
-        (Ok(Some(client)), mark) => {
-            if let Some(mark) = mark {
-                // The claim does not depend on the mark, and the user may have no writable home.
+    match (found.await, marks.iter().find(|mark| mark.exists())) {
+        (Ok(Some(client)), _) => {
+            for mark in &marks {
+                // A user who can write none of them has no store in which to decide a name again.
                 let _ = mark.parent().map(seafoam_os::create_private_folder);
-                let _ = std::fs::write(mark, "");
+                let _ = seafoam_os::disk::create_file(mark);
             }
             Ok(Some(client))
         }
         (Err(failure), _) if failure.exit != UNREACHABLE && has_token => Err(failure),
         // Deciding on this machine alone would run the command on every host.
-        (found, Some(mark)) if mark.exists() => {
+        (found, Some(mark)) => {
             let why = found
                 .err()
                 .map_or("it listens on loopback only".to_owned(), |failure| failure.message);
             let text = format!(
                 "the node at {address}, which has decided earlier claims across hosts, cannot decide \
-                 this one: {why}\ndelete {} to decide claims on this machine alone",
+                 this one: {why}\ndelete {} to decide claims on this machine alone, where the \
+                 names that the node has decided are free",
                 mark.display()
             );
             Err(Failure::new(UNREACHABLE, text))
@@ -99,6 +92,13 @@ pub async fn across_hosts(
         // Nothing runs there, or something that this user has never relied on.
         (Ok(None) | Err(_), _) => Ok(None),
     }
+}
+
+/// Returns a [`MARKER_FILE`] for each directory in which the store of this machine can be.
+fn marker_files(settings: &Settings) -> Vec<PathBuf> {
+    let configured = [&settings.store_dir, &settings.state_dir].into_iter().flatten();
+    let folders = once_dir(&settings.cluster_name).into_iter().chain(configured.map(PathBuf::from));
+    folders.map(|folder| folder.join(MARKER_FILE)).collect()
 }
 
 /// Compares the names of the clusters, and looks for a common lighthouse: the list of the running
@@ -111,17 +111,25 @@ fn is_same_cluster(settings: &Settings, node: &BTreeMap<String, String>) -> bool
             || listed.filter_map(LighthouseEntry::parse).any(|entry| own.contains(&entry)))
 }
 
-/// Claims a name through a node. Retries if the deadline is later than the endpoint's longest
-/// timeout.
-pub async fn claim(client: &Client, claim: &Claim<'_>) -> Outcome<bool> {
-    loop {
-        let left = claim.time_left();
-        let request = Request::post("/claims")
-            .timeout(left.min(MAX_TIMEOUT))
-            .query("remember", claim.remember.map(|time| time.as_secs_f64()));
-        match client.read::<Answer>(request.body(claim.name)).await {
-            Err(failure) if failure.exit == NO && left > MAX_TIMEOUT => {}
-            answer => return answer.map(|answer| answer.claimed),
+/// Claims a name through a node.
+pub async fn claim(
+    client: &Client,
+    name: &str,
+    remember: Duration,
+    timeout: Duration,
+) -> Outcome<bool> {
+    let ask = async |remember: &str| {
+        let request = Request::post("/claims").timeout(timeout).query("remember", [remember]);
+        Ok::<_, Failure>(client.read::<Claim>(request.body(name)).await?.claimed)
+    };
+    if remember != CLAIM_FOREVER {
+        return ask(&remember.as_secs_f64().to_string()).await;
+    }
+    match ask("forever").await {
+        // A node of 0.6.0 rejects the word, so its longest time must do.
+        Err(failure) if failure.exit == USAGE => {
+            ask(&CLAIM_REMEMBER_RANGE.end().as_secs().to_string()).await
         }
+        result => result,
     }
 }

@@ -1,122 +1,63 @@
-//! Claims a name through a member that runs in this process.
+//! A member that runs in this process for one call.
 //!
 //! Only a voter needs its configured port and `state_dir`. Another process of this host can have them: a second job that
 //! cron has started at the same time, or a service. Then this one joins as a *guest*, with any port and no disk, and
-//! tries the configured member again from time to time.
+//! tries the configured member again whenever a request has failed.
 
 use std::collections::BTreeSet;
 use std::fs::{File, TryLockError};
 use std::time::Duration;
 
 use seafoam::api::error::Cause;
-use seafoam::unstable::{import_state_dir, once_dir};
-use seafoam::{Cluster, Config, Error, ErrorCode, LogLevel, Node, Runner, Settings};
-use tokio::time::{Instant, sleep};
+use seafoam::unstable::{RecordRequest, import_state_dir, once_dir};
+use seafoam::{Cluster, Config, Error, ErrorCode, LogLevel, Node, Settings};
+use tokio::task::JoinHandle;
+use tokio::time::{Instant, sleep, timeout_at};
 
-use super::Claim;
+use super::decider::{LOOKUP_TIME, is_claimed};
 use crate::client::encoded;
 use crate::member::{self, with_any_port};
-use crate::outcome::{Failure, NO, Outcome};
+use crate::outcome::{Failure, NO, Outcome, REFUSED};
 
 const COMMAND: &str = "once";
 /// Tag of each member that this command starts, with one of the following values.
 const TAG: &str = "seafoam.once";
-/// The member needs the voters for its decision, or is a voter that has yet to copy their claims.
+/// The member needs the voters for a decision or an outcome, or is a voter that has yet to copy their claims.
 const WAITING: &str = "waiting";
-/// The member has a run of a task, and needs the voters to renew its lease and to record its end.
+/// The member runs a command, and needs the voters to renew its lease and to record its end.
 const RUNNING: &str = "running";
 const DECIDED: &str = "decided";
 /// Interval at which the members or a lock are checked.
 const POLL_INTERVAL: Duration = Duration::from_millis(25);
-/// Time after which a guest tries the configured member again.
-const GUEST_TIME: Duration = Duration::from_secs(4);
 /// Maximum time for which a voter stays for undecided callers, after it has stayed for late voters.
 const LAST_CALLERS_TIMEOUT: Duration = Duration::from_secs(5);
 
 pub struct OwnMember {
-    cluster: Cluster,
-    /// The runs of a task, once this member has got one.
-    pub runner: Option<Runner>,
+    pub cluster: Cluster,
+    started: Instant,
+    /// For a voter: completes when all voters have appeared. It is a task, because they come and go while the command runs.
+    all_voters: Option<JoinHandle<()>>,
+    /// For a guest: the configuration of the member whose port or directory was in use.
+    wanted: Option<Config>,
     /// See [`exclude_old_command`].
     old_lock: Option<File>,
 }
 
-/// Claims a name. The member stays in `member`, even if the call is cancelled.
-pub async fn claim(
-    config: Config,
-    claim: &Claim<'_>,
-    member: &mut Option<OwnMember>,
-) -> Outcome<bool> {
-    let settings = config.resolve()?;
-    if settings.has_machine_store() {
-        return claim_on_machine(config, &settings, claim, member).await;
-    }
-    if !has_voters(&settings) {
-        return claim_as_guest(config, claim, member).await;
-    }
-    let config = with_earlier_state(short_lived(config, &settings)?, &settings)?;
-    loop {
-        match Cluster::start(config.clone()).await {
-            Ok(cluster) => {
-                return member
-                    .insert(OwnMember::new(cluster))
-                    .claim(claim, claim.time_left())
-                    .await;
-            }
-            Err(error) if !is_in_use(&error) => return Err(error.into()),
-            Err(error) if claim.time_left().is_zero() => {
-                return Err(Failure::new(NO, error.message()));
-            }
-            Err(_) => {}
-        }
-        let guest = with_any_port(COMMAND, config.clone(), &settings)?.state_dir("");
-        let guest = member.insert(OwnMember::new(member::start(guest).await?));
-        match guest.claim(claim, claim.time_left().min(GUEST_TIME)).await {
-            Err(failure) if failure.exit == NO && !claim.time_left().is_zero() => {}
-            outcome => return outcome,
-        }
-        // The other process may have exited, and a voter can be needed for a majority.
-        guest.stop().await;
-        *member = None;
-    }
-}
-
-/// Claims a name in the store of this machine.
-async fn claim_on_machine(
-    mut config: Config,
-    settings: &Settings,
-    claim: &Claim<'_>,
-    member: &mut Option<OwnMember>,
-) -> Outcome<bool> {
-    if settings.check_identity("a claim").is_err() {
-        // The nodes that it would find belong to applications that have nothing to do with this command.
-        config = config.multicast_enabled(false);
-        // Calls with one `state_dir` share their claims, even across users, and those with another one do not.
-        if let (Some(dir), None) = (&settings.state_dir, &settings.store_dir) {
-            config.set("store_dir", dir)?;
-        }
-    }
-    let old_lock = exclude_old_command(settings, claim).await?;
-    // The member does without `state_dir`, because another node may have it.
-    if settings.state_dir.is_some() {
-        let store_dir = import_state_dir(config.resolve()?).await?;
-        config.set("store_dir", &store_dir.to_string_lossy())?;
-    }
-    let own = member.insert(OwnMember { old_lock, ..start_guest(config).await? });
-    own.claim(claim, claim.time_left()).await
-}
-
 /// Waits until no `seafoam once` of 0.6.0 decides claims or runs this task. Returns a lock that keeps the next one from
 /// starting. That version holds the lock of its own directory meanwhile, and has no other sign of life.
-async fn exclude_old_command(settings: &Settings, claim: &Claim<'_>) -> Outcome<Option<File>> {
-    let own =
-        claim.task.map_or_else(|| "local".to_owned(), |_| format!("task-{}", encoded(claim.name)));
+async fn exclude_old_command(
+    settings: &Settings,
+    task: Option<&str>,
+    timeout: Duration,
+) -> Outcome<Option<File>> {
+    let own = task.map_or_else(|| "local".to_owned(), |name| format!("task-{}", encoded(name)));
     let Some(path) = once_dir(&settings.cluster_name).map(|dir| dir.join(own).join("lock")) else {
         return Ok(None);
     };
     let Ok(lock) = File::open(&path) else { return Ok(None) }; // that version has never run here
+    let began = Instant::now();
     while matches!(lock.try_lock_shared(), Err(TryLockError::WouldBlock)) {
-        if claim.time_left().is_zero() {
+        if began.elapsed() >= timeout {
             let text = format!(
                 "a `seafoam once` of 0.6.0 holds {}: stop the processes of 0.6.0 first",
                 path.display()
@@ -147,22 +88,6 @@ pub fn names_decider(config: &Config) -> bool {
     config.resolve().is_ok_and(|settings| settings.arbiter.is_some() || has_voters(&settings))
 }
 
-/// Claims a name at the arbiter or the voters, through a member that has no disk and does not vote.
-pub async fn claim_as_guest(
-    config: Config,
-    claim: &Claim<'_>,
-    member: &mut Option<OwnMember>,
-) -> Outcome<bool> {
-    member.insert(start_guest(config).await?).claim(claim, claim.time_left()).await
-}
-
-async fn start_guest(config: Config) -> Outcome<OwnMember> {
-    let settings = config.resolve()?;
-    let config = with_any_port(COMMAND, short_lived(config, &settings)?, &settings)?;
-    let config = config.initial_hosts(settings.initial_hosts).state_dir("");
-    Ok(OwnMember::new(member::start(config).await?))
-}
-
 fn has_voters(settings: &Settings) -> bool {
     !settings.lighthouses.is_empty() && !settings.fallback
 }
@@ -180,7 +105,7 @@ fn short_lived(mut config: Config, settings: &Settings) -> Outcome<Config> {
     let tags = settings.get("tags")?;
     let tags = [&*tags, &format!("{TAG}={WAITING}")].join(",");
     config.set("tags", tags.trim_start_matches(','))?;
-    Ok(config.unnamed().leader_eligible(false).admin_address("").admin_token_file(""))
+    Ok(config.unnamed().unlisted().leader_eligible(false).admin_address("").admin_token_file(""))
 }
 
 fn has_state(node: &Node, state: &str) -> bool {
@@ -194,26 +119,82 @@ fn set_state(cluster: &Cluster, state: &str) {
 }
 
 impl OwnMember {
-    const fn new(cluster: Cluster) -> Self {
-        Self { cluster, runner: None, old_lock: None }
-    }
-
-    async fn claim(&mut self, claim: &Claim<'_>, time: Duration) -> Outcome<bool> {
-        let has_won = if let Some(task) = claim.task {
-            self.runner = task.seek(&self.cluster, claim.name).await?;
-            self.runner.is_some()
-        } else {
-            self.cluster.claim_with(claim.name, claim.remember, Some(time)).await?
-        };
-        if self.runner.is_some() {
-            set_state(&self.cluster, RUNNING);
-        } else {
-            self.release_voters();
+    fn new(cluster: Cluster) -> Self {
+        let started = Instant::now();
+        let mut member = Self { cluster, started, all_voters: None, wanted: None, old_lock: None };
+        if member.is_voter() {
+            member.all_voters = Some(tokio::spawn(all_voters_decided(member.cluster.clone())));
         }
-        Ok(has_won)
+        member
     }
 
-    /// Lets the voters exit, after the decision or the last attempt of this member.
+    /// Starts the member for a claim or for `task`. `timeout` limits the wait for a command of 0.6.0.
+    pub async fn start(config: Config, task: Option<&str>, timeout: Duration) -> Outcome<Self> {
+        let settings = config.resolve()?;
+        if settings.has_machine_store() {
+            let old_lock = exclude_old_command(&settings, task, timeout).await?;
+            return Ok(Self { old_lock, ..Self::start_on_machine(config, &settings).await? });
+        }
+        if settings.arbiter.is_some() || !has_voters(&settings) {
+            return Self::start_guest(config).await;
+        }
+        let config = with_earlier_state(short_lived(config, &settings)?, &settings)?;
+        match Cluster::start(config.clone()).await {
+            Ok(cluster) => Ok(Self::new(cluster)),
+            Err(error) if is_in_use(&error) => {
+                let guest = with_any_port(COMMAND, config.clone(), &settings)?.state_dir("");
+                Ok(Self { wanted: Some(config), ..Self::new(member::start(guest).await?) })
+            }
+            Err(error) => Err(error.into()),
+        }
+    }
+
+    async fn start_on_machine(mut config: Config, settings: &Settings) -> Outcome<Self> {
+        if settings.check_identity("a claim").is_err() {
+            // The nodes that it would find belong to applications that have nothing to do with this command.
+            config = config.multicast_enabled(false);
+        }
+        // The member does without `state_dir`, because another node may have it.
+        if settings.state_dir.is_some() {
+            let store_dir = import_state_dir(config.resolve()?).await?;
+            config.set("store_dir", &store_dir.to_string_lossy())?;
+        }
+        Self::start_guest(config).await
+    }
+
+    /// Starts a member that has no disk and does not vote.
+    pub async fn start_guest(config: Config) -> Outcome<Self> {
+        let settings = config.resolve()?;
+        let config = with_any_port(COMMAND, short_lived(config, &settings)?, &settings)?;
+        let config = config.initial_hosts(settings.initial_hosts).state_dir("");
+        Ok(Self::new(member::start(config).await?))
+    }
+
+    /// Replaces a guest by the configured member if the other process has exited, because a majority can need that voter.
+    /// Returns whether this is or was such a guest.
+    pub async fn recover(&mut self) -> bool {
+        let Some(config) = self.wanted.clone() else { return false };
+        if let Ok(cluster) = Cluster::start(config).await {
+            if self.cluster.local_node().is_ok_and(|node| has_state(&node, RUNNING)) {
+                set_state(&cluster, RUNNING);
+            }
+            let guest = std::mem::replace(self, Self::new(cluster));
+            member::stop(&guest.cluster).await;
+        }
+        true
+    }
+
+    /// Keeps voters that are calls of this command from exiting, until [`release_voters`](Self::release_voters).
+    pub fn keep_voters(&self) {
+        set_state(&self.cluster, RUNNING);
+    }
+
+    /// Lets such voters exit soon after the last run has ended.
+    pub fn await_outcome(&self) {
+        set_state(&self.cluster, WAITING);
+    }
+
+    /// Lets the voters exit, when this member has its outcome.
     ///
     /// A voter with an empty directory first copies their claims. The others can decide without it, so
     /// it would otherwise exit too early each time, and be missing when one of them is down.
@@ -231,33 +212,43 @@ impl OwnMember {
         });
     }
 
+    pub async fn is_claimed(&self, name: &str) -> Outcome<bool> {
+        self.inspect(RecordRequest::Claim(name)).await
+    }
+
+    /// Looks up or releases a claim, and returns whether it was claimed.
+    pub async fn inspect(&self, request: RecordRequest<'_>) -> Outcome<bool> {
+        let json = tokio::time::timeout(LOOKUP_TIME, request.json(&self.cluster)).await;
+        let json = json.map_err(|_| {
+            Failure::new(NO, format!("the store has not responded within {LOOKUP_TIME:?}"))
+        })?;
+        let state = serde_json::from_str(&json?);
+        Ok(is_claimed(&state.map_err(|error| Failure::new(REFUSED, error.to_string()))?))
+    }
+
     pub fn lease(&self) -> Outcome<Duration> {
         Ok(self.cluster.settings()?.leader_lease())
     }
 
-    pub fn is_voter(&self) -> bool {
+    fn is_voter(&self) -> bool {
         let is_listed = self.cluster.local_node().is_ok_and(|node| node.is_lighthouse);
         is_listed && self.cluster.settings().is_ok_and(|settings| has_voters(&settings))
     }
 
-    /// Returns a future that completes when no caller needs this voter any more: all voters have
-    /// appeared, or `time` has passed from now, and no member waits for a decision or runs a task.
-    pub fn linger(&self, time: Duration) -> impl Future<Output = ()> + use<> {
-        let cluster = self.cluster.clone();
-        // A task, because voters come and go while the command runs.
-        let voters = tokio::spawn(tokio::time::timeout(time, all_voters_decided(cluster.clone())));
-        async move {
-            let _either_way = voters.await;
-            let mut deadline = Instant::now() + LAST_CALLERS_TIMEOUT;
-            while let Ok(nodes) = cluster.all_nodes() {
-                let is_any = |state| nodes.iter().any(|node| has_state(node, state));
-                if is_any(RUNNING) {
-                    deadline = Instant::now() + LAST_CALLERS_TIMEOUT;
-                } else if !is_any(WAITING) || Instant::now() >= deadline {
-                    return;
-                }
-                sleep(POLL_INTERVAL).await;
+    /// Waits until no caller needs this member as a voter any more: all voters have appeared, or `time` has passed
+    /// since its start, and no member waits for a decision or runs a command.
+    pub async fn linger(&mut self, time: Duration) {
+        let Some(all_voters) = self.all_voters.take() else { return };
+        let _either_way = timeout_at(self.started + time, all_voters).await;
+        let mut deadline = Instant::now() + LAST_CALLERS_TIMEOUT;
+        while let Ok(nodes) = self.cluster.all_nodes() {
+            let is_any = |state| nodes.iter().any(|node| has_state(node, state));
+            if is_any(RUNNING) {
+                deadline = Instant::now() + LAST_CALLERS_TIMEOUT;
+            } else if !is_any(WAITING) || Instant::now() >= deadline {
+                return;
             }
+            sleep(POLL_INTERVAL).await;
         }
     }
 

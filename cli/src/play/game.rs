@@ -41,6 +41,22 @@ pub struct Incident {
     dead: Option<u64>,
     /// Time until all nodes knew.
     known: Option<u64>,
+    /// How far a broadcast has come.
+    spread: Option<Spread>,
+    /// Whether these times are still measured. What follows a later action is not credited to this one.
+    #[serde(skip)]
+    is_open: bool,
+}
+
+/// The progress of a broadcast.
+#[derive(Clone, Debug, Serialize)]
+struct Spread {
+    /// The payload, which no other broadcast of the run has.
+    text: String,
+    /// Numbers of the nodes that have received it.
+    reached: BTreeSet<usize>,
+    /// Time until the last of them received it.
+    last: u64,
 }
 
 #[derive(Clone, Debug, Serialize)]
@@ -59,14 +75,34 @@ pub enum What {
     },
 }
 
+impl What {
+    /// Returns whether an action changes the state whose detection this incident measures.
+    fn is_ended_by(&self, later: &Action) -> bool {
+        match self {
+            Self::Begin { .. } | Self::Action(Action::Heal {}) => {
+                later.subject().is_some() || matches!(later, Action::Split { .. })
+            }
+            Self::Action(action) => action.subject() == later.subject(),
+            Self::Elected { .. } => true,
+        }
+    }
+}
+
 /// A simulated cluster, and its story.
 pub struct Game {
     pub cluster: Cluster,
-    pub setup: Setup,
+    /// The properties with the present loss and latency.
+    setup: Setup,
+    /// The properties at the start, with which a replay begins.
+    first_setup: Setup,
     /// What happened so far, oldest first.
     pub deeds: Vec<Incident>,
+    /// All actions so far, with their times.
+    history: Vec<(u64, Action)>,
     /// Actions that still have to be repeated, with their times.
     script: VecDeque<(u64, Action)>,
+    /// During a replay, the time that the repeated run had reached.
+    replay_end: Option<u64>,
     paused: BTreeSet<usize>,
     unplugged: BTreeSet<usize>,
     /// Nodes that have said that they leave.
@@ -104,9 +140,12 @@ impl Game {
             numbers: names.map(|(number, name)| (name.to_owned(), number)).collect(),
             witnesses: Vec::new(),
             cluster,
+            first_setup: setup.clone(),
             setup,
             deeds: Vec::new(),
+            history: Vec::new(),
             script: VecDeque::new(),
+            replay_end: None,
             paused: BTreeSet::new(),
             unplugged: BTreeSet::new(),
             left: BTreeSet::new(),
@@ -118,7 +157,7 @@ impl Game {
             read: 0,
             packets: VecDeque::new(),
         };
-        game.note(What::Begin { r#do: "begin" });
+        game.note(What::Begin { r#do: "begin" }, None);
         Ok(game)
     }
 
@@ -127,12 +166,9 @@ impl Game {
     /// # Errors
     /// None that [`new`](Self::new) did not have.
     pub fn again(&self) -> Result<Self> {
-        let done = self.deeds.iter().filter_map(|deed| match &deed.what {
-            What::Action(action) => Some((deed.at, action.clone())),
-            What::Begin { .. } | What::Elected { .. } => None,
-        });
-        let script = done.chain(self.script.iter().cloned()).collect();
-        Ok(Self { script, ..Self::new(self.setup.clone())? })
+        let script = self.history.iter().chain(&self.script).cloned().collect();
+        let replay_end = self.replay_end.or(Some(self.now()));
+        Ok(Self { script, replay_end, ..Self::new(self.first_setup.clone())? })
     }
 
     /// Returns the virtual time in milliseconds.
@@ -149,11 +185,15 @@ impl Game {
             }
         }
         self.cluster.advance(TICK);
+        if self.script.is_empty() && self.replay_end.is_some_and(|end| end <= self.now()) {
+            self.replay_end = None;
+        }
         let (news, read) = self.cluster.news(self.read);
         let news: Vec<_> = news.cloned().collect();
         self.read = read;
         for seen in &news {
             self.record_event(seen);
+            self.record_receipt(seen);
         }
         self.observe();
         news
@@ -166,11 +206,13 @@ impl Game {
     pub fn act(&mut self, action: &Action) -> Result<()> {
         self.apply(action)?;
         self.script.clear();
+        self.replay_end = None;
         Ok(())
     }
 
     fn apply(&mut self, action: &Action) -> Result<()> {
         let cluster = &mut self.cluster;
+        let mut spread = None;
         match action {
             Action::Kill { node } => {
                 check_running(cluster, node)?;
@@ -207,6 +249,7 @@ impl Game {
                 cluster.leave(node)?;
                 self.left.insert(self.number(node));
             }
+            Action::Broadcast { node } => spread = Some(self.broadcast(node)?),
             Action::Split { nodes } => self.split(nodes)?,
             Action::Heal {} => {
                 cluster.heal();
@@ -216,16 +259,32 @@ impl Game {
                 let changed = Setup { loss: *percent, ..self.setup.clone() };
                 changed.check()?;
                 cluster.set_loss(u64::from(*percent) * 10, u64::from(*percent) * 10)?;
+                self.setup = changed;
             }
             Action::Latency { millis } => {
                 let changed = Setup { latency: *millis, ..self.setup.clone() };
                 changed.check()?;
                 let (least, most) = changed.delays();
                 cluster.set_delay(least, most)?;
+                self.setup = changed;
             }
         }
-        self.note(What::Action(action.clone()));
+        for deed in &mut self.deeds {
+            deed.is_open &= !deed.what.is_ended_by(action);
+        }
+        self.history.push((self.now(), action.clone()));
+        self.note(What::Action(action.clone()), spread);
         Ok(())
+    }
+
+    fn broadcast(&mut self, node: &str) -> Result<Spread> {
+        if self.paused.contains(&self.number(node)) {
+            return Err(refused(format!("{node} is paused: resume it first")));
+        }
+        let sent = self.history.iter().filter(|(_, done)| matches!(done, Action::Broadcast { .. }));
+        let text = format!("hello {}", sent.count() + 1);
+        self.cluster.broadcast(node, text.as_bytes())?;
+        Ok(Spread { text, reached: BTreeSet::new(), last: 0 })
     }
 
     fn split(&mut self, nodes: &[String]) -> Result<()> {
@@ -251,7 +310,7 @@ impl Game {
         self.numbers.get(node).copied().unwrap_or(usize::MAX)
     }
 
-    fn note(&mut self, what: What) {
+    fn note(&mut self, what: What, spread: Option<Spread>) {
         if self.deeds.len() >= MAX_INCIDENTS {
             self.deeds.remove(0);
         }
@@ -261,6 +320,8 @@ impl Game {
             suspected: None,
             dead: None,
             known: None,
+            spread,
+            is_open: true,
         });
     }
 
@@ -303,13 +364,27 @@ impl Game {
         };
         let Some(index) = self.deeds.iter().rposition(victim) else { return };
         let Some(passed) = self.deeds.get(index).map(passed) else { return };
-        let Some(deed) = self.deeds.get_mut(index).filter(|deed| deed.known.is_none()) else {
+        let Some(deed) = self.deeds.get_mut(index).filter(|deed| deed.is_open) else {
             return;
         };
         match opinion {
             Opinion::Suspected => deed.suspected = deed.suspected.or(Some(passed)),
             Opinion::Gone => deed.dead = deed.dead.or(Some(passed)),
             Opinion::Unknown | Opinion::Alive => {}
+        }
+    }
+
+    /// Records that a node has received a broadcast.
+    fn record_receipt(&mut self, seen: &Seen) {
+        let Event::Broadcast { bytes, .. } = &seen.event else { return };
+        let now = self.now();
+        for Incident { at, spread, .. } in &mut self.deeds {
+            if let Some(spread) = spread
+                && *spread.text.as_bytes() == **bytes
+                && spread.reached.insert(seen.by)
+            {
+                spread.last = now - *at;
+            }
         }
     }
 
@@ -323,20 +398,21 @@ impl Game {
             if let Some(number) = leader {
                 let node = self.cluster.name(number).to_owned();
                 let without = self.leaderless.take().map(|since| now - since);
-                self.note(What::Elected { r#do: "elected", node, without });
+                self.note(What::Elected { r#do: "elected", node, without }, None);
             } else {
                 self.leaderless = Some(now);
             }
             self.leader = leader;
         }
-        for index in self.deeds.len().saturating_sub(20)..self.deeds.len() {
-            let Some(deed) = self.deeds.get(index).filter(|deed| deed.known.is_none()) else {
+        for index in 0..self.deeds.len() {
+            let Some(deed) = self.deeds.get(index).filter(|deed| deed.is_open) else {
                 continue;
             };
             if now > deed.at && self.is_known(&deed.what) {
                 let passed = now - deed.at;
                 if let Some(deed) = self.deeds.get_mut(index) {
                     deed.known = Some(passed);
+                    deed.is_open = false;
                 }
             }
         }
@@ -366,7 +442,12 @@ impl Game {
             What::Action(
                 Action::Start { node } | Action::Resume { node } | Action::Plug { node },
             ) => all(node, Opinion::Alive),
-            What::Action(Action::Split { .. } | Action::Loss { .. } | Action::Latency { .. })
+            What::Action(
+                Action::Broadcast { .. }
+                | Action::Split { .. }
+                | Action::Loss { .. }
+                | Action::Latency { .. },
+            )
             | What::Elected { .. } => false,
         }
     }
@@ -422,7 +503,7 @@ impl Game {
             now: self.now(),
             nodes: (0..count).map(node).collect(),
             leader: self.leader,
-            is_replay: !self.script.is_empty(),
+            replay_end: self.replay_end,
             deeds: self.deeds.iter().rev().take(30).cloned().collect(),
             packets: self.packets.iter().copied().collect(),
             setup: self.setup.clone(),
@@ -436,7 +517,7 @@ pub struct Picture {
     now: u64,
     nodes: Vec<Figure>,
     leader: Option<usize>,
-    is_replay: bool,
+    replay_end: Option<u64>,
     /// Newest first.
     deeds: Vec<Incident>,
     packets: Vec<(u64, usize, usize)>,
@@ -487,6 +568,8 @@ mod tests {
         let mut game = Game::new(setup()).expect("a game");
         run(&mut game, 3000);
         game.act(&kill("n4")).expect("it runs");
+        game.act(&Action::Loss { percent: 30 }).expect("a share");
+        game.act(&Action::Broadcast { node: "n1".to_owned() }).expect("it runs");
         run(&mut game, 500);
         game.act(&Action::Split { nodes: vec!["n0".to_owned()] }).expect("two sides");
         run(&mut game, 4000);
@@ -494,13 +577,15 @@ mod tests {
         run(&mut game, 1000);
 
         let mut again = game.again().expect("a game");
+        assert_eq!((game.picture().setup.loss, again.picture().setup.loss), (30, 10));
         while again.now() < game.now() {
+            assert_eq!(again.picture().replay_end, Some(game.now()));
             again.tick();
             // Looking does not change anything.
             let _ = (again.picture(), again.cluster.why("n1", "n4"));
         }
         assert_eq!(again.cluster.fingerprint(), game.cluster.fingerprint());
-        assert!(!again.picture().is_replay);
+        assert_eq!(again.picture().replay_end, None);
         let mut other = Game::new(Setup { seed: 8, ..setup() }).expect("a game");
         run(&mut other, 1000);
         let mut same = Game::new(setup()).expect("a game");
@@ -521,6 +606,37 @@ mod tests {
         assert!(times.is_sorted() && times[0] > 0 && times[2] < 3000, "{times:?}");
         let last = game.deeds.last().map(|deed| &deed.what);
         assert!(matches!(last, Some(What::Elected { without: Some(_), .. })), "{last:?}");
+    }
+
+    #[test]
+    fn a_death_is_not_credited_to_an_earlier_pause() {
+        let mut game = Game::new(Setup { loss: 0, ..setup() }).expect("a game");
+        run(&mut game, 4000);
+        let (node, pause) = (|| "n4".to_owned(), game.deeds.len());
+        for action in [Action::Pause { node: node() }, Action::Resume { node: node() }, kill("n4")]
+        {
+            game.act(&action).expect("it is possible");
+            run(&mut game, 100);
+        }
+        run(&mut game, 8000);
+        let (paused, killed) = (&game.deeds[pause], &game.deeds[pause + 2]);
+        assert_eq!((paused.dead, paused.known), (None, None));
+        assert!(killed.known.is_some());
+    }
+
+    #[test]
+    fn each_broadcast_counts_its_own_receivers() {
+        let mut game = Game::new(Setup { loss: 0, ..setup() }).expect("a game");
+        run(&mut game, 4000);
+        let broadcast = Action::Broadcast { node: "n1".to_owned() };
+        for action in [&broadcast, &kill("n4"), &broadcast] {
+            game.act(action).expect("it runs");
+            run(&mut game, 2000);
+        }
+        let spreads = game.deeds.iter().filter_map(|deed| deed.spread.as_ref());
+        let reached: Vec<_> =
+            spreads.map(|spread| Vec::from_iter(spread.reached.clone())).collect();
+        assert_eq!(reached, [vec![0, 2, 3, 4], vec![0, 2, 3]]);
     }
 
     #[test]

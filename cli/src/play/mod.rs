@@ -64,7 +64,7 @@ impl Play {
         let url = endpoint.url();
         print(&url)?;
         if !self.no_open && std::io::stdout().is_terminal() {
-            open(&url);
+            crate::browser::open(&url);
         }
         tokio::select! {
             () = endpoint.serve(SimulatedSource(stage)) => {}
@@ -72,26 +72,6 @@ impl Play {
         }
         Ok(0)
     }
-}
-
-/// Opens the page in the browser of the desktop, if there is one.
-fn open(url: &str) {
-    let has_display =
-        ["DISPLAY", "WAYLAND_DISPLAY"].iter().any(|name| std::env::var_os(name).is_some());
-    let program = match std::env::consts::OS {
-        "macos" => "open",
-        "windows" => "explorer",
-        _ if has_display => "xdg-open",
-        _ => return,
-    };
-    let quiet = std::process::Stdio::null;
-    // The address is printed already, so nothing is lost if this fails.
-    let _ = std::process::Command::new(program)
-        .arg(url)
-        .stdin(quiet())
-        .stdout(quiet())
-        .stderr(quiet())
-        .spawn();
 }
 
 /// The simulated cluster behind the endpoint.

@@ -4,10 +4,10 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::task::{Context, Poll};
 
-use seafoam::play::{Feed, Leader, Links, Member};
+use seafoam::play::{Feed, Leader, Links, Member, Reason};
 use seafoam::{
     Cluster, Error, Event, EventKind, EventKinds, EventOptions, Node, NodeStatus, Result, Settings,
-    Validity, Why,
+    Validity,
 };
 use tokio::sync::mpsc::Receiver;
 
@@ -83,9 +83,12 @@ impl Member for Simulated {
         self.ask_game(move |game, name| game.cluster.node(name, &other))
     }
 
-    fn why(&self, other: &str) -> Result<Why> {
+    fn why(&self, other: &str) -> Result<Reason> {
         let other = other.to_owned();
-        self.ask_game(move |game, name| game.cluster.why(name, &other))
+        self.ask_game(move |game, name| {
+            let why = game.cluster.why(name, &other)?;
+            Ok(Reason { why, at: Some(game.cluster.world().wall_millis()) })
+        })
     }
 
     fn links(&self) -> Result<Links> {

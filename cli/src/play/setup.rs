@@ -109,6 +109,10 @@ pub enum Action {
     Leave {
         node: String,
     },
+    /// The node sends a broadcast.
+    Broadcast {
+        node: String,
+    },
     /// Cuts the network between these nodes and all others.
     Split {
         nodes: Vec<String>,
@@ -123,6 +127,26 @@ pub enum Action {
     Latency {
         millis: u16,
     },
+}
+
+impl Action {
+    /// Returns the node whose state the action changes.
+    pub fn subject(&self) -> Option<&str> {
+        match self {
+            Self::Kill { node }
+            | Self::Start { node }
+            | Self::Pause { node }
+            | Self::Resume { node }
+            | Self::Unplug { node }
+            | Self::Plug { node }
+            | Self::Leave { node } => Some(node),
+            Self::Broadcast { .. }
+            | Self::Split { .. }
+            | Self::Heal {}
+            | Self::Loss { .. }
+            | Self::Latency { .. } => None,
+        }
+    }
 }
 
 /// What a page asks for: an action, or a change of the time.

@@ -4,7 +4,7 @@
 use std::sync::Arc;
 use std::sync::mpsc::{self, RecvTimeoutError};
 use std::thread;
-use std::time::{Duration, Instant};
+use std::time::{Duration, Instant, UNIX_EPOCH};
 
 use seafoam::{Error, Event, Result};
 use serde::Serialize;
@@ -43,7 +43,8 @@ impl Stage {
         let run = move || {
             if let Ok(game) = Game::new(setup) {
                 let clock = (Instant::now(), Duration::ZERO);
-                Player { game, run: 1, speed, clock, feeds: Vec::new() }.play(&questions);
+                let run = UNIX_EPOCH.elapsed().map_or(0, |time| time.as_millis() as u64);
+                Player { game, run, speed, clock, feeds: Vec::new() }.play(&questions);
             }
         };
         let thread = thread::Builder::new().name("seafoam-play".to_owned()).spawn(run);
@@ -72,7 +73,7 @@ impl Stage {
 /// Lets the time of a game pass.
 pub struct Player {
     pub game: Game,
-    /// Number of this run, from 1.
+    /// Identifies this run. It counts up from the time of the start, so a page also notices a restart of the command.
     run: u64,
     /// Virtual seconds in a second.
     speed: f64,

@@ -5,6 +5,7 @@ use seafoam::unstable::RecordRequest;
 use serde::Deserialize;
 
 use super::records::Records;
+use crate::client::ClaimState;
 use crate::outcome::{Outcome, yes_or_no};
 use crate::show::{print, span};
 
@@ -33,11 +34,6 @@ struct Counts {
     claims_limit: u64,
 }
 
-#[derive(Deserialize)]
-struct State {
-    remaining_millis: Option<u64>,
-}
-
 impl Claims {
     pub async fn run(self) -> Outcome {
         let Some(name) = &self.name else {
@@ -49,8 +45,9 @@ impl Claims {
         } else {
             RecordRequest::Claim(name)
         };
-        let for_people = |state: &State| match state.remaining_millis {
+        let for_people = |state: &ClaimState| match state.remaining_millis {
             Some(_) if self.release => print("released"),
+            Some(_) if state.is_forever => print("claimed forever"),
             Some(millis) => print(&format!("claimed for another {}", span(millis))),
             None => print("not claimed"),
         };

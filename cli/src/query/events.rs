@@ -1,8 +1,9 @@
 //! `seafoam events`: one line for each event.
 
 use clap::Args;
+use serde::Deserialize;
 
-use crate::client::{Event, Node, Request, Target};
+use crate::client::{Event, Node, Quorum, Request, Target};
 use crate::outcome::Outcome;
 use crate::show::{
     Screen, Style, print, print_json, printable, printable_payload, time_of_day, verb_of,
@@ -49,7 +50,8 @@ impl Events {
             if self.json {
                 print_json(data.as_bytes())?;
             } else {
-                print(&line(&client.parse(data.as_bytes())?, screen))?;
+                let Kind { kind } = client.parse(data.as_bytes())?;
+                print(&line(&kind, &client.parse(data.as_bytes())?, screen))?;
             }
             printed += 1;
         }
@@ -57,62 +59,66 @@ impl Events {
     }
 }
 
-fn name(node: Option<&Node>) -> String {
-    node.map_or_else(|| "?".to_owned(), |node| printable(&node.name))
+/// The kind of any event, even of one that this command does not know.
+#[derive(Deserialize)]
+struct Kind {
+    kind: String,
 }
 
 /// Describes an event in one line.
-fn line(event: &Event, screen: Screen) -> String {
-    let node = name(event.node.as_ref());
-    let payload = || printable_payload(event.text.as_deref(), &event.bytes);
-    let text = match &*event.kind {
-        "status" => {
-            let status = screen.paint(Style::of_status(&event.status), &printable(&event.status));
-            let is_own = event.node.as_ref().is_some_and(|node| node.name == event.source);
-            let by = if is_own || event.source.is_empty() {
+fn line(kind: &str, event: &Event, screen: Screen) -> String {
+    let name = |node: &Node| printable(&node.name);
+    let text = match event {
+        Event::Status { node, status, previous, source } => {
+            let painted = screen.paint(Style::of_status(status), &printable(status));
+            let by = if node.name == *source || source.is_empty() {
                 String::new()
             } else {
-                format!(", reported by {}", printable(&event.source))
+                format!(", reported by {}", printable(source))
             };
-            let verb = verb_of(&event.status);
-            format!("{node} {verb} {status}, was {}{by}", printable(&event.previous))
+            format!("{} {} {painted}, was {}{by}", name(node), verb_of(status), printable(previous))
         }
-        "broadcast" => format!("{}: {}", name(event.origin.as_ref()), payload()),
-        "message" => format!("{} to this node: {}", name(event.sender.as_ref()), payload()),
-        "leader" => match &event.leader {
-            Some(leader) => format!("{} leads, term {}", printable(&leader.name), event.term),
-            None => format!("nobody leads since term {}", event.term),
-        },
-        "validity" => event.validity.as_ref().map_or_else(String::new, |quorum| {
-            if quorum.has_arbiter() {
-                return format!("{}, by the arbiter", printable(&quorum.state));
-            }
-            let count = quorum.seen.len() + quorum.missing.len();
-            let missing = if quorum.missing.is_empty() {
-                String::new()
-            } else {
-                format!("; missing: {}", printable(&quorum.missing.join(", ")))
-            };
-            format!(
-                "{}: {} of {count} lighthouses{missing}",
-                printable(&quorum.state),
-                quorum.seen.len()
-            )
-        }),
-        "node" => format!("{node} has changed its tags or its address"),
-        "conflict" => {
-            format!("{node} has a name that {} uses too", printable(&event.other_address))
+        Event::Broadcast { origin, bytes, text, .. } => {
+            format!("{}: {}", name(origin), printable_payload(text.as_deref(), bytes))
         }
-        "link" => format!("the link to {node} works {}", printable(&event.direction)),
-        "merged" => format!("{} dead members have returned", event.members),
-        "datacenter" if event.lost => format!("datacenter {} does not respond", event.number),
-        "datacenter" => format!("datacenter {} responds again", event.number),
-        "lagged" if event.missed == 0 => "events may have been lost".to_owned(),
-        "lagged" => format!("{} events were lost", event.missed),
-        "closed" => "the node has closed".to_owned(),
-        _ => String::new(),
+        Event::Message { sender, bytes, text } => {
+            format!("{} to this node: {}", name(sender), printable_payload(text.as_deref(), bytes))
+        }
+        Event::Leader { leader: Some(node), term, .. } => {
+            format!("{} leads, term {term}", name(node))
+        }
+        Event::Leader { leader: None, term, .. } => format!("nobody leads since term {term}"),
+        Event::Validity { validity } => describe_quorum(validity),
+        Event::Node { node } => format!("{} has changed its tags or its address", name(node)),
+        Event::Conflict { node, other_address } => {
+            format!("{} has a name that {} uses too", name(node), printable(other_address))
+        }
+        Event::Link { node, direction } => {
+            format!("the link to {} works {}", name(node), printable(direction))
+        }
+        Event::Merged { members } => format!("{members} dead members have returned"),
+        Event::Datacenter { number, lost: true } => format!("datacenter {number} does not respond"),
+        Event::Datacenter { number, lost: false } => format!("datacenter {number} responds again"),
+        Event::Lagged { missed: 0 } => "events may have been lost".to_owned(),
+        Event::Lagged { missed } => format!("{missed} events were lost"),
+        Event::Closed { .. } => "the node has closed".to_owned(),
+        Event::Unknown => String::new(),
     };
-    format!("{}  {:<10} {text}", time_of_day(), printable(&event.kind))
+    format!("{}  {:<10} {text}", time_of_day(), printable(kind))
+}
+
+fn describe_quorum(quorum: &Quorum) -> String {
+    let state = printable(&quorum.state);
+    if quorum.has_arbiter() {
+        return format!("{state}, by the arbiter");
+    }
+    let count = quorum.seen.len() + quorum.missing.len();
+    let missing = if quorum.missing.is_empty() {
+        String::new()
+    } else {
+        format!("; missing: {}", printable(&quorum.missing.join(", ")))
+    };
+    format!("{state}: {} of {count} lighthouses{missing}", quorum.seen.len())
 }
 
 #[cfg(test)]
@@ -128,7 +134,7 @@ mod tests {
                 "status     b is dead, was suspected, reported by c",
             ),
             (
-                r#"{"kind":"broadcast","origin":{"name":"b"},"bytes":"aGk=","text":"h\u001bi"}"#,
+                r#"{"kind":"broadcast","origin":{"name":"b"},"index":1,"label":"l","bytes":"aGk=","text":"h\u001bi"}"#,
                 "broadcast  b: h\\u{1b}i",
             ),
             (
@@ -142,7 +148,8 @@ mod tests {
             (r#"{"kind":"of another version","field":[1]}"#, "of another version "),
         ] {
             let event = serde_json::from_str(json).expect(json);
-            let text = line(&event, screen);
+            let Kind { kind } = serde_json::from_str(json).expect(json);
+            let text = line(&kind, &event, screen);
             assert_eq!(text.get(11..), Some(expected), "{text}");
         }
     }

@@ -4,11 +4,10 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use clap::Args;
-use serde::Deserialize;
 use serde_json::json;
 
 use super::Query;
-use crate::client::{Client, Request, Target, encoded};
+use crate::client::{Client, PresenceEntry, PresenceList, Request, Target, encoded};
 use crate::outcome::{Failure, Outcome, yes_or_no};
 use crate::show::{
     Table, complain, print, print_as_json, printable, printable_payload, time_of_day, while_read,
@@ -54,45 +53,21 @@ pub struct Presence {
     target: Target,
 }
 
-#[derive(Deserialize)]
-struct Listing {
-    count: usize,
-    entries: Vec<Entry>,
+/// Returns a message if entries are missing because of the limit.
+fn overflow(listing: &PresenceList) -> Option<String> {
+    let (count, limit) = (listing.count, listing.entries.len());
+    (count > limit).then(|| {
+        format!("{count} entries match, and --limit is {limit}: raise it, or narrow the subject")
+    })
 }
 
-impl Listing {
-    /// Returns a message if entries are missing because of the limit.
-    fn overflow(&self) -> Option<String> {
-        let (count, limit) = (self.count, self.entries.len());
-        (count > limit).then(|| {
-            format!(
-                "{count} entries match, and --limit is {limit}: raise it, or narrow the subject"
-            )
-        })
-    }
+fn id(entry: &PresenceEntry) -> [&str; 3] {
+    [&entry.subject, &entry.key, &entry.name]
 }
 
-#[derive(Deserialize)]
-struct Entry {
-    subject: String,
-    key: String,
-    /// The member that has announced the entry.
-    name: String,
-    /// The value in base64.
-    bytes: String,
-    /// The value, if it is UTF-8.
-    text: Option<String>,
-}
-
-impl Entry {
-    fn id(&self) -> [&str; 3] {
-        [&self.subject, &self.key, &self.name]
-    }
-
-    fn columns(&self) -> [String; 4] {
-        let [subject, key, name] = self.id().map(printable);
-        [subject, key, name, printable_payload(self.text.as_deref(), &self.bytes)]
-    }
+fn columns(entry: &PresenceEntry) -> [String; 4] {
+    let [subject, key, name] = id(entry).map(printable);
+    [subject, key, name, printable_payload(entry.text.as_deref(), &entry.bytes)]
 }
 
 impl Presence {
@@ -111,8 +86,8 @@ impl Presence {
     }
 
     async fn list(&self, client: &Client) -> Outcome {
-        let for_people = |listing: &Listing| {
-            let rows = listing.entries.iter().map(Entry::columns);
+        let for_people = |listing: &PresenceList| {
+            let rows = listing.entries.iter().map(columns);
             let table = Table::of(&["SUBJECT", "KEY", "MEMBER", "VALUE"], rows);
             match listing.count {
                 0 => table.print_or(&format!("no presence entry matches {:?}", self.subject)),
@@ -120,23 +95,22 @@ impl Presence {
             }
         };
         let listing = client.show(self.request(), self.json, for_people).await?;
-        if let Some(text) = listing.overflow() {
+        if let Some(text) = overflow(&listing) {
             complain(&text);
         }
         yes_or_no(listing.count > 0)
     }
 
     async fn follow(&self, client: &Client) -> Outcome {
-        let mut known: Vec<Entry> = Vec::new();
+        let mut known: Vec<PresenceEntry> = Vec::new();
         loop {
-            let listing: Listing = client.read(self.request()).await?;
-            if let Some(text) = listing.overflow() {
+            let listing: PresenceList = client.read(self.request()).await?;
+            if let Some(text) = overflow(&listing) {
                 return Err(Failure::usage(text)); // entries beyond the limit would seem to leave
             }
-            let mut before: BTreeMap<_, _> =
-                known.iter().map(|entry| (entry.id(), entry)).collect();
+            let mut before: BTreeMap<_, _> = known.iter().map(|entry| (id(entry), entry)).collect();
             for entry in &listing.entries {
-                match before.remove(&entry.id()) {
+                match before.remove(&id(entry)) {
                     None => self.print_change("joined", entry)?,
                     Some(old) if old.bytes != entry.bytes => self.print_change("changed", entry)?,
                     Some(_) => {}
@@ -148,15 +122,15 @@ impl Presence {
         }
     }
 
-    fn print_change(&self, change: &str, entry: &Entry) -> Outcome<()> {
+    fn print_change(&self, change: &str, entry: &PresenceEntry) -> Outcome<()> {
         if self.json {
-            let Entry { subject, key, name, bytes, text } = entry;
+            let PresenceEntry { subject, key, name, bytes, text } = entry;
             let line = json!({
                 "change": change, "subject": subject, "key": key, "name": name, "bytes": bytes, "text": text,
             });
             return print_as_json(&line);
         }
-        let [subject, key, name, value] = entry.columns();
+        let [subject, key, name, value] = columns(entry);
         print(&format!("{}  {change:<7}  {subject}  {key} on {name}: {value}", time_of_day()))
     }
 }

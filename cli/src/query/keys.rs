@@ -37,7 +37,7 @@ struct Survey {
 enum Action {
     /// Print a new key, for the configuration of all nodes
     Generate,
-    /// Print a token for the live page or another client of a node with admin_requires_key. It is
+    /// Print a token for other clients of the endpoint of a node with keys, such as curl. It is
     /// valid until the node restarts or retires the key
     Token(Target),
     /// Show which member has which keys

@@ -2,9 +2,9 @@
 
 use clap::Args;
 use seafoam::unstable::RecordRequest;
-use serde::Deserialize;
 
 use super::records::Records;
+use crate::client::{HeldLock, Release};
 use crate::outcome::{Outcome, yes_or_no};
 use crate::show::{Table, print, printable, span};
 
@@ -27,44 +27,24 @@ pub struct Locks {
     records: Records,
 }
 
-#[derive(Debug, Deserialize)]
-struct HeldLock {
-    name: String,
-    id: String,
-    holder: String,
-    token: u64,
-    acquired_millis: Option<u64>,
-    remaining_millis: u64,
-    has_lease: bool,
-    is_revoked: bool,
-    waiters: u32,
-}
-
-#[derive(Debug, Deserialize)]
-struct Release {
-    lock: Option<HeldLock>,
-}
-
-impl HeldLock {
-    fn row(&self, now_millis: u64) -> [String; 6] {
-        // A lock that version 0.2.0 has stored has neither its name nor the time of the acquisition.
-        let name = match self.name.len() {
-            0 => format!("id:{}", self.id),
-            CUT_NAME_BYTES.. => format!("id:{} {}", self.id, self.name),
-            _ => self.name.clone(),
-        };
-        let age = self.acquired_millis.map(|acquired| span(now_millis.saturating_sub(acquired)));
-        let state = if self.is_revoked { " (told to stop)" } else { "" };
-        let renewal = if self.has_lease && !self.is_revoked { " unless renewed" } else { "" };
-        [
-            name,
-            format!("{}{state}", self.holder),
-            age.unwrap_or_else(|| "-".to_owned()),
-            format!("in {}{renewal}", span(self.remaining_millis)),
-            self.waiters.to_string(),
-            self.token.to_string(),
-        ]
-    }
+fn row(lock: &HeldLock, now_millis: u64) -> [String; 6] {
+    // A lock that version 0.2.0 has stored has neither its name nor the time of the acquisition.
+    let name = match lock.name.len() {
+        0 => format!("id:{}", lock.id),
+        CUT_NAME_BYTES.. => format!("id:{} {}", lock.id, lock.name),
+        _ => lock.name.clone(),
+    };
+    let age = lock.acquired_millis.map(|acquired| span(now_millis.saturating_sub(acquired)));
+    let state = if lock.is_revoked { " (told to stop)" } else { "" };
+    let renewal = if lock.has_lease && !lock.is_revoked { " unless renewed" } else { "" };
+    [
+        name,
+        format!("{}{state}", lock.holder),
+        age.unwrap_or_else(|| "-".to_owned()),
+        format!("in {}{renewal}", span(lock.remaining_millis)),
+        lock.waiters.to_string(),
+        lock.token.to_string(),
+    ]
 }
 
 impl Locks {
@@ -74,7 +54,7 @@ impl Locks {
         }
         let for_people = |locks: &Vec<HeldLock>| {
             let now_millis = seafoam::now_millis();
-            let rows = locks.iter().map(|lock| lock.row(now_millis));
+            let rows = locks.iter().map(|lock| row(lock, now_millis));
             Table::of(&["LOCK", "HOLDER", "AGE", "EXPIRES", "WAITERS", "TOKEN"], rows)
                 .print_or("no lock is held")
         };

@@ -1,22 +1,9 @@
 //! `seafoam maps`: the size and the copies of each map that a node has opened.
 
-use serde::Deserialize;
-
 use super::Query;
-use crate::client::Request;
+use crate::client::{MapInfo, Request};
 use crate::outcome::{Outcome, yes_or_no};
 use crate::show::{Table, complain};
-
-#[derive(Deserialize)]
-struct MapInfo {
-    name: String,
-    entries: u64,
-    bytes: u64,
-    max_bytes: u64,
-    copies: Vec<String>,
-    resets: u64,
-    problem: Option<String>,
-}
 
 pub async fn list_maps(query: &Query) -> Outcome {
     let for_people = |maps: &Vec<MapInfo>| {

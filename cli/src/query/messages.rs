@@ -80,7 +80,7 @@ pub struct Broadcast {
 }
 
 /// Prints how many members have confirmed a payload, and which have not.
-fn print_receipt(Receipt { confirmed, missing }: &Receipt) -> Outcome<()> {
+fn print_receipt(Receipt { confirmed, missing, .. }: &Receipt) -> Outcome<()> {
     let all = confirmed.len() + missing.len();
     let mut text = format!("{} of {all} members have confirmed it", confirmed.len());
     if !missing.is_empty() {

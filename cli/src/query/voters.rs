@@ -4,10 +4,10 @@ use std::time::{Duration, Instant};
 
 use clap::{Args, Subcommand};
 use seafoam::api::lighthouses::LighthouseEntry;
-use serde::{Deserialize, Serialize};
+use serde::Serialize;
 
 use super::seconds;
-use crate::client::{Client, Node, Request, Target, encoded};
+use crate::client::{Client, Node, Progress, Request, Target, Vote, encoded};
 use crate::outcome::{Failure, NO, Outcome};
 use crate::show::{Cell, Style, Table, complain, list, print, print_as_json, printable};
 
@@ -77,21 +77,6 @@ fn entry(text: &str) -> Result<LighthouseEntry, &'static str> {
 enum Step<'a> {
     Add(&'a LighthouseEntry),
     Remove(&'a str),
-}
-
-/// Response to `POST /voters` and `DELETE /voters/NAME`.
-#[derive(Deserialize)]
-struct Progress {
-    complete: bool,
-    message: String,
-}
-
-/// One entry of the response to `GET /voters`.
-#[derive(Deserialize)]
-struct Vote {
-    name: String,
-    can_vote: bool,
-    reason: String,
 }
 
 /// The voter list of a node, and its member table.

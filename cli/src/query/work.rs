@@ -4,10 +4,9 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use clap::Args;
-use serde::Deserialize;
 
 use super::seconds;
-use crate::client::{Node, Request, Target};
+use crate::client::{Failing, GroupWork, Holder, Idle, JobWork, Node, Request, Target, WorkReport};
 use crate::outcome::{Outcome, yes_or_no};
 use crate::show::{Cell, Screen, Style, Table, complain, print, print_json, printable, span};
 
@@ -37,108 +36,22 @@ pub struct Work {
     target: Target,
 }
 
-/// Answer to `GET /work`.
-#[derive(Debug, Deserialize)]
-struct Report {
-    idle_count: u64,
-    groups: Vec<Group>,
-    jobs: Vec<Job>,
-    unanswered: Vec<String>,
-    failing: Vec<Failing>,
-    /// Whether the node shows the errors only to a client with a key.
-    are_errors_hidden: bool,
+/// The hosts of the members whose name is only an address.
+type Hosts<'a> = BTreeMap<&'a str, &'a str>;
+
+fn hosts(members: &[Node]) -> Hosts<'_> {
+    let unnamed = members.iter().filter(|node| node.name == node.address);
+    let hosts = unnamed.filter_map(|node| Some((&*node.name, &*node.about()?.host)));
+    hosts.filter(|(_, host)| !host.is_empty()).collect()
 }
 
-/// The function of a job, or of the leader, that has failed recently.
-#[derive(Debug, Deserialize)]
-struct Failing {
-    state: String,
-    title: String,
-    detail: String,
-    fix: String,
+fn is_problem(failing: &Failing) -> bool {
+    failing.state == "problem"
 }
 
-impl Failing {
-    fn is_problem(&self) -> bool {
-        self.state == "problem"
-    }
-
-    fn render(&self, screen: Screen) -> String {
-        let style = if self.is_problem() { Style::Bad } else { Style::Warning };
-        let title = screen.paint(style, &printable(&self.title));
-        format!("{title}\n  {}\n  {}\n", printable(&self.detail), printable(&self.fix))
-    }
-}
-
-#[derive(Debug, Deserialize)]
-struct Group {
-    name: String,
-    is_exclusive: bool,
-    key_count: u64,
-    idle_count: u64,
-    duplicate_count: u64,
-    workers: Vec<Worker>,
-    keys: Vec<Key>,
-}
-
-#[derive(Debug, Deserialize)]
-struct Worker {
-    name: String,
-    state: String,
-    held_count: u64,
-}
-
-#[derive(Debug, Deserialize)]
-struct Key {
-    key: String,
-    holders: Vec<Holder>,
-    idle: Option<Idle>,
-}
-
-#[derive(Debug, Deserialize)]
-struct Job {
-    name: String,
-    candidates: Vec<String>,
-    holders: Vec<Holder>,
-    idle: Option<Idle>,
-}
-
-#[derive(Debug, Deserialize)]
-struct Holder {
-    name: String,
-    token: Option<u64>,
-    since_millis: u64,
-    /// `@` and the name of its host, if its own name is only an address.
-    #[serde(skip)]
-    host_suffix: String,
-}
-
-#[derive(Debug, Deserialize)]
-struct Idle {
-    reason: String,
-    message: String,
-}
-
-impl Idle {
-    /// Returns whether a member that did not respond may be the worker.
-    fn is_unknown(&self) -> bool {
-        self.reason == "unknown"
-    }
-}
-
-impl Report {
-    fn add_hosts(&mut self, members: &[Node]) {
-        let unnamed = members.iter().filter(|node| node.name == node.address);
-        let hosts: BTreeMap<_, _> =
-            unnamed.filter_map(|node| Some((&node.name, &node.about.as_ref()?.host))).collect();
-        let keys = self.groups.iter_mut().flat_map(|group| &mut group.keys);
-        let of_jobs = self.jobs.iter_mut().flat_map(|job| &mut job.holders);
-        for holder in keys.flat_map(|key| &mut key.holders).chain(of_jobs) {
-            if let Some(host) = hosts.get(&holder.name).filter(|host| !host.is_empty()) {
-                holder.host_suffix = format!("@{host}");
-            }
-        }
-    }
+/// Returns whether a member that did not respond may be the worker.
+fn is_unknown(idle: &Idle) -> bool {
+    idle.reason == "unknown"
 }
 
 impl Work {
@@ -152,7 +65,8 @@ impl Work {
                 .query("limit", self.limit.or(is_overview.then_some(FEW_KEYS)))
         };
         let mut answer = client.ask(request()).await?;
-        let mut report: Report = client.parse(&answer)?;
+        let mut report: WorkReport = client.parse(&answer)?;
+        // A node of 0.6.0 responds without a key, but then leaves the errors out.
         if report.are_errors_hidden
             && let Some(proved) = client.with_key().await
         {
@@ -163,8 +77,8 @@ impl Work {
         if self.json {
             print_json(&answer)?;
         } else if !is_empty || !report.failing.is_empty() {
-            report.add_hosts(&client.members().await?.members);
-            print(&render(&report, Screen::of_stdout()))?;
+            let members = client.members().await?.members;
+            print(&render(&report, &hosts(&members), Screen::of_stdout()))?;
         } else if let Some(name) = &self.name {
             complain(&format!("no member reports keys of a group or a job with the name {name:?}"));
         } else {
@@ -174,28 +88,37 @@ impl Work {
             let names = printable(&report.unanswered.join(", "));
             complain(&format!("no answer from {names}: unreachable or paused"));
         }
-        let is_failing = report.failing.iter().any(Failing::is_problem);
+        let is_failing = report.failing.iter().any(is_problem);
         yes_or_no(!is_empty && report.idle_count == 0 && !is_failing)
     }
 }
 
 /// Returns a table for the jobs and one for each group, those with idle work first, and then the failures.
-fn render(report: &Report, screen: Screen) -> String {
+fn render(report: &WorkReport, hosts: &Hosts<'_>, screen: Screen) -> String {
     let mut parts = Vec::new();
     if !report.jobs.is_empty() {
         let is_busy = report.jobs.iter().all(|job| job.idle.is_none());
-        parts.push((is_busy, render_jobs(&report.jobs, screen)));
+        parts.push((is_busy, render_jobs(&report.jobs, hosts, screen)));
     }
     parts.extend(
-        report.groups.iter().map(|group| (group.idle_count == 0, render_group(group, screen))),
+        report
+            .groups
+            .iter()
+            .map(|group| (group.idle_count == 0, render_group(group, hosts, screen))),
     );
     parts.sort_by_key(|(is_busy, _)| *is_busy);
-    let failures = report.failing.iter().map(|failing| failing.render(screen));
+    let failures = report.failing.iter().map(|failing| render_failing(failing, screen));
     let texts: Vec<_> = parts.into_iter().map(|(_, text)| text).chain(failures).collect();
     texts.join("\n")
 }
 
-fn render_jobs(jobs: &[Job], screen: Screen) -> String {
+fn render_failing(failing: &Failing, screen: Screen) -> String {
+    let style = if is_problem(failing) { Style::Bad } else { Style::Warning };
+    let title = screen.paint(style, &printable(&failing.title));
+    format!("{title}\n  {}\n  {}\n", printable(&failing.detail), printable(&failing.fix))
+}
+
+fn render_jobs(jobs: &[JobWork], hosts: &Hosts<'_>, screen: Screen) -> String {
     let mut jobs: Vec<_> = jobs.iter().collect();
     jobs.sort_by_key(|job| job.idle.is_none());
     let mut table = Table::new(&["JOB", "WORKER", "TOKEN", "SINCE", "WAITING", "NOTE"]);
@@ -203,18 +126,18 @@ fn render_jobs(jobs: &[Job], screen: Screen) -> String {
         let waits = |name: &&str| job.holders.iter().all(|holder| holder.name != *name);
         let waiting: Vec<_> = job.candidates.iter().map(String::as_str).filter(waits).collect();
         let waiting = waiting.join(", ");
-        for [worker, token, since, note] in cells(&job.holders, job.idle.as_ref()) {
+        for [worker, token, since, note] in cells(&job.holders, job.idle.as_ref(), hosts) {
             table.row([(&job.name).into(), worker, token, since, (&waiting).into(), note]);
         }
     }
     table.render(screen)
 }
 
-fn render_group(group: &Group, screen: Screen) -> String {
+fn render_group(group: &GroupWork, hosts: &Hosts<'_>, screen: Screen) -> String {
     let kind = if group.is_exclusive { "exclusive" } else { "shared" };
     let plural = if group.key_count == 1 { "" } else { "s" };
     let mut text = format!("{}: {} {kind} key{plural}", printable(&group.name), group.key_count);
-    if group.keys.iter().flat_map(|key| &key.idle).any(Idle::is_unknown) {
+    if group.keys.iter().flat_map(|key| &key.idle).any(is_unknown) {
         let idle = format!(", {} whose worker is not known", group.idle_count);
         text.push_str(&screen.paint(Style::Warning, &idle));
     } else if group.idle_count > 0 {
@@ -233,7 +156,7 @@ fn render_group(group: &Group, screen: Screen) -> String {
     text.push_str(&format!("; {}\n", printable(&workers.join(", "))));
     let mut table = Table::new(&["KEY", "WORKER", "TOKEN", "SINCE", "NOTE"]);
     for key in &group.keys {
-        for [worker, token, since, note] in cells(&key.holders, key.idle.as_ref()) {
+        for [worker, token, since, note] in cells(&key.holders, key.idle.as_ref(), hosts) {
             table.row([(&key.key).into(), worker, token, since, note]);
         }
     }
@@ -248,10 +171,10 @@ fn render_group(group: &Group, screen: Screen) -> String {
 }
 
 /// Returns worker, token, time and note: one row for each holder, or one with the reason.
-fn cells(holders: &[Holder], idle: Option<&Idle>) -> Vec<[Cell; 4]> {
+fn cells(holders: &[Holder], idle: Option<&Idle>, hosts: &Hosts<'_>) -> Vec<[Cell; 4]> {
     if let Some(idle) = idle {
         let (word, style) =
-            if idle.is_unknown() { ("unknown", Style::Warning) } else { ("none", Style::Bad) };
+            if is_unknown(idle) { ("unknown", Style::Warning) } else { ("none", Style::Bad) };
         let none = Cell(word.to_owned(), style);
         return vec![[none, "".into(), "".into(), (&idle.message).into()]];
     }
@@ -259,7 +182,8 @@ fn cells(holders: &[Holder], idle: Option<&Idle>) -> Vec<[Cell; 4]> {
     let row = |holder: &Holder| {
         let token = holder.token.map(|token| token.to_string()).unwrap_or_default();
         let note = Cell(note.to_owned(), Style::Warning);
-        let worker = format!("{}{}", holder.name, holder.host_suffix);
+        let host = hosts.get(&*holder.name).map(|host| format!("@{host}"));
+        let worker = format!("{}{}", holder.name, host.unwrap_or_default());
         [worker.into(), token.into(), span(holder.since_millis).into(), note]
     };
     holders.iter().map(row).collect()
@@ -272,9 +196,11 @@ mod tests {
     #[test]
     fn the_keys_of_a_member_that_does_not_respond_are_not_called_idle() {
         let group = r#"{"name": "feeds", "is_exclusive": true, "key_count": 1, "idle_count": 1,
-            "duplicate_count": 0, "workers": [{"name": "a", "state": "ready", "held_count": 0}],
+            "duplicate_count": 0, "workers": [
+                {"name": "a", "is_exclusive": true, "state": "ready", "listed_count": 1, "held_count": 0}],
             "keys": [{"key": "x", "holders": [], "idle": {"reason": "unknown", "message": "ask b"}}]}"#;
-        let text = render_group(&serde_json::from_str(group).expect("a group"), Screen::PLAIN);
+        let group = serde_json::from_str(group).expect("a group");
+        let text = render_group(&group, &Hosts::new(), Screen::PLAIN);
         assert!(text.starts_with("feeds: 1 exclusive key, 1 whose worker is not known;"), "{text}");
         assert!(text.ends_with("x    unknown  ask b\n"), "{text}");
     }
@@ -287,8 +213,8 @@ mod tests {
         ], "groups": [
             {"name": "feeds", "is_exclusive": true, "key_count": 5, "idle_count": 1,
              "duplicate_count": 1, "workers": [
-                {"name": "a", "state": "ready", "held_count": 4},
-                {"name": "b", "state": "hung", "held_count": 1}
+                {"name": "a", "is_exclusive": true, "state": "ready", "listed_count": 5, "held_count": 4},
+                {"name": "b", "is_exclusive": true, "state": "hung", "listed_count": 5, "held_count": 1}
              ], "keys": [
                 {"key": "x\u001b[2J", "holders": [], "idle": {"reason": "moving", "message": "b is still stopping it"}},
                 {"key": "y", "idle": null, "holders": [
@@ -310,6 +236,6 @@ and 3 more; --limit sets the number of keys
 JOB     WORKER  TOKEN  SINCE  WAITING
 mailer  b       9      2 min  a
 ";
-        assert_eq!(render(&report, screen), expected);
+        assert_eq!(render(&report, &Hosts::new(), screen), expected);
     }
 }

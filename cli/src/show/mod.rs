@@ -7,4 +7,4 @@ mod text;
 pub use screen::{Screen, Style, complain, print, print_as_json, print_json, while_read, write};
 pub use seafoam::unstable::{count, list};
 pub use table::{Cell, Table, cut};
-pub use text::{printable, printable_payload, span, time_of_day, verb_of};
+pub use text::{printable, printable_json, printable_payload, span, time_of_day, verb_of};

@@ -2,20 +2,7 @@
 
 use std::time::{SystemTime, UNIX_EPOCH};
 
-/// Returns whether a character can control a terminal, break a line, or change the direction of text
-/// (Unicode Standard Annex 9).
-pub const fn is_unsafe(each: char) -> bool {
-    matches!(
-        each,
-        '\0'..='\x1f'
-            | '\x7f'..='\u{9f}'
-            | '\u{61c}'
-            | '\u{200e}'..='\u{200f}'
-            | '\u{2028}'..='\u{202e}'
-            | '\u{2066}'..='\u{206f}'
-            | '\u{fff9}'..='\u{fffb}'
-    )
-}
+use seafoam::unstable::is_unsafe;
 
 /// Escapes the characters of a text that [are unsafe](is_unsafe).
 pub fn printable(text: &str) -> String {

@@ -17,9 +17,12 @@ use std::time::Duration;
 use socket2::{Domain, Socket, Type};
 
 pub mod disk;
+#[cfg(unix)]
+mod exit;
 mod files;
 mod named;
 mod owners;
+mod signals;
 #[cfg(not(target_os = "linux"))]
 mod sleep;
 #[doc(hidden)]
@@ -32,10 +35,13 @@ mod system;
 mod unix;
 pub mod will;
 
+#[cfg(unix)]
+pub use exit::call_at_exit;
 #[doc(hidden)]
 pub use files::read_into;
 pub use named::{NamedSocket, PeerProcess, TEST_LOCK_DIR, user_id};
 pub use owners::{Owner, SocketOwners, SocketQuery, User};
+pub use signals::{SignalMask, leave_signals, with_application_signals, without_signals};
 pub use system::Descriptor;
 
 // Clocks and threads
@@ -96,13 +102,6 @@ pub fn usual_stack_bytes() -> usize {
 #[must_use]
 pub fn keep_library_loaded() -> bool {
     system::keep_library_loaded()
-}
-
-/// Blocks signals on this thread, so that the threads of the program receive them. A program that
-/// reads signals with `signalfd` or `sigwait` has to block them on all of its threads. Signals that
-/// a thread causes itself, such as `SIGSEGV`, are not blocked. Windows has no signals.
-pub fn leave_signals() {
-    system::leave_signals();
 }
 
 /// Postpones the cancellation of this thread (`pthread_cancel`) until the returned value is

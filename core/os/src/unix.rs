@@ -87,7 +87,15 @@ pub(crate) fn keep_library_loaded() -> bool {
     }
 }
 
-pub(crate) fn leave_signals() {
+pub(crate) type SignalSet = libc::sigset_t;
+
+pub(crate) fn set_signal_mask(mask: &SignalSet) {
+    // SAFETY: the set is initialized, and the previous one is not requested.
+    unsafe { libc::pthread_sigmask(libc::SIG_SETMASK, mask, std::ptr::null_mut()) };
+}
+
+/// Returns the previous mask.
+pub(crate) fn block_signals() -> SignalSet {
     const SYNCHRONOUS: [c_int; 7] = [
         libc::SIGSEGV,
         libc::SIGBUS,
@@ -97,14 +105,15 @@ pub(crate) fn leave_signals() {
         libc::SIGABRT,
         libc::SIGSYS,
     ];
-    // SAFETY: the set is a local variable. `sigfillset` initializes it, and all zeros are valid.
+    // SAFETY: the sets are local variables, for which all zeros are valid.
     unsafe {
-        let mut signals = std::mem::zeroed();
+        let (mut signals, mut previous) = std::mem::zeroed();
         libc::sigfillset(&raw mut signals);
         for signal in SYNCHRONOUS {
             libc::sigdelset(&raw mut signals, signal);
         }
-        libc::pthread_sigmask(libc::SIG_BLOCK, &raw const signals, std::ptr::null_mut());
+        libc::pthread_sigmask(libc::SIG_BLOCK, &raw const signals, &raw mut previous);
+        previous
     }
 }
 

@@ -92,7 +92,14 @@ pub(crate) fn keep_library_loaded() -> bool {
     unsafe { GetModuleHandleExW(FLAGS, keep_library_loaded as *const _, &raw mut library) != 0 }
 }
 
-pub(crate) fn leave_signals() {}
+#[derive(Clone, Copy)]
+pub(crate) struct SignalSet;
+
+pub(crate) fn set_signal_mask(_: &SignalSet) {}
+
+pub(crate) fn block_signals() -> SignalSet {
+    SignalSet
+}
 
 #[derive(Debug)]
 pub(crate) struct CancellationGuard;

@@ -6,8 +6,10 @@ use http_body_util::{BodyExt, Full, combinators::UnsyncBoxBody};
 use hyper::body::Bytes;
 use hyper::header::{self, HeaderName, HeaderValue};
 use hyper::{Response, StatusCode};
+use serde::Serialize;
+use serde_json::json;
 
-use super::value::{ToJson, fields, object};
+use super::model::{Refusal, RefusalText};
 use crate::api::error::{Error, ErrorCode};
 
 pub(super) type Body = UnsyncBoxBody<Bytes, Infallible>;
@@ -22,17 +24,19 @@ pub(super) struct Failure {
     code: &'static str,
     message: String,
     /// `Allow` for status 405, `WWW-Authenticate` for 401.
-    header: Option<Box<(HeaderName, HeaderValue)>>,
+    headers: Vec<(HeaderName, HeaderValue)>,
 }
 
 impl Failure {
     pub(super) fn new(status: StatusCode, code: &'static str, message: impl Into<String>) -> Self {
-        Self { status, code, message: message.into(), header: None }
+        Self { status, code, message: message.into(), headers: Vec::new() }
     }
 
-    pub(super) fn with_header(self, name: HeaderName, value: &str) -> Self {
-        let header = HeaderValue::from_str(value).ok().map(|value| Box::new((name, value)));
-        Self { header, ..self }
+    /// Adds a header, or replaces an earlier one with this name.
+    pub(super) fn with_header(mut self, name: HeaderName, value: &str) -> Self {
+        self.headers.retain(|(earlier, _)| *earlier != name);
+        self.headers.extend(HeaderValue::from_str(value).ok().map(|value| (name, value)));
+        self
     }
 
     /// Returns the failure for a path that accepts only these `methods`.
@@ -50,10 +54,10 @@ impl Failure {
     }
 
     pub(super) fn into_response(self) -> Response<Body> {
-        let error = object!({"error": fields!(self; code, message)});
-        let mut response = whole(JSON, error.to_json() + "\n");
+        let error = RefusalText { code: self.code.to_owned(), message: self.message };
+        let mut response = json_response(Refusal { error });
         *response.status_mut() = self.status;
-        response.headers_mut().extend(self.header.map(|header| *header));
+        response.headers_mut().extend(self.headers);
         response
     }
 }
@@ -90,8 +94,12 @@ const POLICY: &str = "default-src 'none'; script-src 'self'; style-src 'self'; i
                       connect-src 'self'; base-uri 'none'; form-action 'none'; frame-ancestors 'none'";
 
 /// Responds with JSON.
-pub(super) fn respond(value: impl ToJson) -> Outcome {
-    Ok(whole(JSON, value.to_json() + "\n"))
+pub(super) fn respond(value: impl Serialize) -> Outcome {
+    Ok(json_response(value))
+}
+
+fn json_response(value: impl Serialize) -> Response<Body> {
+    whole(JSON, json!(value).to_string() + "\n")
 }
 
 /// Returns a response with a text of the media type `kind`.

@@ -29,9 +29,8 @@ pub(super) struct Asked {
     pub(super) scrapes: Arc<Scrapes>,
     /// Files of the page that only a simulated cluster has.
     pub(super) files: &'static [File],
-    /// False if the endpoint has `admin_requires_key`, and the client has not proved that it has a key.
-    pub(super) has_key_access: bool,
-    /// False for another user, who gets only probes and metrics.
+    /// False for a client that lacks the key or the token, or is another user. Only the handlers of probes,
+    /// metrics and other public routes get such requests.
     pub(super) may_read_names: bool,
 }
 

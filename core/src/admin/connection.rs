@@ -22,6 +22,7 @@ use tokio_io_timeout::TimeoutStream;
 use super::answer::{Body, Failure, JSON, Outcome, whole};
 use super::asked::Asked;
 use super::guard::{Guard, check_one_host};
+use super::key_access::needs_key;
 use super::listener::{Listener, Stream};
 use super::places::{Activity, Busy, Place, Places};
 use super::query::Query;
@@ -30,6 +31,7 @@ use super::source::{Reopen, Simulation, Source};
 use super::tasks::Scrapes;
 use crate::limits;
 use crate::log::LogLimiter;
+use crate::runtime::slots::{Counted, descriptor_share, is_share_taken};
 
 /// Time in which a client must send a request, and the time for which a connection may be idle.
 const REQUEST_TIME: Duration = Duration::from_secs(30);
@@ -46,14 +48,14 @@ const LINGER_BYTES: u64 = 64 << 20;
 /// State that all connections share.
 pub(super) struct State {
     source: Arc<dyn Source>,
-    guard: Guard,
+    guard: Arc<Guard>,
     /// Places for event streams.
     streams: Arc<Semaphore>,
     scrapes: Arc<Scrapes>,
 }
 
 impl State {
-    pub(super) fn new(source: Arc<dyn Source>, guard: Guard) -> Arc<Self> {
+    pub(super) fn new(source: Arc<dyn Source>, guard: Arc<Guard>) -> Arc<Self> {
         let streams = Arc::new(Semaphore::new(limits::ADMIN_STREAMS));
         Arc::new(Self { source, guard, streams, scrapes: Arc::default() })
     }
@@ -64,6 +66,7 @@ struct Client {
     place: Place,
     /// Why its user is not admitted.
     refusal: Option<String>,
+    _counted: Counted,
 }
 
 /// Serves clients until `stopped` ends.
@@ -84,9 +87,10 @@ pub(super) async fn accept(listener: Listener, state: Arc<State>, stopped: onesh
                     continue;
                 }
             };
-            let (place, activity) = (places.make_room(Instant::now()), Activity::new());
+            let place = places.make_room(Instant::now(), descriptor_share(), is_share_taken());
+            let activity = Activity::new();
             let refusal = client.and_then(|client| state.guard.user_refusal(client));
-            let client = Client { place, refusal };
+            let client = Client { place, refusal, _counted: Counted::new() };
             let connection = serve(stream, Arc::clone(&state), client, Arc::clone(&activity));
             places.add(place, activity, connections.spawn(connection));
             if place == Place::Spare {
@@ -179,11 +183,15 @@ async fn run(state: &State, client: &Client, request: Request<Incoming>) -> Outc
     }
     let reopen = Reopen { source: Arc::clone(&state.source), name: name.to_owned() };
     let member = reopen.member()?;
+    let key_check = state.guard.check_key(&request, &*member);
+    let may_read_names =
+        key_check.is_ok() && client.refusal.is_none() && state.guard.check_token(&request).is_ok();
+    if needs_key(route) {
+        key_check?;
+    }
     // The page keeps its filter in its own address.
     let parameters = request.uri().query().filter(|_| route.returns != "page");
     let query = Query::parse(parameters.unwrap_or_default(), route.parameters)?;
-    state.guard.check_key(&request, route, &query, &*member)?;
-    let has_key_access = state.guard.has_key_access(&request, &*member)?;
     // Also a body that is not used must be well-formed before anything changes.
     let body = match *method {
         Method::GET | Method::HEAD => Bytes::new(),
@@ -200,8 +208,7 @@ async fn run(state: &State, client: &Client, request: Request<Incoming>) -> Outc
         streams,
         scrapes,
         files,
-        has_key_access,
-        may_read_names: client.refusal.is_none(),
+        may_read_names,
     })
     .await
 }

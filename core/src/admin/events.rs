@@ -6,16 +6,17 @@ use std::task::{Context, Poll, ready};
 use std::time::Duration;
 
 use hyper::body::{Body, Bytes, Frame};
+use serde_json::json;
 use tokio::sync::OwnedSemaphorePermit;
 use tokio::time::{Interval, MissedTickBehavior, interval};
 
-use super::json;
+use super::describe;
 use super::source::Feed;
-use super::value::ToJson;
 use crate::Event;
 
 /// Interval of the comments that keep a connection open and show whether the client still reads.
-const KEEP_ALIVE: Duration = Duration::from_secs(10);
+/// The live page reports a node as silent after a few missing ones.
+const KEEP_ALIVE: Duration = Duration::from_secs(1);
 /// Maximum number of events that are written at once.
 const BATCH: usize = 64;
 
@@ -62,10 +63,9 @@ impl Body for EventBody {
 
 /// Appends an event. Its JSON has no line end, so it is one line of data.
 fn put(text: &mut String, event: &Event, at: Option<u64>) {
-    let mut data = json::event(event);
+    let mut data = json!(describe::event(event));
     if let Some(at) = at {
-        data = data.with("at", at);
+        data["at"] = at.into();
     }
-    let data = data.to_json();
     text.push_str(&format!("event: {}\ndata: {data}\n\n", event.kind()));
 }

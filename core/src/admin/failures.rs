@@ -4,12 +4,12 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use seafoam_proto::unstable::{
-    CompactSort, FailingFunction, Failure, FailureKind, FailureReport, Severity, awaits_failures,
+    FailingFunction, Failure, FailureKind, FailureReport, Severity, awaits_failures,
     failure_report, survey_failures,
 };
 use tokio::time::sleep;
 
-use super::value::{Object, fields, object};
+use super::model::{Failing, FailingMember};
 use super::wording::{list, sentence};
 use crate::Result;
 use crate::api::work::{Idle, IdleReason, JobWork, WorkReport};
@@ -47,16 +47,6 @@ pub(super) async fn await_survey(cluster: &Cluster) -> Result<()> {
 /// Returns the failures of this node, and those in the last response of each member.
 pub(super) fn report(cluster: &Cluster) -> Result<FailureReport> {
     cluster.shared.read_engine(|engine, now| Ok(failure_report(engine, now)))
-}
-
-/// Removes the texts of applications, which can contain payloads or secrets. Returns whether there were any.
-pub(super) fn hide_errors(report: &mut FailureReport) -> bool {
-    let all = report.functions.iter_mut().flat_map(|function| &mut function.failures);
-    let mut has_hidden = false;
-    for (_, failure) in all.filter(|(_, failure)| failure.kind == FailureKind::Failed) {
-        has_hidden |= !std::mem::take(&mut failure.text).is_empty();
-    }
-    has_hidden
 }
 
 /// The texts about one function. They have no full stop.
@@ -99,7 +89,7 @@ pub(super) fn explain(function: &FailingFunction) -> Option<Explanation> {
         |failure: &Failure| (failure.kind, failure.is_blocked) == (last.kind, last.is_blocked);
     let alike = function.failures.iter().filter(|(_, failure)| is_alike(failure));
     let mut members: Vec<_> = alike.map(|(member, _)| &**member).collect();
-    members.compact_sort();
+    members.sort();
     members.dedup();
     let mut title = format!("{subject} {verb} on {}", list(&members, NAMED));
     if let Some(successor) = &function.successor {
@@ -123,7 +113,7 @@ pub(super) fn add_to_work(
     work: &mut WorkReport,
     failures: &FailureReport,
     only: Option<&str>,
-) -> Vec<Object> {
+) -> Vec<Failing> {
     let mut described = Vec::new();
     let is_wanted =
         |function: &&FailingFunction| only.is_none_or(|name| function.job.as_deref() == Some(name));
@@ -134,9 +124,9 @@ pub(super) fn add_to_work(
         }
         described.push(describe(function, &explanation));
     }
-    work.jobs.compact_sort_by(|one, other| one.name.cmp(&other.name));
+    work.jobs.sort_by(|one, other| one.name.cmp(&other.name));
     work.unanswered.extend(failures.unanswered.iter().cloned());
-    work.unanswered.compact_sort();
+    work.unanswered.sort();
     work.unanswered.dedup();
     described
 }
@@ -177,23 +167,26 @@ fn explain_pause(jobs: &mut Vec<JobWork>, name: &Arc<str>, function: &FailingFun
     }
 }
 
-fn describe(function: &FailingFunction, explanation: &Explanation) -> Object {
-    let member = |(name, failure): &(Arc<str>, Failure)| {
-        fields!(failure; count, since_millis, text, is_blocked)
-            .with("name", name)
-            .with("kind", failure.kind.word())
+fn describe(function: &FailingFunction, explanation: &Explanation) -> Failing {
+    let member = |(name, failure): &(Arc<str>, Failure)| FailingMember {
+        name: name.to_string(),
+        kind: failure.kind.word().to_owned(),
+        count: failure.count,
+        since_millis: failure.since_millis,
+        text: failure.text.to_string(),
+        is_blocked: failure.is_blocked,
     };
     let state = match function.severity {
         Severity::Problem => "problem",
         Severity::Warning => "warning",
         Severity::Harmless => "ok",
     };
-    object!({
-        "job": &function.job,
-        "state": state,
-        "title": &explanation.title,
-        "detail": sentence(&explanation.detail),
-        "fix": sentence(&explanation.fix),
-        "members": function.failures.iter().map(member).collect::<Vec<_>>(),
-    })
+    Failing {
+        job: function.job.as_deref().map(str::to_owned),
+        state: state.to_owned(),
+        title: explanation.title.clone(),
+        detail: sentence(&explanation.detail),
+        fix: sentence(&explanation.fix),
+        members: function.failures.iter().map(member).collect(),
+    }
 }

@@ -3,14 +3,13 @@
 //! A client cannot subscribe, watch or announce here, because that would change the events and the entries of the
 //! application.
 
-use seafoam_proto::unstable::{SubjectCall, SubjectMessage};
+use seafoam_proto::unstable::SubjectCall;
 
 use super::answer::{Outcome, respond};
 use super::asked::Asked;
-use super::json;
-use super::value::object;
+use super::{describe, model};
 use crate::GroupEvent;
-use crate::messaging::group;
+use crate::messaging::{group, subjects};
 use crate::shared::calls::Call;
 
 /// Number of presence entries in a response, if the client gives no limit.
@@ -21,15 +20,10 @@ const MOST_ENTRIES: usize = 100_000;
 pub(super) async fn publish(asked: Asked) -> Outcome {
     let (group, shared) = (asked.group()?, &asked.cluster()?.shared);
     let receipt = match asked.query.get("subject") {
-        Some(subject) => {
-            let message = SubjectMessage::new(subject, &asked.body);
-            shared.call(Call::Receipt, |engine, now, ticket| {
-                engine.send_to_subject(now, group, &message?, Some(ticket), None)
-            })
-        }
+        Some(subject) => subjects::publish(shared, group, subject, &asked.body, None),
         None => group::publish(shared, group, &[asked.body[..].into()], None),
     };
-    respond(json::receipt(&receipt.await?))
+    respond(describe::receipt(&receipt.await?))
 }
 
 pub(super) async fn ask(asked: Asked) -> Outcome {
@@ -38,7 +32,7 @@ pub(super) async fn ask(asked: Asked) -> Outcome {
     let mut replies = Vec::new();
     while let Some(event) = answers.recv().await {
         if let GroupEvent::Answer { node, bytes, error } = &*event {
-            replies.push(json::reply(&node.name, bytes, error.as_deref()));
+            replies.push(describe::reply(&node.name, bytes, error.as_deref()));
         }
     }
     respond(replies)
@@ -47,14 +41,12 @@ pub(super) async fn ask(asked: Asked) -> Outcome {
 pub(super) async fn request(asked: Asked) -> Outcome {
     let group = asked.group()?;
     let subject = asked.query.required("subject", "a subject such as price.tea")?;
-    let (bytes, timeout) = (&asked.body, asked.timeout()?);
-    let response = asked.cluster()?.shared.call(Call::RequestEvent, |engine, now, ticket| {
-        engine.subject_call(now, group, SubjectCall::Request { subject, bytes, ticket, timeout })
-    });
+    let (request, timeout) = (subjects::request(group, subject, &asked.body), asked.timeout()?);
+    let response = asked.cluster()?.shared.send_call(Call::RequestEvent, request, Some(timeout));
     let GroupEvent::Answer { node, bytes, .. } = response.await? else {
         unreachable!("the result of a request is an answer event");
     };
-    respond(json::reply(&node.name, &bytes, None))
+    respond(describe::reply(&node.name, &bytes, None))
 }
 
 pub(super) async fn presence(asked: Asked) -> Outcome {
@@ -65,6 +57,6 @@ pub(super) async fn presence(asked: Asked) -> Outcome {
         engine.subject_call(now, group, SubjectCall::List { pattern, ticket })
     });
     let all = listing.await?;
-    let entries: Vec<_> = all.iter().take(limit).map(json::presence_entry).collect();
-    respond(object!({"count": all.len(), "entries": entries}))
+    let entries = all.iter().take(limit).map(describe::presence_entry).collect();
+    respond(model::PresenceList { count: all.len(), entries })
 }

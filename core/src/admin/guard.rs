@@ -11,14 +11,14 @@ use std::net::IpAddr;
 use hyper::header::{AUTHORIZATION, HOST, HeaderName, ORIGIN, WWW_AUTHENTICATE};
 use hyper::{Request, StatusCode, Version};
 use seafoam_os::{Owner, SocketOwners, SocketQuery};
+use seafoam_proto::secure::KeyList;
 use zeroize::Zeroizing;
 
 use super::answer::Failure;
-use super::key_access::{Realm, needs_key};
-use super::query::Query;
-use super::routes::Route;
+use super::key_access::{PublicSettings, Realm};
 use super::source::Member;
 use crate::api::endpoint::Address;
+use crate::api::text::shown_path;
 use crate::sync::Mutex;
 use crate::{Error, Result, Settings};
 
@@ -35,7 +35,7 @@ pub(super) struct Guard {
     /// Whether `Host` must name this machine. Not needed with a token, which a browser of another
     /// site does not have.
     local_hosts_only: bool,
-    /// Set if some requests need a token that is derived from a key.
+    /// Set if clients need a token that is derived from a key.
     realm: Option<Realm>,
     /// Set if only the user of this process and root are admitted.
     owners: Option<Mutex<SocketOwners>>,
@@ -56,6 +56,19 @@ impl Guard {
     /// Returns whether every user of the machine can send all requests.
     pub(super) const fn is_open(&self) -> bool {
         self.local_hosts_only && self.realm.is_none() && self.owners.is_none()
+    }
+
+    /// Returns whether a client needs a token to use the live page.
+    pub(super) const fn needs_token(&self) -> bool {
+        self.token.is_some() || self.realm.is_some()
+    }
+
+    /// Returns a token that the endpoint accepts while the node has these keys, or `None` if it asks for none.
+    pub(super) fn accepted_token(&self, keys: &KeyList) -> Option<String> {
+        match &self.token {
+            Some(token) => Some(String::from_utf8_lossy(token).into_owned()),
+            None => Some(self.realm.as_ref()?.token_of(keys.0.first()?).to_string()),
+        }
     }
 
     /// Makes [`check_key`](Self::check_key) require a token for this realm.
@@ -146,40 +159,34 @@ impl Guard {
         }
     }
 
-    /// Returns whether the client may do what needs a key: it has the token for one, or the endpoint requires none.
-    pub(super) fn has_key_access<B>(
-        &self,
-        request: &Request<B>,
-        member: &dyn Member,
-    ) -> Result<bool> {
-        let Some(realm) = &self.realm else { return Ok(true) };
-        let Some(given) = bearer(request) else { return Ok(false) };
-        let is_token = |key| is_equal(given.as_bytes(), realm.token_of(key).as_bytes());
-        Ok(member.settings()?.keys.0.iter().any(is_token))
-    }
-
-    /// Rejects a request that needs a key, unless it has the token for one of the member's present keys.
+    /// Rejects requests without the token for one of the member's present keys, if the endpoint requires one.
     pub(super) fn check_key<B>(
         &self,
         request: &Request<B>,
-        route: &Route,
-        query: &Query,
         member: &dyn Member,
     ) -> Result<(), Failure> {
         let Some(realm) = &self.realm else { return Ok(()) };
-        if !needs_key(route, query)? || self.has_key_access(request, member)? {
-            return Ok(());
-        }
+        let settings = member.settings()?;
+        let is_token = |given: &str| {
+            let mut tokens = settings.keys.0.iter().map(|key| realm.token_of(key));
+            tokens.any(|token| is_equal(given.as_bytes(), token.as_bytes()))
+        };
         let why = match bearer(request) {
+            Some(given) if is_token(given) => return Ok(()),
             Some(_) => {
-                "the token is wrong, or the node has restarted: `seafoam keys token` prints a new one"
+                "the token is wrong, or the node has restarted or retired its key: `seafoam keys token` \
+                 prints a new one, and `seafoam page` opens the live page with it"
             }
+            // The command of 0.6.0 prints this text if it has no key.
             None => {
-                "this request needs a key of the cluster (admin_requires_key): send the token that \
-                 `seafoam keys token` prints as `Authorization: Bearer TOKEN`"
+                "this request needs a key of the cluster: give the command `seafoam` the node's \
+                 SEAFOAM_KEYS or SEAFOAM_KEYS_FILE. Other clients send the token that `seafoam keys token` \
+                 prints as `Authorization: Bearer TOKEN`, and `seafoam page` opens the live page"
             }
         };
-        Err(unauthorized(why).with_header(WWW_AUTHENTICATE, &realm.challenge()))
+        Err(unauthorized(why)
+            .with_header(WWW_AUTHENTICATE, &realm.challenge())
+            .with_header(PublicSettings::HEADER, &PublicSettings::render(&settings)?))
     }
 }
 
@@ -234,10 +241,10 @@ fn is_equal(one: &[u8], other: &[u8]) -> bool {
 
 /// Reads and validates the token in `admin_token_file`.
 fn read_token(path: &str) -> Result<Zeroizing<Vec<u8>>> {
-    let what = format!("admin_token_file = {path:?}");
+    let what = format!("admin_token_file = {}", shown_path(path));
     let bytes = crate::runtime::read_secret(path, &what)?;
-    let text = narrow(&bytes);
-    let text = text.trim_ascii();
+    let text = crate::api::text::decoded(&bytes);
+    let text = crate::api::text::trimmed(&text).as_bytes();
     if text.len() < TOKEN_BYTES || !text.iter().all(u8::is_ascii_graphic) {
         return Err(Error::invalid(format!(
             "{what}: it must contain one token of at least {TOKEN_BYTES} printable ASCII characters \
@@ -247,27 +254,12 @@ fn read_token(path: &str) -> Result<Zeroizing<Vec<u8>>> {
     Ok(Zeroizing::new(text.to_vec()))
 }
 
-/// Removes a byte-order mark, and converts ASCII text in UTF-16, as PowerShell writes it, to bytes.
-fn narrow(bytes: &[u8]) -> Zeroizing<Vec<u8>> {
-    let marks: [&[u8]; 3] = [b"\xef\xbb\xbf", b"\xff\xfe", b"\xfe\xff"];
-    let bytes = marks.iter().find_map(|mark| bytes.strip_prefix(*mark)).unwrap_or(bytes);
-    let (units, odd) = bytes.as_chunks::<2>();
-    // ASCII in UTF-16 has one zero byte in each unit, so `|` gives the character in either byte
-    // order.
-    let is_wide = odd.is_empty() && units.iter().all(|unit| unit.contains(&0));
-    Zeroizing::new(if is_wide {
-        units.iter().map(|[a, b]| a | b).collect()
-    } else {
-        bytes.to_vec()
-    })
-}
-
 #[cfg(test)]
 mod tests {
     use hyper::Request;
     use zeroize::Zeroizing;
 
-    use super::{Guard, is_local, narrow};
+    use super::{Guard, is_local};
 
     fn request(headers: &[(&str, &str)]) -> Request<()> {
         let mut builder = Request::builder();
@@ -328,14 +320,25 @@ mod tests {
     }
 
     #[test]
+    #[cfg(unix)]
     fn a_token_can_be_saved_in_utf_16() {
+        use std::os::unix::fs::OpenOptionsExt;
+
+        let path = std::env::temp_dir().join(format!("seafoam-token-{}", std::process::id()));
+        let private = std::fs::File::options().write(true).create_new(true).mode(0o600).open(&path);
+        private.expect("a temporary file");
         for order in [u16::to_le_bytes, u16::to_be_bytes] {
-            let saved = |text: &str| text.encode_utf16().flat_map(order).collect::<Vec<_>>();
-            for text in ["\u{feff}token\r\n", "token\r\n"] {
-                assert_eq!(*narrow(&saved(text)), b"token\r\n");
-            }
-            assert!(narrow(&saved("to\u{4142}")).contains(&0), "it is not ASCII, and is refused");
+            let read = |text: &str| {
+                std::fs::write(&path, text.encode_utf16().flat_map(order).collect::<Vec<_>>())
+                    .expect("a temporary file");
+                super::read_token(path.to_str().expect("a path in UTF-8"))
+                    .map(|token| token.to_vec())
+                    .ok()
+            };
+            assert_eq!(read("\u{feff}0123456789abcdef\r\n"), Some(b"0123456789abcdef".to_vec()));
+            assert_eq!(read("\u{feff}0123456789abcdef\u{4142}"), None);
         }
+        std::fs::remove_file(path).expect("the file exists");
     }
 
     #[test]

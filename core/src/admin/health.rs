@@ -3,8 +3,6 @@
 
 use std::collections::BTreeMap;
 
-use seafoam_proto::unstable::CompactSort;
-
 use super::wording::{count, list};
 use crate::{DATACENTER_NONE, NodeStatus, Validity, ValidityBasis, ValidityState};
 
@@ -109,7 +107,7 @@ impl Observation<'_> {
             headlines.push(Headline::new("leader", HealthState::Problem, "Nobody leads", detail));
         }
         headlines.extend(self.of_members());
-        headlines.compact_sort_by_key(|headline| headline.state);
+        headlines.sort_by_key(|headline| headline.state);
         if headlines.iter().all(|headline| headline.state == HealthState::Ok) {
             let alive = self.members.iter().filter(|member| member.status == NodeStatus::Alive);
             let (check, title) = match alive.count() {

@@ -1,21 +1,25 @@
-//! Tokens with which a client proves that it can read a key of the cluster (`admin_requires_key`).
+//! Tokens with which a client proves that it can read a key of the cluster.
 //!
 //! A response with status 401 names a realm: the address of the endpoint, and a random number that it
 //! drew at start. The token is derived from a key and that realm. A client checks that the realm has
 //! the address to which it connected, so another process that occupies the port learns no token that
 //! is valid anywhere else, or after a restart.
+//!
+//! A client without a token gets the probes, the ids of the keys, the metrics with pseudonyms instead of names,
+//! and the [`PublicSettings`].
 
+use std::collections::BTreeMap;
 use std::net::SocketAddr;
 
 use base64ct::{Base64UrlUnpadded, Encoding};
 use hyper::Method;
+use hyper::header::HeaderName;
+use percent_encoding::{NON_ALPHANUMERIC, percent_decode_str, utf8_percent_encode};
 use seafoam_proto::secure::{Key, KeyList};
 use zeroize::Zeroizing;
 
-use super::answer::Failure;
-use super::query::Query;
 use super::routes::Route;
-use crate::{Error, ErrorCode, EventKind, Result};
+use crate::{Error, ErrorCode, Result, Settings};
 
 /// The scope of the tokens of one endpoint.
 #[derive(Clone, Debug)]
@@ -103,13 +107,34 @@ impl KeySource {
     }
 }
 
-/// Returns whether a request sends, changes something, or reads payloads or presence entries.
-pub(super) fn needs_key(route: &Route, query: &Query) -> Result<bool, Failure> {
-    if route.returns != "Events" {
-        return Ok(route.method != Method::GET || route.returns == "Presence");
+/// The settings that a node sends with its challenge. A client needs them before it has a token: to find the key,
+/// and to tell the node of an unrelated cluster from one that it must not bypass.
+pub struct PublicSettings;
+
+impl PublicSettings {
+    /// The header, whose value has the form of a URL's query.
+    pub const HEADER: HeaderName = HeaderName::from_static("seafoam-settings");
+    const NAMES: [&str; 3] = ["cluster_name", "listen_ip", "keys_file"];
+
+    pub(super) fn render(settings: &Settings) -> Result<String> {
+        let pair = |name| {
+            Ok(format!("{name}={}", utf8_percent_encode(&settings.get(name)?, NON_ALPHANUMERIC)))
+        };
+        Ok(Self::NAMES.into_iter().map(pair).collect::<Result<Vec<_>>>()?.join("&"))
     }
-    let kinds = query.words("kinds", EventKind::ALL)?;
-    let has_payload = |kind| matches!(kind, EventKind::Broadcast | EventKind::Message);
-    // An empty list selects all kinds, including those with payloads.
-    Ok(kinds.is_empty() || kinds.into_iter().any(has_payload))
+
+    /// Returns the values in the header, as `GET /config` has them.
+    #[must_use]
+    pub fn parse(header: &str) -> BTreeMap<String, String> {
+        let pairs = header.split('&').filter_map(|pair| pair.split_once('='));
+        let decoded = |value| percent_decode_str(value).decode_utf8_lossy().into_owned();
+        pairs.map(|(name, value)| (name.to_owned(), decoded(value))).collect()
+    }
+}
+
+/// Returns whether a client needs a key for a route. It selects its key by the ids in `/keys`, which each
+/// packet also has in plain text.
+pub(super) fn needs_key(route: &Route) -> bool {
+    let is_public = route.method == Method::GET && matches!(route.path, "/metrics" | "/keys");
+    !route.open && !is_public
 }

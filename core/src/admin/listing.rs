@@ -11,14 +11,14 @@ use std::time::{Duration, Instant};
 use http_body_util::BodyExt;
 use hyper::body::{Body, Bytes, Frame};
 use seafoam_proto::Engine;
+use serde_json::json;
 use tokio::time::sleep;
 
 use super::answer::{Failure, JSON, Outcome, respond, stream};
 use super::asked::Asked;
 use super::query::Query;
 use super::source::{Member, Reopen};
-use super::value::{Object, ToJson, object};
-use super::{failures, json, problems, status};
+use super::{describe, failures, model, problems, status};
 use crate::{Node, NodeStatus, Result};
 
 /// Maximum number of members in a list that is written at once.
@@ -45,9 +45,9 @@ pub(super) async fn collect_descriptions(member: &dyn Member) -> Result<()> {
 }
 
 /// Returns a node with the description of its process.
-pub(super) fn described(member: &dyn Member, node: &Node) -> Object {
+pub(super) fn described(member: &dyn Member, node: &Node) -> model::Node {
     let about = member.cluster().and_then(|cluster| cluster.about(&node.name)).ok().flatten();
-    json::node(node).with("about", about)
+    model::Node { about: Some(about.map(|about| describe::about(&about))), ..describe::node(node) }
 }
 
 /// The members that a client has asked for.
@@ -89,8 +89,8 @@ pub(super) fn answer(Asked { member, reopen, query, .. }: Asked) -> Outcome {
         nodes.retain(|node| names.contains(&node.name));
     }
     if nodes.len() <= WHOLE {
-        let members: Vec<_> = nodes.iter().map(|node| described(member, node)).collect();
-        return respond(other_fields(member)?.with("members", members));
+        let members = nodes.iter().map(|node| described(member, node)).collect();
+        return respond(listing(member, members)?);
     }
     let names: Vec<_> = nodes.iter().map(|node| Arc::clone(&node.name)).collect();
     let pieces = Pieces {
@@ -103,20 +103,22 @@ pub(super) fn answer(Asked { member, reopen, query, .. }: Asked) -> Outcome {
     Ok(stream(JSON, pieces.boxed_unsync()))
 }
 
-/// Returns all fields of the answer except `members`.
-fn other_fields(member: &dyn Member) -> Result<Object> {
+/// Returns the response that lists these `members`.
+fn listing(member: &dyn Member, members: Vec<model::Node>) -> Result<model::Members> {
     // This is read first, so that false means that the findings below are complete.
     let is_surveying = member.cluster().map_or(Ok(false), failures::is_surveying)?;
     let problems = member.cluster().ok().map(problems::find).transpose()?;
-    Ok(object!({
-        "problems": problems.unwrap_or_default(),
-        "health": status::health(member)?,
-        "is_health_pending": is_surveying,
-        "local": &member.local_node()?.name,
-        "links": json::links(&member.links()?),
-        "groups": member.groups()?.into_iter().collect::<Object>(),
-        "stuck_groups": member.stuck_groups()?.into_iter().collect::<Object>(),
-    }))
+    let links = member.links()?;
+    Ok(model::Members {
+        problems: problems.iter().flatten().map(problems::Problem::describe).collect(),
+        health: status::health(member)?,
+        is_health_pending: is_surveying,
+        local: member.local_node()?.name.to_string(),
+        members,
+        links: links.iter().map(|(name, works)| (name.to_string(), works.to_string())).collect(),
+        groups: describe::lists(&member.groups()?),
+        stuck_groups: describe::lists(&member.stuck_groups()?),
+    })
 }
 
 /// A long list. Each member has the state of the moment at which its piece is written.
@@ -146,7 +148,7 @@ impl Pieces {
             let node = node.filter(|node| node.name == name && self.selection.has(node));
             let Some(node) = node else { continue };
             text.push_str(if self.written == 0 { Self::START } else { "," });
-            text.push_str(&described(&*member, &node).to_json());
+            text.push_str(&json!(described(&*member, &node)).to_string());
             self.written += 1;
         }
         if names.len() > 0 {
@@ -155,8 +157,11 @@ impl Pieces {
         }
         let start = if self.written == 0 { Self::START } else { "" };
         // The last piece closes the list, and continues the same object with the other fields.
-        let rest = other_fields(&*member)?.to_json();
-        Ok(Some(format!("{start}{text}],{}\n", rest.trim_start_matches('{'))))
+        let mut rest = json!(listing(&*member, Vec::new())?);
+        if let Some(fields) = rest.as_object_mut() {
+            fields.remove("members");
+        }
+        Ok(Some(format!("{start}{text}],{}\n", rest.to_string().trim_start_matches('{'))))
     }
 }
 

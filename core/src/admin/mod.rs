@@ -7,16 +7,17 @@
 mod answer;
 mod asked;
 mod connection;
+mod describe;
 mod events;
 mod failures;
 mod groups;
 mod guard;
 pub(crate) mod health;
-mod json;
 pub(crate) mod key_access;
 mod listener;
 mod listing;
 mod metrics;
+pub mod model;
 mod openapi;
 mod page;
 mod places;
@@ -28,7 +29,6 @@ mod source;
 mod status;
 
 pub(crate) mod tasks;
-mod value;
 mod voters;
 pub(crate) mod wording;
 
@@ -36,24 +36,24 @@ use std::sync::{Arc, Weak};
 use std::{io, thread};
 
 use seafoam_os::{SocketQuery, leave_signals};
+use serde_json::json;
 use tokio::runtime::{Builder, Runtime};
 use tokio::sync::oneshot;
 
 use crate::cluster::handle::Handle;
 use crate::log::logged;
 use crate::runtime::users::{is_shared_on_purpose, socket_owners};
-use crate::{Error, Event, Result, Settings};
+use crate::{Cluster, Error, Event, Result, Settings};
 use connection::State;
 use guard::Guard;
 use key_access::Realm;
 use listener::Listener;
 use source::Running;
-use value::ToJson;
 
 /// Returns an event as one line of JSON, in the form that the endpoint's stream has.
 #[must_use]
 pub fn event_json(event: &Event) -> String {
-    json::event(event).to_json()
+    json!(describe::event(event)).to_string()
 }
 
 /// An endpoint that has its address, but does not answer yet.
@@ -61,25 +61,23 @@ pub(crate) struct Prepared {
     runtime: OwnRuntime,
     listener: Listener,
     guard: Guard,
-    has_keys: bool,
 }
 
 impl Prepared {
     /// Takes the address in `admin_address`. Returns `None` if the key is not set.
     ///
     /// # Errors
-    /// `address_in_use`, `invalid_address`, `invalid_config` if the token cannot be read, a required
-    /// key is missing or the users of clients cannot be known, or `busy` if the system has no
-    /// resources left.
+    /// `address_in_use`, `invalid_address`, `invalid_config` if the token cannot be read,
+    /// `admin_requires_key` contradicts the keys or the users of clients cannot be known, or `busy` if
+    /// the system has no resources left.
     pub(crate) fn new(settings: &Settings) -> Result<Option<Self>> {
         let Some(address) = &settings.admin_address else { return Ok(None) };
         let mut guard = Guard::new(settings)?;
         let has_keys = !settings.keys.0.is_empty() || settings.keys_file.is_some();
         // A token or a Unix socket already restricts the access.
-        let requires_key = settings.admin_requires_key && guard.is_open();
-        if requires_key && !has_keys {
-            let text = "admin_requires_key = true needs a key: set keys or keys_file";
-            return Err(Error::invalid(text));
+        let requires_key = has_keys && guard.is_open();
+        if guard.is_open() {
+            check_admin_requires_key(settings, has_keys)?;
         }
         let runtime = Builder::new_current_thread().enable_all().build();
         let runtime = OwnRuntime(Some(runtime.map_err(|error| no_thread(&error))?));
@@ -96,7 +94,7 @@ impl Prepared {
         {
             guard.require_own_user(socket_owners(&[SocketQuery::listener(*address)])?);
         }
-        Ok(Some(Self { runtime, listener, guard, has_keys }))
+        Ok(Some(Self { runtime, listener, guard }))
     }
 
     /// Returns the address in use, in the form of `admin_address`.
@@ -109,14 +107,24 @@ impl Prepared {
     /// # Errors
     /// `busy` if the system refuses a thread.
     pub(crate) fn start(self, cluster: Weak<Handle>) -> Result<Endpoint> {
-        let Self { runtime, listener, guard, has_keys } = self;
-        let is_open_despite_keys = has_keys && guard.is_open();
+        let Self { runtime, listener, guard } = self;
+        let guard = Arc::new(guard);
+        if let Some(handle) = cluster.upgrade() {
+            let guard = Arc::clone(&guard);
+            handle.endpoint_token.get_or_init(|| Box::new(move |keys| guard.accepted_token(keys)));
+        }
+        let needs_token = guard.needs_token();
         let state = State::new(Arc::new(Running(cluster)), guard);
         let (stop, stopped) = oneshot::channel::<()>();
         let (end, ended) = oneshot::channel::<()>();
         let address = listener.address();
-        let page =
-            listener.url().map(|url| format!("; the live page is {url}")).unwrap_or_default();
+        let page = match listener.url() {
+            Some(_) if needs_token => {
+                format!("; `seafoam page --admin {address}` opens the live page")
+            }
+            Some(url) => format!("; the live page is {url}"),
+            None => String::new(),
+        };
         let run = move || {
             leave_signals();
             runtime.get().block_on(connection::accept(listener, state, stopped));
@@ -128,13 +136,30 @@ impl Prepared {
             .spawn(run)
             .map_err(|error| no_thread(&error))?;
         logged!(Info, "the admin endpoint answers on {address}{page}");
-        if is_open_despite_keys {
-            logged!(
-                Info,
-                "the admin endpoint admits every user of this machine; admin_requires_key restricts it"
-            );
-        }
         Ok(Endpoint { stop, ended })
+    }
+}
+
+/// Fails if `admin_requires_key`, which applications of 0.6.0 set, promises another access than the keys give.
+fn check_admin_requires_key(settings: &Settings, has_keys: bool) -> Result<()> {
+    if !settings.is_given("admin_requires_key") || settings.admin_requires_key == has_keys {
+        return Ok(());
+    }
+    Err(Error::invalid(if has_keys {
+        "admin_requires_key = false is no longer supported, because a node with a key always requires it: \
+         remove the setting. For clients that must not have the key, set admin_token_file and give them \
+         its token"
+    } else {
+        "admin_requires_key = true needs a key: set keys or keys_file"
+    }))
+}
+
+impl Cluster {
+    /// Returns a token that the admin endpoint accepts now, or `None` if it asks for none.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn endpoint_token(&self) -> Option<String> {
+        self.shared.endpoint_token.get()?(&self.settings().ok()?.keys)
     }
 }
 

@@ -3,8 +3,9 @@
 
 use std::fmt::Display;
 
+use serde_json::{Value, json};
+
 use super::routes::{ROUTES, Route};
-use super::value::{Object, object};
 use crate::api::event::{AnyEventKind, EVENT_FIELDS};
 use crate::api::keys::{KEY_INFO_FIELDS, MEMBER_KEYS_FIELDS};
 use crate::api::node::NODE_FIELDS;
@@ -92,7 +93,10 @@ const ENDPOINT_RECORDS: &[(&str, Fields)] = &[
     ),
     ("Lease", &[("term", "u64"), ("remaining_millis", "u64"), ("term_quality", "TermQuality")]),
     ("Claim", &[("claimed", "bool")]),
-    ("ClaimState", &[("is_claimed", "bool"), ("remaining_millis", "u64 or none")]),
+    (
+        "ClaimState",
+        &[("is_claimed", "bool"), ("is_forever", "bool"), ("remaining_millis", "u64 or none")],
+    ),
     (
         "TaskRecord",
         &[
@@ -168,70 +172,70 @@ const ENDPOINT_RECORDS: &[(&str, Fields)] = &[
 ];
 
 /// Returns the whole description.
-pub(super) fn document() -> Object {
+pub(super) fn document() -> Value {
     let paths = ROUTES.iter().map(|Route { path, .. }| {
         let routes = ROUTES.iter().filter(|route| route.path == *path);
         let operations =
             routes.map(|route| (route.method.as_str().to_lowercase(), operation(route)));
-        (path, operations.collect::<Object>())
+        (*path, operations.collect::<Value>())
     });
-    let token = object!({"type": "http", "scheme": "bearer"});
-    object!({
+    let token = json!({"type": "http", "scheme": "bearer"});
+    json!({
         "openapi": "3.1.0",
-        "info": object!({
+        "info": {
             "title": "seafoam",
             "version": crate::VERSION,
             "description": "State of a running node of a seafoam cluster, and actions on it.",
-        }),
-        "paths": paths.collect::<Object>(),
-        "components": object!({"schemas": schemas(), "securitySchemes": object!({"token": token})}),
+        },
+        "paths": paths.collect::<Value>(),
+        "components": {"schemas": schemas(), "securitySchemes": {"token": token}},
         // A node without a token accepts requests of its own machine.
-        "security": vec![object!({"token": Vec::<String>::new()}), object!({})],
+        "security": [{"token": []}, {}],
     })
 }
 
 /// Returns the OpenAPI operation of a route: its parameters, body and responses.
-fn operation(route: &Route) -> Object {
-    let text = || object!({"type": "string"});
+fn operation(route: &Route) -> Value {
+    let text = || json!({"type": "string"});
     let in_path =
         route.path.split('/').filter_map(|part| part.strip_prefix('{')?.strip_suffix('}'));
-    let in_path = in_path
-        .map(|name| object!({"name": name, "in": "path", "required": true, "schema": text()}));
+    let in_path =
+        in_path.map(|name| json!({"name": name, "in": "path", "required": true, "schema": text()}));
     let in_query = route.parameters.iter().map(|(name, about)| {
-        object!({"name": *name, "in": "query", "description": *about, "schema": text()})
+        json!({"name": *name, "in": "query", "description": *about, "schema": text()})
     });
     let answer = match route.returns {
-        "page" => content("text/html", text()),
-        "text" => content("text/plain", text()),
-        "Events" => content("text/event-stream", schema("Event")),
-        name => content("application/json", schema(name)),
+        "page" => content("text/html", &text()),
+        "text" => content("text/plain", &text()),
+        "Events" => content("text/event-stream", &schema("Event")),
+        name => content("application/json", &schema(name)),
     };
-    let failure = content("application/json", schema("Failure"));
-    let operation = object!({
+    let failure = content("application/json", &schema("Failure"));
+    let mut operation = json!({
         "summary": route.about,
         "parameters": in_path.chain(in_query).collect::<Vec<_>>(),
-        "responses": object!({
-            "200": object!({"description": "Success", "content": answer}),
-            "default": object!({"description": "The request failed. Nothing has changed.", "content": failure}),
-        }),
+        "responses": {
+            "200": {"description": "Success", "content": answer},
+            "default": {"description": "The request failed. Nothing has changed.", "content": failure},
+        },
     });
     let Some(about) = route.body else { return operation };
     let body = if about.contains("JSON") {
-        content("application/json", schema("map"))
+        content("application/json", &schema("map"))
     } else {
         // Generators of clients need the format, although OpenAPI 3.1 does not.
-        content("application/octet-stream", text().with("format", "binary"))
+        content("application/octet-stream", &json!({"type": "string", "format": "binary"}))
     };
+    operation["requestBody"] = json!({"description": about, "required": true, "content": body});
     operation
-        .with("requestBody", object!({"description": about, "required": true, "content": body}))
 }
 
-fn content(kind: &str, schema: Object) -> Object {
-    object!({}).with(kind, object!({"schema": schema}))
+fn content(kind: &str, schema: &Value) -> Value {
+    json!({kind: {"schema": schema}})
 }
 
 /// Returns the schemas of all named types.
-fn schemas() -> Object {
+fn schemas() -> Value {
     let tables: [(&str, Fields); 4] = [
         ("Why", WHY_FIELDS),
         ("Validity", VALIDITY_FIELDS),
@@ -241,11 +245,11 @@ fn schemas() -> Object {
     let extended = |fields: Fields, more: Fields| record(&[fields, more].concat());
     let stats = Stats::ROWS
         .iter()
-        .map(|(name, _, about)| (name, object!({"type": "integer", "description": about})));
+        .map(|(name, _, about)| (*name, json!({"type": "integer", "description": about})));
     let of_cluster = |kind: AnyEventKind| EventKind::from_number(kind.number()).is_some();
     let kinds = EVENT_FIELDS.iter().filter(|(kind, _)| of_cluster(*kind)).map(|(kind, fields)| {
-        object!({"allOf": vec![
-            object!({"properties": object!({"kind": object!({"const": kind.word()})})}),
+        json!({"allOf": [
+            {"properties": {"kind": {"const": kind.word()}}},
             record(fields),
         ]})
     });
@@ -265,8 +269,8 @@ fn schemas() -> Object {
             ),
         ),
         ("Quorum", extended(VALIDITY_FIELDS, &[("is_valid", "bool")])),
-        ("Stats", object!({"type": "object", "properties": stats.collect::<Object>()})),
-        ("Event", object!({"oneOf": kinds.collect::<Vec<_>>()})),
+        ("Stats", json!({"type": "object", "properties": stats.collect::<Value>()})),
+        ("Event", json!({"oneOf": kinds.collect::<Vec<_>>()})),
         ("NodeStatus", words(NodeStatus::ALL)),
         ("NodeRank", words(NodeRank::ALL)),
         ("ValidityState", words(ValidityState::ALL)),
@@ -283,25 +287,25 @@ fn schemas() -> Object {
 }
 
 /// Returns the schema of an enum.
-fn words<T: Display>(words: &[T]) -> Object {
-    object!({"type": "string", "enum": words.iter().map(T::to_string).collect::<Vec<_>>()})
+fn words<T: Display>(words: &[T]) -> Value {
+    json!({"type": "string", "enum": words.iter().map(T::to_string).collect::<Vec<_>>()})
 }
 
-fn record(fields: &[(&str, &str)]) -> Object {
-    let properties: Object = fields.iter().map(|(name, shape)| (name, schema(shape))).collect();
-    object!({"type": "object", "properties": properties})
+fn record(fields: &[(&str, &str)]) -> Value {
+    let properties: Value = fields.iter().map(|(name, shape)| (*name, schema(shape))).collect();
+    json!({"type": "object", "properties": properties})
 }
 
 /// Translates a type in the notation of the tables.
-fn schema(shape: &str) -> Object {
+fn schema(shape: &str) -> Value {
     if let Some(shape) = shape.strip_suffix(" or none") {
-        return object!({"anyOf": vec![schema(shape), object!({"type": "null"})]});
+        return json!({"anyOf": [schema(shape), {"type": "null"}]});
     }
     if let Some(shape) = shape.strip_prefix("list of ") {
-        return object!({"type": "array", "items": schema(shape)});
+        return json!({"type": "array", "items": schema(shape)});
     }
     if let Some(shape) = shape.strip_prefix("map of text to ") {
-        return object!({"type": "object", "additionalProperties": schema(shape)});
+        return json!({"type": "object", "additionalProperties": schema(shape)});
     }
     let kind = match shape {
         "text" => "string",
@@ -309,8 +313,8 @@ fn schema(shape: &str) -> Object {
         "f64" => "number",
         "u8" | "u16" | "u32" | "u64" => "integer",
         "nothing" | "map" => "object",
-        "bytes" => return object!({"type": "string", "contentEncoding": "base64"}),
-        name => return object!({"$ref": format!("#/components/schemas/{name}")}),
+        "bytes" => return json!({"type": "string", "contentEncoding": "base64"}),
+        name => return json!({"$ref": format!("#/components/schemas/{name}")}),
     };
-    object!({"type": kind})
+    json!({"type": kind})
 }

@@ -2,6 +2,10 @@
 //!
 //! If all regular places are taken, a new connection replaces one that has been idle for a while.
 //! Otherwise it gets a spare place for one request, which must be a probe or have the token.
+//!
+//! The connections count against the share of file descriptors in [`crate::runtime::slots`]. The places
+//! are less than half of that share, so that clients cannot lock out the members. If others have taken
+//! the share, a new connection replaces a spare one, so that probes still get a response.
 
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
@@ -12,7 +16,7 @@ use crate::limits;
 
 /// Time for which an idle connection keeps its regular place, even if others wait.
 const GRACE: Duration = Duration::from_secs(3);
-/// Number of spare places. A new connection replaces the oldest one.
+/// Maximum number of spare places. A new connection replaces the oldest one.
 const SPARE: usize = 64;
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -60,16 +64,20 @@ pub(super) struct Places {
 
 impl Places {
     /// Returns the place for a new connection, and closes another connection if necessary.
-    pub(super) fn make_room(&mut self, now: Instant) -> Place {
+    pub(super) fn make_room(&mut self, now: Instant, share: usize, is_share_taken: bool) -> Place {
+        let (regular, spare) = if is_share_taken {
+            (0, 0)
+        } else {
+            (limits::ADMIN_CONNECTIONS.min(share / 4), SPARE.min(share / 8))
+        };
         for open in [&mut self.regular, &mut self.spare] {
             open.retain(|(_, task)| !task.is_finished());
         }
         let is_stale = |is_busy: bool, since| !is_busy && now.duration_since(since) >= GRACE;
-        if self.regular.len() < limits::ADMIN_CONNECTIONS || close_one(&mut self.regular, is_stale)
-        {
+        if self.regular.len() < regular || close_one(&mut self.regular, is_stale) {
             return Place::Regular;
         }
-        if self.spare.len() >= SPARE {
+        if self.spare.len() >= spare {
             close_one(&mut self.spare, |_, _| true);
         }
         Place::Spare
@@ -109,7 +117,7 @@ mod tests {
         let runtime = tokio::runtime::Builder::new_current_thread().build().expect("a runtime");
         let mut places = Places::default();
         let mut connect = |now| {
-            let (place, activity) = (places.make_room(now), Activity::new());
+            let (place, activity) = (places.make_room(now, usize::MAX, false), Activity::new());
             let busy = activity.begin();
             places.add(place, activity, runtime.spawn(std::future::pending::<()>()).abort_handle());
             (place, busy)

@@ -8,7 +8,7 @@ use std::sync::Arc;
 
 use tokio::sync::oneshot;
 
-pub use super::source::{Feed, File, Leader, Member, Simulation, Source};
+pub use super::source::{Feed, File, Leader, Member, Reason, Simulation, Source};
 pub use crate::membership::links::Links;
 
 use super::connection::{State, accept};
@@ -39,7 +39,7 @@ impl Endpoint {
 
     /// Answers until the future is dropped.
     pub async fn serve(self, source: impl Source) {
-        let state = State::new(Arc::new(source), Guard::of_this_machine());
+        let state = State::new(Arc::new(source), Arc::new(Guard::of_this_machine()));
         let (_open, stopped) = oneshot::channel();
         accept(self.0, state, stopped).await;
     }

@@ -1,6 +1,7 @@
 //! The source of the answers: a running node, or the nodes of a simulated cluster (`seafoam play`).
 
 use std::collections::BTreeMap;
+use std::ops::Deref;
 use std::pin::Pin;
 use std::sync::{Arc, Weak};
 use std::task::{Context, Poll};
@@ -11,7 +12,7 @@ use crate::cluster::Cluster;
 use crate::cluster::handle::Handle;
 use crate::events::{EventOptions, Events};
 use crate::membership::links::Links;
-use crate::{Error, Event, Lease, Node, Result, Settings, Validity, Why};
+use crate::{Error, Event, Lease, Node, NodeRank, NodeStatus, Result, Settings, Validity, Why};
 
 /// The leader that a member knows.
 pub struct Leader {
@@ -21,6 +22,22 @@ pub struct Leader {
     pub term: u64,
     /// The lease, if the member leads itself.
     pub lease: Option<Lease>,
+}
+
+/// Why a member has its status.
+pub struct Reason {
+    /// The findings, with their ages.
+    pub why: Why,
+    /// In a simulated cluster, the time at which they had these ages, in milliseconds since the epoch.
+    pub at: Option<u64>,
+}
+
+impl Deref for Reason {
+    type Target = Why;
+
+    fn deref(&self) -> &Why {
+        &self.why
+    }
 }
 
 /// The events of a member, one after the other.
@@ -42,7 +59,7 @@ pub trait Member: Send + Sync {
     fn local_node(&self) -> Result<Arc<Node>>;
     fn all_nodes(&self) -> Result<Vec<Arc<Node>>>;
     fn node(&self, name_or_address: &str) -> Result<Option<Arc<Node>>>;
-    fn why(&self, node: &str) -> Result<Why>;
+    fn why(&self, node: &str) -> Result<Reason>;
     fn links(&self) -> Result<Links>;
     /// Returns the names of the members of each group.
     fn groups(&self) -> Result<BTreeMap<String, Vec<Arc<str>>>>;
@@ -57,21 +74,37 @@ pub trait Member: Send + Sync {
     fn cluster(&self) -> Result<&Cluster>;
 }
 
+/// A node that has left learns of no further election, so it names no leader.
+fn has_left(cluster: &Cluster) -> Result<bool> {
+    Ok(cluster.local_node()?.status == NodeStatus::Left)
+}
+
+/// Returns a node with the rank that it has when it does not lead.
+fn without_lead(mut node: Arc<Node>) -> Arc<Node> {
+    if node.rank == NodeRank::Leader {
+        let rank = if node.is_lighthouse { NodeRank::Lighthouse } else { NodeRank::Normal };
+        Arc::make_mut(&mut node).rank = rank;
+    }
+    node
+}
+
 impl Member for Cluster {
     fn local_node(&self) -> Result<Arc<Node>> {
         self.local_node()
     }
 
     fn all_nodes(&self) -> Result<Vec<Arc<Node>>> {
-        self.all_nodes()
+        let nodes = self.all_nodes()?;
+        Ok(if has_left(self)? { nodes.into_iter().map(without_lead).collect() } else { nodes })
     }
 
     fn node(&self, name_or_address: &str) -> Result<Option<Arc<Node>>> {
-        self.node(name_or_address)
+        let node = self.node(name_or_address)?;
+        Ok(if has_left(self)? { node.map(without_lead) } else { node })
     }
 
-    fn why(&self, node: &str) -> Result<Why> {
-        self.why(node)
+    fn why(&self, node: &str) -> Result<Reason> {
+        Ok(Reason { why: self.why(node)?, at: None })
     }
 
     fn links(&self) -> Result<Links> {
@@ -87,7 +120,8 @@ impl Member for Cluster {
     }
 
     fn leader(&self) -> Result<Leader> {
-        let (node, lease) = (self.leader()?, self.lease()?);
+        let node = if has_left(self)? { None } else { self.leader()? };
+        let lease = self.lease()?;
         Ok(Leader { node, term: self.shared.view.read().term(), lease })
     }
 

@@ -4,13 +4,14 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use seafoam_proto::Engine;
+use serde_json::json;
 use tokio::sync::Mutex;
 use tokio::time::{Instant, timeout_at};
 
-use super::value::{ToJson, object};
+use super::{describe, model};
 use crate::cluster::Cluster;
 use crate::shared::calls::Call;
-use crate::{LockRecord, Pending, Result, TaskRecord};
+use crate::{LockRecord, Pending, Result, TaskRecord, limits};
 
 /// Maximum time for which a scrape of the metrics waits for the arbiter.
 const SCRAPE_TIME: Duration = Duration::from_secs(3);
@@ -39,29 +40,40 @@ impl RecordRequest<'_> {
     /// Those of the endpoint.
     pub async fn json(self, cluster: &Cluster) -> Result<String> {
         let shared = &cluster.shared;
-        Ok(match self {
-            Self::Tasks => cluster.tasks().await?.to_json(),
+        let response = match self {
+            Self::Tasks => {
+                cluster.tasks().await?.iter().map(|task| json!(describe::task(task))).collect()
+            }
             Self::RemoveTask(name) => {
                 let removed = shared.call(Call::RemoveTask, |engine, now, ticket| {
                     engine.remove_task(now, name, ticket)
                 });
-                object!({"removed": removed.await?}).to_json()
+                let removed = removed.await?;
+                json!(model::Removal { removed })
             }
-            Self::Locks => list_locks(cluster).await?.to_json(),
+            Self::Locks => {
+                list_locks(cluster).await?.iter().map(|lock| json!(describe::lock(lock))).collect()
+            }
             Self::ReleaseLock(name) => {
                 let released = shared.call(Call::ReleaseLock, |engine, now, ticket| {
                     engine.release_lock(now, name, ticket)
                 });
-                object!({"lock": released.await?}).to_json()
+                let lock = released.await?.as_ref().map(describe::lock);
+                json!(model::Release { lock })
             }
             Self::Claim(name) | Self::ReleaseClaim(name) => {
                 let remaining = shared.call(Call::Lookup, |engine, now, ticket| {
                     engine.inspect_claim(now, name, matches!(self, Self::ReleaseClaim(_)), ticket)
                 });
-                let millis = remaining.await?.map(|time| time.as_millis() as u64);
-                object!({"is_claimed": millis.is_some(), "remaining_millis": millis}).to_json()
+                let remaining = remaining.await?;
+                json!(model::ClaimState {
+                    is_claimed: remaining.is_some(),
+                    is_forever: remaining.is_some_and(limits::is_forever),
+                    remaining_millis: remaining.map(|time| time.as_millis() as u64),
+                })
             }
-        })
+        };
+        Ok(response.to_string())
     }
 }
 

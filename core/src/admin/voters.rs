@@ -7,7 +7,7 @@ use tokio::time::sleep;
 
 use super::answer::{Failure, Outcome, respond};
 use super::asked::Asked;
-use super::value::object;
+use super::model::{Progress, Vote};
 use crate::Result;
 use crate::api::lighthouses::LighthouseEntry;
 use crate::cluster::Cluster;
@@ -42,9 +42,11 @@ pub(super) async fn states(asked: Asked) -> Outcome {
     let cluster = asked.cluster()?;
     survey(cluster).await?;
     let voters = report(cluster)?.map(|report| report.voters).unwrap_or_default();
-    let describe = |VoterStatus { name, state, .. }: &VoterStatus| {
-        object!({
-            "name": name, "state": state.word(), "can_vote": state.can_vote(), "reason": state.reason()})
+    let describe = |VoterStatus { name, state, .. }: &VoterStatus| Vote {
+        name: name.to_string(),
+        state: state.word().to_owned(),
+        can_vote: state.can_vote(),
+        reason: state.reason().to_owned(),
     };
     respond(voters.iter().map(describe).collect::<Vec<_>>())
 }
@@ -70,9 +72,10 @@ async fn change(cluster: &Cluster, change: &VoterChange) -> Outcome {
     let token = shared.with_engine(|engine, now| engine.request_voter_change(now, change))?;
     loop {
         if let Some(progress) = shared.with_engine(|engine, _| engine.take_voter_progress(token))? {
-            return respond(
-                object!({"complete": progress.is_complete, "message": progress.message}),
-            );
+            return respond(Progress {
+                complete: progress.is_complete,
+                message: progress.message.to_string(),
+            });
         }
         sleep(CHECK_INTERVAL).await;
     }

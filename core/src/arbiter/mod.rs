@@ -43,8 +43,8 @@
 //!
 //! let config = seafoam::Config::new().cluster_name("shop").listen_ip("127.0.0.1").listen_port(0_u16);
 //! let cluster = seafoam::Cluster::prepare(config).with_store(Memory::default()).start().wait()?;
-//! assert!(cluster.claim("migrate").wait()?);
-//! assert!(!cluster.claim("migrate").wait()?);
+//! assert!(cluster.claim("migrate", seafoam::REMEMBER_FOREVER).wait()?);
+//! assert!(!cluster.claim("migrate", seafoam::REMEMBER_FOREVER).wait()?);
 //! # Ok(cluster.close().wait()?)
 //! # }
 //! ```

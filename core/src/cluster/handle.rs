@@ -6,6 +6,7 @@ use std::ops::Deref;
 use std::sync::atomic::Ordering;
 use std::sync::{Arc, OnceLock};
 
+use seafoam_proto::secure::KeyList;
 use zeroize::Zeroizing;
 
 use crate::coordination::leadership::LeadershipCallbacks;
@@ -21,17 +22,28 @@ pub(crate) struct Handle {
     pub(crate) first_values: Values,
     /// The state of the module `caches`, which is built on this one.
     pub(crate) caches: OnceLock<Arc<dyn Any + Send + Sync>>,
+    /// Set by the admin endpoint, if the node has one.
+    pub(crate) endpoint_token: OnceLock<TokenOfKeys>,
 }
+
+/// Returns a token for the admin endpoint of a node with these keys, if it asks for one.
+type TokenOfKeys = Box<dyn Fn(&KeyList) -> Option<String> + Send + Sync>;
 
 /// The value of each configuration key.
 pub(crate) type Values = BTreeMap<&'static str, Zeroizing<Vec<u8>>>;
 
-// `Cluster` is unwind safe, which the trait object in `caches` hides from the compiler.
+// `Cluster` is unwind safe, which the trait objects hide from the compiler.
 impl std::panic::RefUnwindSafe for Handle {}
 
 impl Handle {
     pub(crate) fn new(shared: Arc<Shared>, first_values: Values) -> Self {
-        Self { shared, leadership_callbacks: Arc::default(), first_values, caches: OnceLock::new() }
+        Self {
+            shared,
+            leadership_callbacks: Arc::default(),
+            first_values,
+            caches: OnceLock::new(),
+            endpoint_token: OnceLock::new(),
+        }
     }
 
     /// Closes the cluster. The result arrives when its resources are released.

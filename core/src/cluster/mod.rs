@@ -6,6 +6,7 @@ pub(crate) mod handle;
 mod operator;
 pub(crate) mod prepared;
 pub(crate) mod process_cluster;
+mod references;
 pub(crate) mod start;
 
 use std::collections::BTreeMap;
@@ -14,12 +15,15 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
+use seafoam_proto::Time;
+
 use crate::api::node::META_TAG;
 use crate::api::value::Arg;
 use crate::cluster::handle::Handle;
 use crate::events::callbacks::{Beginning, Callback, CallbackHandle, broadcast_call, status_call};
 use crate::events::{EventOptions, Events};
 use crate::log::{ClusterLogger, LogLines};
+use crate::membership::view::View;
 use crate::shared::pending::Pending;
 use crate::shared::waiters::Wanted;
 use crate::{
@@ -48,11 +52,13 @@ impl Cluster {
     /// Waits until the cluster has `min_members` healthy members, including this node.
     ///
     /// With `valid`, the call also waits until this node has a quorum (see
-    /// [`is_valid`](Self::is_valid)).
+    /// [`is_valid`](Self::is_valid)). With a number below 2, it waits until this node has found the
+    /// other members, or knows that there are none.
     ///
     /// Before it returns, the call waits up to 1 s for the other members to learn of this node.
     /// After it has returned, this node receives every broadcast, or a
-    /// [`Lagged`](crate::Event::Lagged) event reports that some are missing.
+    /// [`Lagged`](crate::Event::Lagged) event reports that some are missing. After
+    /// [`leave`](Self::leave), the call fails with `closed`.
     ///
     /// Note: [`settled`](Self::settled) waits without a number.
     ///
@@ -66,16 +72,20 @@ impl Cluster {
 
     /// Waits until the other members are found, or it is clear that there are none.
     ///
-    /// Use this call instead of [`ready`](Self::ready) if the number of members is not known. The
-    /// wait ends when each seed (an address in `initial_hosts`) has responded or refused the
-    /// connection, which usually takes milliseconds. If a seed does not respond, a host name cannot
-    /// be resolved or the arbiter fails, the call waits until 1 s after the node has started. That
-    /// limit is 3 s if the node has found no other member. With multicast, the search for members
-    /// lasts `heartbeat_millis` plus 0.1 s, unless the node finds a member that has been running
-    /// for longer.
+    /// Use this call instead of [`ready`](Self::ready) if the number of members is not known. It
+    /// waits for the node's first search, which usually takes milliseconds. A node that has found a
+    /// member waits for further seeds (the addresses in `initial_hosts`) until 1 s after its start.
+    /// With multicast, the search lasts `heartbeat_millis` plus 0.1 s, unless the node finds a
+    /// member that has been running for longer.
+    ///
+    /// A node that finds no member starts the cluster alone if its arbiter shows that no other
+    /// member runs. Without an arbiter, it does so if it is a voter, is one of its own seeds, or
+    /// has no seeds. It first waits up to 3 s for addresses that do not respond. Any other node
+    /// keeps searching, so a call that has failed can succeed later.
     ///
     /// # Errors
-    /// `timeout` if the search is not complete in time; `closed`, `forked`.
+    /// `timeout` if the search is not complete in time, or after 30 s if the call has no limit; the
+    /// message gives the state of the arbiter and of each seed; `closed`, `forked`.
     pub fn settled(&self, timeout: Duration) -> Pending<()> {
         self.settled_with(false, timeout)
     }
@@ -93,42 +103,44 @@ impl Cluster {
     /// the leader of the cluster or of a job), and takes away the keys of work that groups have
     /// assigned to it. Its leadership, jobs and exclusive keys move to other nodes when the
     /// application has stopped that work. The call waits for the work, and for running tasks and
-    /// locks, for up to `work_timeout_millis`. Its own timeout begins only after this wait. The
-    /// exception is a timeout of 0: the call then does not wait for the work, and the node
-    /// continues to leave in the background.
+    /// locks, for up to `work_timeout_millis`, and then as long again for open requests. Its own
+    /// timeout begins only after these waits. The exception is a timeout of 0: the call then does
+    /// not wait for the work, and the node continues to leave in the background.
     ///
-    /// If work has not stopped by then, the node logs a warning. It keeps the lead, job, task or
-    /// lock of that work, and stays a member, until the work has ended or the process exits.
-    /// Exclusive keys move anyway.
+    /// Work has stopped only when its tenure, run or lock is given back, so do that before you make
+    /// this call. If work has not stopped in time, the node logs a warning. It keeps the lead, job,
+    /// exclusive keys, task or lock of that work, and stays a member, until the work has ended or
+    /// the process exits.
     ///
-    /// Groups and locks remain usable while the node waits for the work. There is one exception: if
-    /// the work runs a group's `serve` and has never checked whether its tenure has ended, the node
-    /// leaves that group first.
+    /// Groups and locks remain usable while the node waits for the work.
     ///
     /// The node delivers its queued broadcasts and messages until the timeout expires, and logs a
-    /// warning about any that remain. The call completes when enough members have acknowledged that
-    /// this node leaves, or if no other member is reachable. It is safe to make this call more than
-    /// once. Read-only calls work until [`close`](Self::close).
+    /// warning about any that remain. That includes those that wait for its first search for
+    /// members. The call completes when enough members have acknowledged that this node leaves, or
+    /// if no other member is reachable. It is safe to make this call more than once. Read-only
+    /// calls work until [`close`](Self::close).
     ///
     /// # Errors
     /// `timeout` if too few members acknowledged the announcement in time; `timeout` if some
-    /// members of a group have not received all of this node's messages; `closed`, `forked`. After
-    /// a timeout, the node has left nevertheless.
+    /// members of a group have not received all of this node's messages; `timeout` if messages
+    /// still wait because the node has not found its cluster; `timeout` if it has cut off a request
+    /// whose caller still waited; `closed`, `forked`. After a timeout, the node has left
+    /// nevertheless.
     pub fn leave(&self, timeout: Duration) -> Pending<()> {
-        self.shared.leave(timeout, true)
+        self.shared.leave(timeout)
     }
 
     /// Stops the node and releases its sockets, timers and threads.
     ///
     /// Without an earlier [`leave`](Self::leave), the other members report the node as
     /// [`Dead`](crate::NodeStatus::Dead). If a leave is still in progress, the node takes up to
-    /// 500 ms more to announce it to the members. Broadcasts that were sent after the leave are
-    /// delivered within the same 500 ms.
+    /// 500 ms more to announce it to the members. Broadcasts that were sent after the leave, and
+    /// releases of locks that nobody has waited for, are delivered within the same 500 ms.
     ///
-    /// The call does not wait for the application's work to stop. A node whose lead, job, task or
-    /// lock is still in use keeps renewing it in the background, and leaves when that work has
-    /// ended. Until then it keeps its port and `state_dir`, but never keeps the process from
-    /// exiting.
+    /// The call does not wait for the application's work to stop. A node whose lead, job, exclusive
+    /// key, task or lock is still in use keeps renewing it in the background, and leaves when that
+    /// work has ended. Until then it keeps its port and `state_dir`, but never keeps the process
+    /// from exiting.
     ///
     /// Closing takes much less than a second, or up to 2 s if the disk of `state_dir` does not
     /// respond. Calls that are still waiting, and all later calls, fail with `closed`.
@@ -224,7 +236,7 @@ impl Cluster {
     /// `closed`, `forked`.
     pub fn all_nodes(&self) -> Result<Vec<Arc<Node>>> {
         self.shared.check()?;
-        Ok(self.shared.view.read().all(self.shared.now()))
+        Ok(View::list(&self.shared.view, self.shared.now(), |_| true))
     }
 
     /// Returns the alive and suspected nodes, including this one, sorted by name.
@@ -233,7 +245,7 @@ impl Cluster {
     /// `closed`, `forked`.
     pub fn healthy_nodes(&self) -> Result<Vec<Arc<Node>>> {
         self.shared.check()?;
-        Ok(self.shared.view.read().healthy(self.shared.now()))
+        Ok(View::list(&self.shared.view, self.shared.now(), Node::is_healthy))
     }
 
     /// Returns a positive number that increases with each change of the member table, so that a
@@ -398,7 +410,8 @@ impl Cluster {
     /// Nodes that see the same members get the same owner, in every language. Only members that
     /// have all of the given tags are considered.
     ///
-    /// Returns `None` if there is no such member.
+    /// Returns `None` if there is no such member, or if this node has left, waits for its name, or
+    /// has failed to find its cluster.
     ///
     /// # Errors
     /// `closed`, `forked`.
@@ -408,7 +421,8 @@ impl Cluster {
 
     /// Returns the first `count` owners of a key, in order of preference.
     ///
-    /// The list is shorter if there are not enough members. Its first entry is the member that
+    /// The list is shorter if there are not enough members, and empty if this node has left, waits
+    /// for its name, or has failed to find its cluster. Its first entry is the member that
     /// [`owner`](Self::owner) returns, and the tags select members in the same way as in that call.
     ///
     /// # Errors
@@ -419,8 +433,25 @@ impl Cluster {
         count: usize,
         tags: &BTreeMap<String, String>,
     ) -> Result<Vec<Arc<Node>>> {
+        self.read_owners(key, count, tags, View::node)
+    }
+
+    /// Returns the result of `read` for each owner's position in the view.
+    fn read_owners<T>(
+        &self,
+        key: &[u8],
+        count: usize,
+        tags: &BTreeMap<String, String>,
+        read: impl Fn(&View, usize, Time) -> T,
+    ) -> Result<Vec<T>> {
         self.shared.check_peers("the owner of a key")?;
-        Ok(self.shared.view.read().owners(key, count, tags, self.shared.now()))
+        let misses_cluster = self.shared.misses_cluster();
+        let view = self.shared.view.read();
+        if misses_cluster || view.is_outside(&self.shared.name) {
+            return Ok(Vec::new());
+        }
+        let now = self.shared.now();
+        Ok(view.owners(key, count, tags).into_iter().map(|at| read(&view, at, now)).collect())
     }
 }
 
@@ -584,7 +615,8 @@ impl Cluster {
     /// Sends a short payload to every other healthy member, and returns its label.
     ///
     /// The label identifies the broadcast. It has the form `ip:port:index`, and is unique until
-    /// this node restarts. The call does not wait for the network.
+    /// this node restarts. The call does not wait for the network. A new node queues the broadcast
+    /// until it has found its cluster.
     ///
     /// Each member receives the broadcast at most once, as a [`Broadcast`](crate::Event::Broadcast)
     /// event. Members that join later do not receive it. Broadcasts can arrive out of order; the
@@ -606,12 +638,14 @@ impl Cluster {
     /// The call waits until every member has confirmed the broadcast, has died or has left, or
     /// until the timeout. The call considers only the members that are healthy when it begins. The
     /// node retransmits the payload directly to members that have not confirmed it. A missing
-    /// confirmation is not an error, and the member may have received the broadcast nevertheless.
+    /// confirmation is not an error, and the member may have received the broadcast nevertheless. A
+    /// new node first waits until it has found its cluster.
     ///
     /// # Errors
-    /// `payload_too_large` if the payload exceeds `max_broadcast_bytes`; `busy` if the queue is
-    /// full, or if 64 broadcasts are already waiting for their receipts; `closed`, `forked`. On
-    /// failure, nothing was sent.
+    /// `timeout` if the node has not found its cluster in time; `payload_too_large` if the payload
+    /// exceeds `max_broadcast_bytes`; `busy` if the queue is full, or if 64 broadcasts are already
+    /// waiting for their receipts; `closed`, `forked`. On failure, nothing was sent, unless the
+    /// error says that the broadcast is still queued.
     pub fn broadcast_with_receipt(&self, bytes: &[u8], timeout: Duration) -> Pending<Receipt> {
         self.with_peers("broadcast", || self.shared.broadcast_with_receipt(bytes, timeout))
     }

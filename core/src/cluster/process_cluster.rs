@@ -4,8 +4,6 @@
 //! each worker thread. It starts the cluster with [`Config::for_workers`], and passes the settings of each later
 //! call to [`Cluster::check_shared`].
 
-use seafoam_proto::unstable::CompactSort;
-
 use crate::api::config::find;
 use crate::cluster::Cluster;
 use crate::sync::Mutex;
@@ -83,7 +81,7 @@ impl Cluster {
 fn is_same(key: &str, one: &[u8], other: &[u8]) -> bool {
     let [one, other] = [one, other].map(|value| {
         let mut items: Vec<_> = value.split(|byte| *byte == b',' && key != "meta").collect();
-        items.compact_sort();
+        items.sort();
         items
     });
     one == other

@@ -1,6 +1,7 @@
 //! Starts a cluster with its runtime and its admin endpoint, and releases them when it closes.
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use seafoam_stores::unstable::StoreFactory;
 
@@ -18,6 +19,10 @@ use crate::shared::{Outlets, Shared};
 use crate::system::executor::{EngineThread, Tasks};
 use crate::system::fork::Home;
 use crate::{Config, Result, Settings, admin};
+
+/// Time for which `close` waits for the leave that follows the last work. That leave can take seconds, for example if
+/// a member with a copy of its map has crashed, and then continues in the background.
+const LAST_LEAVE: Duration = Duration::from_millis(500);
 
 /// The outlets of a cluster that has not started yet.
 pub(crate) struct Listeners {
@@ -122,14 +127,14 @@ async fn bring_up(
         Ok(endpoint) => (endpoint, Ok(Cluster { shared: handle })),
         Err(error) => (None, Err(error)), // the last handle is dropped, which closes the cluster
     };
-    // Releases everything when the cluster closes, and then completes the calls of `close`. These wait only briefly
-    // for an engine that stays for work.
+    // Releases everything when the cluster closes, and then completes the calls of `close`. These do not wait
+    // for work that still has a hold.
     engine_thread.spawn(outlets.log.mark_task(async move {
         // The engine ends first, unless it stays for work: then it ends after `close` has completed.
         let mut engine = Some((running, thread));
-        let stays = shared.closing.outlasts_close().await;
+        shared.closing.closed().await;
         let mut stopped_thread = None;
-        if let Some((running, thread)) = engine.take_if(|_| !stays) {
+        if let Some((running, thread)) = engine.take_if(|_| !shared.closing.has_stayed()) {
             running.end().await;
             stopped_thread = Some(thread);
         }
@@ -139,6 +144,13 @@ async fn bring_up(
         shared.waiters.freed().deliver();
         shared.callbacks.join().await;
         leadership_callbacks.join().await;
+        // The last work can have ended meanwhile, for example with a callback.
+        if shared.is_finishing() {
+            let _ = tokio::time::timeout(LAST_LEAVE, shared.closing.stopped()).await;
+        }
+        if let Some((running, _thread)) = engine.take_if(|_| shared.check_engine().is_err()) {
+            running.end().await;
+        }
         drop(stopped_thread);
         shared.log.end();
         shared.waiters.released().deliver();

@@ -9,8 +9,10 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Arc;
 use std::sync::atomic::Ordering::{Acquire, Relaxed, Release};
 use std::sync::atomic::{AtomicBool, AtomicU64};
+use std::thread::{self, ThreadId};
 use std::time::{Duration, Instant};
 
+use seafoam_os::without_signals;
 use tokio::sync::Notify;
 
 use crate::events::queue::EventType;
@@ -18,7 +20,6 @@ use crate::events::{EventOptions, Events};
 use crate::log::{ClusterLog, logged};
 use crate::sync::Mutex;
 use crate::system::fork::Home;
-use crate::system::thread_mark::ThreadMark;
 use crate::{Error, Event, EventKind, EventKinds, Node, NodeStatus, Result, limits};
 
 /// Function that is called for each event of the selected kinds.
@@ -73,7 +74,7 @@ pub(crate) struct Callbacks {
     home: Home,
     log: Arc<ClusterLog>,
     entries: Mutex<Entries>,
-    thread: Mutex<Option<ThreadMark>>,
+    thread: Mutex<Option<ThreadId>>,
     /// Whether the dispatch thread runs. Changes only under the lock of `entries`.
     running: AtomicBool,
     /// Whether no further call may start.
@@ -146,18 +147,23 @@ pub(crate) fn is_callback_thread() -> bool {
     IS_CALLBACK_THREAD.get()
 }
 
+/// Returns whether the current thread is this one from [`spawn_for_callbacks`]. Other threads are not asked for their
+/// ids, which they no longer have in an exit handler.
+pub(crate) fn is_this_callback_thread(id: Option<ThreadId>) -> bool {
+    is_callback_thread() && id == Some(thread::current().id())
+}
+
 /// Starts a thread that calls callbacks of the program.
 ///
 /// The thread keeps the signal mask of the calling thread, because a process that a callback starts
-/// inherits the mask. Its stack is as large as that of the program's own threads, because callbacks
-/// run functions of the program.
+/// inherits the mask. `run` must therefore wait inside [`without_signals`]. The stack is as large as
+/// that of the program's own threads, because callbacks run functions of the program.
 ///
 /// # Errors
 /// `busy` if the system refuses the thread. The message contains the reason.
 pub(crate) fn spawn_for_callbacks(name: &str, run: impl FnOnce() + Send + 'static) -> Result<()> {
-    let thread = std::thread::Builder::new()
-        .name(name.to_owned())
-        .stack_size(seafoam_os::usual_stack_bytes());
+    let thread =
+        thread::Builder::new().name(name.to_owned()).stack_size(seafoam_os::usual_stack_bytes());
     let run = || {
         IS_CALLBACK_THREAD.set(true);
         run();
@@ -248,7 +254,7 @@ impl Callbacks {
     /// Runs the dispatch thread, from the first callback until the last one is removed or the
     /// cluster closes.
     fn dispatch(&self, mut feed: Arc<Events>) {
-        *self.thread.lock() = Some(ThreadMark::current());
+        *self.thread.lock() = Some(thread::current().id());
         let left = loop {
             self.call_all(&feed);
             let mut entries = self.entries.lock();
@@ -277,7 +283,7 @@ impl Callbacks {
     fn call_all(&self, feed: &Arc<Events>) {
         let mut batch = Vec::with_capacity(BATCH);
         // This read of 0 events only waits, without the lock of `entries`.
-        while feed.drain_timeout(&mut batch, 0, limits::WAIT).is_ok() {
+        while without_signals(|| feed.drain_timeout(&mut batch, 0, limits::WAIT)).is_ok() {
             // The events and their receivers are taken under one lock. Otherwise a callback that is
             // added in between would get events from before its initial state.
             let receivers = {
@@ -333,7 +339,7 @@ impl Callbacks {
 
     /// Returns whether the current thread calls the callbacks.
     pub(crate) fn is_own_thread(&self) -> bool {
-        *self.thread.lock() == Some(ThreadMark::current())
+        is_this_callback_thread(*self.thread.lock())
     }
 }
 
@@ -438,7 +444,7 @@ impl Drop for CallbackHandle {
                 self.entry.try_end(); // the call may have returned in the meantime
                 return;
             }
-            std::thread::sleep(POLL_INTERVAL);
+            thread::sleep(POLL_INTERVAL);
         }
     }
 }

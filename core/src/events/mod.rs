@@ -24,7 +24,6 @@ use crate::limits;
 use crate::log::logged;
 use crate::shared::pending::{Pending, Promise, pending};
 use crate::sync::{Mutex, MutexGuard};
-use crate::system::thread_mark::ThreadMark;
 use crate::{Event, EventKinds, Result};
 
 /// Options of a subscription.
@@ -122,7 +121,7 @@ impl<E: EventType> Events<E> {
     /// Locks the queue once it has an event or has ended, or after the timeout.
     pub(crate) fn wait_for_event(&self, timeout: Duration) -> Result<MutexGuard<'_, Inner<E>>> {
         self.queue.home.check()?;
-        let mut inner = self.queue.inner.lock();
+        let mut inner = self.queue.without_expired(self.queue.inner.lock());
         let mut deadline = None;
         while !timeout.is_zero() && inner.is_empty() && !inner.ended {
             let deadline =
@@ -130,14 +129,12 @@ impl<E: EventType> Events<E> {
             // A waiting reader is alive, so it responds to the engine's probe and keeps waiting.
             if inner.is_probed {
                 self.queue.after_read(inner);
-                inner = self.queue.inner.lock();
+                inner = self.queue.without_expired(self.queue.inner.lock());
                 continue;
             }
-            let thread = ThreadMark::current();
-            inner.blocked.push(thread.clone());
             let timed_out;
             (inner, timed_out) = self.queue.arrived.wait_until(inner, deadline);
-            inner.blocked.retain(|other| *other != thread);
+            inner = self.queue.without_expired(inner);
             if timed_out {
                 break;
             }
@@ -224,12 +221,14 @@ impl<E: EventType> Events<E> {
             return;
         }
         self.detach();
-        self.queue.push([Arc::new(E::closed(None))]);
+        let cancelled = || Arc::new(crate::Error::closed_because("the stream was cancelled"));
+        self.queue.push([Arc::new(E::closed(self.queue.has_parts.then(cancelled)))]);
     }
 
     /// Stops the source of the events.
     fn detach(&self) {
         match &self.queue.canceller {
+            Some(_) if self.queue.inner.lock().has_last_event() => {} // the call has ended
             Some(canceller) => canceller.cancel(),
             None => self.hub.remove(&self.queue),
         }
@@ -345,7 +344,7 @@ impl<E: EventType> Events<E> {
         if !self.queue.home.is_here() {
             return Poll::Ready(None);
         }
-        let mut inner = self.queue.inner.lock();
+        let mut inner = self.queue.without_expired(self.queue.inner.lock());
         if inner.ended {
             return Poll::Ready(None);
         }

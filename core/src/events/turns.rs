@@ -21,8 +21,7 @@ pub(super) const PATIENCE: Duration = Duration::from_millis(100);
 /// Interval at which a waiting callback reads again. A longer gap between two reads counts only as
 /// this long, because the process or its event loop was paused.
 pub(super) const STEP: Duration = Duration::from_millis(20);
-/// Time for which a late callback delays later events about the members of its events. It is short, because a
-/// call may be waiting for such a member, whose death it would then hide.
+/// Time for which `status` events wait for the unread `node` events of a late callback.
 pub(super) const MEMBER_PATIENCE: Duration = Duration::from_secs(1);
 
 /// The subscription of a callback.
@@ -57,8 +56,6 @@ struct Taken {
     is_paused: bool,
     /// Whether [`MEMBER_PATIENCE`] has passed.
     is_overdue: bool,
-    /// Whether another callback has received a later event about the member.
-    is_outdated: bool,
 }
 
 /// Why a callback cannot read.
@@ -116,12 +113,6 @@ impl Reader {
             && self.is_late
             && !hangs
             && self.queue.inner.lock().has_event_before(turn, member)
-    }
-
-    /// Returns whether this callback's running call delays later events about its member. That
-    /// matters only if it is late, because the others otherwise wait for its turn anyway.
-    fn blocks_members(&self) -> bool {
-        self.is_late && self.taken.as_ref().is_some_and(|taken| !taken.is_overdue)
     }
 }
 
@@ -229,7 +220,9 @@ impl Turns {
         let is_blocked = |turn, event: &Event| {
             let Some(node) = member_of(event).filter(|_| !self.is_closed) else { return false };
             self.readers.iter().any(|other| {
-                let is_handling = other.blocks_members() && other.precedes(half, &node.name, turn);
+                // This wait has no limit, because the running call could otherwise store its old
+                // state last. A callback that is not late is awaited for its turn anyway.
+                let is_handling = other.is_late && other.precedes(half, &node.name, turn);
                 // After a departure, the member's unread `node` events would be dropped. Its other
                 // statuses wait too, or they would overtake the departure.
                 is_handling || awaits_changes && other.has_unread_change(&node.name, turn)
@@ -246,8 +239,7 @@ impl Turns {
     /// other callback.
     fn begin(&mut self, own: usize, turn: Option<u64>, member: Option<Arc<str>>, at: Instant) {
         let Some(turn) = turn else { return };
-        let taken =
-            Taken { turn, at, member, is_paused: false, is_overdue: false, is_outdated: false };
+        let taken = Taken { turn, at, member, is_paused: false, is_overdue: false };
         self.readers[own].taken.get_or_insert(taken);
     }
 
@@ -275,15 +267,6 @@ impl Turns {
         let member = member_of(&event).map(|node| Arc::clone(&node.name));
         inner.returned.push_back(event);
         drop(inner);
-        // A call that still handles an earlier event about this member may now apply an old state
-        // last. `finish` reports that.
-        for other in &mut self.readers {
-            if member.as_ref().is_some_and(|member| other.precedes(half, member, turn))
-                && let Some(taken) = &mut other.taken
-            {
-                taken.is_outdated = true;
-            }
-        }
         self.begin(own, Some(turn), member, now);
         true
     }
@@ -328,12 +311,10 @@ impl Turns {
         }
     }
 
-    /// Notes that a callback has handled the events that it has taken. Returns whether it may have
-    /// applied an old state of a member after a newer one.
-    pub(super) fn finish(&mut self, own: usize) -> bool {
-        let taken = self.readers[own].taken.take();
+    /// Notes that a callback has handled the events that it has taken.
+    pub(super) fn finish(&mut self, own: usize) {
+        self.readers[own].taken = None;
         self.note_idle(own);
-        taken.is_some_and(|taken| taken.is_outdated)
     }
 
     /// Gives a callback its turns again if it has caught up.
@@ -357,8 +338,7 @@ impl Turns {
         let mut has_threads = false;
         for own in 0..self.readers.len() {
             let Some(before) = self.readers[own].wait else { continue };
-            // A lack of patience ends only a wait for a turn. A wait for members has its own limit,
-            // which `next_of` applies.
+            // A lack of patience ends only a wait for a turn. Only `next_of` ends a wait for members.
             if matches!(self.next_of(own), Next::Wait(wait) if wait == before)
                 && (before == Wait::Members || !self.is_out_of_patience(own))
             {

@@ -136,17 +136,32 @@ pub(crate) fn write(level: LogLevel, text: String) {
     lines.unwrap_or_else(|| process()).add(names.line(level, text));
 }
 
-/// Escapes control characters and indents further lines. A text can contain the error of an application or a server,
+/// Returns whether a character can control a terminal, break a line, or change the direction of text
+/// (Unicode Standard Annex 9).
+pub const fn is_unsafe(each: char) -> bool {
+    matches!(
+        each,
+        '\0'..='\x1f'
+            | '\x7f'..='\u{9f}'
+            | '\u{61c}'
+            | '\u{200e}'..='\u{200f}'
+            | '\u{2028}'..='\u{202e}'
+            | '\u{2066}'..='\u{206f}'
+            | '\u{fff9}'..='\u{fffb}'
+    )
+}
+
+/// Escapes [unsafe](is_unsafe) characters and indents further lines. A text can contain the error of an application or a server,
 /// which must neither control a terminal nor pass for another entry of the log.
-fn printable(text: String) -> String {
-    if !text.contains(char::is_control) {
+pub(super) fn printable(text: String) -> String {
+    if !text.contains(is_unsafe) {
         return text;
     }
     let mut shown = String::with_capacity(text.len());
     for character in text.replace("\r\n", "\n").chars() {
         match character {
             '\n' => shown.push_str("\n    "),
-            _ if character.is_control() && character != '\t' => {
+            _ if is_unsafe(character) && character != '\t' => {
                 shown.extend(character.escape_default());
             }
             _ => shown.push(character),

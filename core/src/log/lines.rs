@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 
-use seafoam_os::{leave_signals, usual_stack_bytes};
+use seafoam_os::{leave_signals, usual_stack_bytes, with_application_signals};
 
 use super::{ClusterLogger, LogRecord};
 use crate::limits;
@@ -165,7 +165,8 @@ impl Lines {
         match &*logger {
             Some(logger) => {
                 // If the logger panics, only this line is lost.
-                let call = std::panic::AssertUnwindSafe(|| logger(line));
+                let call =
+                    std::panic::AssertUnwindSafe(|| with_application_signals(|| logger(line)));
                 let _ = std::panic::catch_unwind(call);
             }
             None => (self.fallback)(line),

@@ -24,6 +24,7 @@ use seafoam_os::write_to_stderr;
 use crate::sync::Mutex;
 use crate::system::fork::{ForkLocal, Home};
 use crate::{LogLevel, limits};
+pub use cluster::is_unsafe;
 pub(crate) use cluster::{ClusterLog, with_current_log, write};
 use lines::Lines;
 pub(crate) use lines::lost;
@@ -85,7 +86,7 @@ pub fn log(level: LogLevel, text: &str) {
         let (cluster, node) = Default::default();
         process().add(LogRecord {
             level,
-            text: text.to_owned(),
+            text: cluster::printable(text.to_owned()),
             cluster,
             node,
             time: SystemTime::now(),

@@ -4,22 +4,68 @@ use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::sync::Arc;
 
-use seafoam_proto::unstable::owner_indexes;
+use seafoam_proto::unstable::{ClusterPlacement, TableBudget};
 use seafoam_proto::{Change, Time};
+use tokio::sync::Notify;
 
 use crate::membership::links::Links;
+use crate::sync::RwLock;
 use crate::{Event, Node, NodeStatus, Validity};
+
+/// Maximum number of sets of tags whose placements are kept.
+const MAX_PLACEMENTS: usize = 16;
+
+/// Number of low bits of a [`NodeReference::id`] that hold the node's position in the table.
+const POSITION_BITS: u32 = 20;
+
+/// The result of a lookup, for a binding that keeps the nodes that it has decoded.
+#[derive(Clone, Copy, Debug)]
+pub struct NodeReference {
+    /// Identifies a node with all its fields except the age, and is never 0. The low bits differ
+    /// between the members, so they can select the slot of a cache.
+    pub id: u64,
+    /// The age of the node at the lookup.
+    pub age_millis: u64,
+}
+
+struct Entry {
+    /// Its age is that of the last list that a reader has made.
+    node: Arc<Node>,
+    /// Time of the node's last packet.
+    heard: Time,
+    /// The revision at which `node` last changed, apart from its age.
+    changed: u64,
+}
+
+impl Entry {
+    fn age_millis(&self, now: Time) -> u64 {
+        if self.heard == Time::NEVER { 0 } else { now.0.saturating_sub(self.heard.0) / 1000 }
+    }
+
+    /// Returns the node with its age at `now`.
+    fn aged(&self, now: Time) -> Arc<Node> {
+        let age_millis = self.age_millis(now);
+        if self.node.age_millis == age_millis {
+            return Arc::clone(&self.node);
+        }
+        Arc::new(Node { age_millis, ..Node::clone(&self.node) })
+    }
+}
 
 /// Copy of the engine's table, and of the quorum and the leader.
 pub(crate) struct View {
-    /// Each node with the time of its last packet, sorted by name.
-    nodes: Vec<(Arc<Node>, Time)>,
+    /// Sorted by name.
+    nodes: Vec<Entry>,
     /// Number of nodes that are ALIVE or SUSPECTED.
     healthy_count: usize,
     /// Indexes of the last two updated nodes. At rest, only the neighbours on the ring change.
     recent: [usize; 2],
     /// Increases with each change of `nodes`. Never 0.
     pub(crate) revision: u64,
+    /// The placement for each set of tags that was looked up since the members or their tags changed. It refers to
+    /// positions in `nodes`.
+    placements: RwLock<BTreeMap<BTreeMap<String, String>, ClusterPlacement>>,
+    tables: TableBudget,
     pub(crate) validity: Arc<Validity>,
     /// Name, term and scope of the leader that the last event reported.
     leader: (Option<Arc<str>>, u64, Option<u8>),
@@ -28,6 +74,8 @@ pub(crate) struct View {
     pub(crate) refusal: Option<(Time, Arc<str>)>,
     /// Why this node stays outside the cluster, if it waits for its name.
     pub(crate) name_wait: Option<String>,
+    /// Notified when that wait begins or ends.
+    pub(crate) name_wait_listener: Option<Arc<Notify>>,
 }
 
 impl Default for View {
@@ -38,11 +86,14 @@ impl Default for View {
             healthy_count: 0,
             recent: [0; 2],
             revision: 1,
+            placements: RwLock::default(),
+            tables: TableBudget::default(),
             validity,
             leader: (None, 0, None),
             links: Links::default(),
             refusal: None,
             name_wait: None,
+            name_wait_listener: None,
         }
     }
 }
@@ -62,6 +113,26 @@ impl View {
         false
     }
 
+    /// Stores why this node waits for its name. Returns whether it has waited before.
+    pub(crate) fn set_name_wait(&mut self, reason: Option<String>) -> bool {
+        let was_waiting = std::mem::replace(&mut self.name_wait, reason).is_some();
+        if was_waiting != self.name_wait.is_some()
+            && let Some(listener) = &self.name_wait_listener
+        {
+            listener.notify_one();
+        }
+        was_waiting
+    }
+
+    /// Returns whether the table does not describe the cluster, because the node `local` waits for its
+    /// name or has left.
+    pub(crate) fn is_outside(&self, local: &str) -> bool {
+        self.name_wait.is_some()
+            || self
+                .search(local)
+                .is_ok_and(|index| self.nodes[index].node.status == NodeStatus::Left)
+    }
+
     /// Applies a change of the engine's table.
     pub(crate) fn apply(&mut self, change: Change) {
         self.revision += 1;
@@ -69,7 +140,8 @@ impl View {
             Change::Put { node, heard } => self.put(node, heard),
             Change::Remove { name } => {
                 if let Ok(index) = self.search(&name) {
-                    let (node, _) = self.nodes.remove(index);
+                    let node = self.nodes.remove(index).node;
+                    self.placements = RwLock::default();
                     self.healthy_count -= usize::from(node.is_healthy());
                 }
                 if self.nodes.capacity() > 4 * self.nodes.len() {
@@ -81,22 +153,29 @@ impl View {
     }
 
     /// Inserts or updates a node. Checks the `recent` indexes before the binary search.
-    fn put(&mut self, node: Node, heard: Time) {
+    fn put(&mut self, mut node: Node, heard: Time) {
         let has_this_node = |index: &usize| {
-            self.nodes.get(*index).is_some_and(|(stored, _)| stored.name == node.name)
+            self.nodes.get(*index).is_some_and(|entry| entry.node.name == node.name)
         };
         let known = self.recent.into_iter().find(has_this_node);
         self.healthy_count += usize::from(node.is_healthy());
         match known.map_or_else(|| self.search(&node.name), Ok) {
             Ok(index) => {
                 let entry = &mut self.nodes[index];
-                self.healthy_count -= usize::from(entry.0.is_healthy());
-                // Update the node in place, unless a reader still holds it.
-                match Arc::get_mut(&mut entry.0) {
-                    Some(stored) => *stored = node,
-                    None => entry.0 = Arc::new(node),
+                self.healthy_count -= usize::from(entry.node.is_healthy());
+                if entry.node.is_healthy() != node.is_healthy() || entry.node.tags != node.tags {
+                    self.placements = RwLock::default();
                 }
-                entry.1 = heard;
+                node.age_millis = entry.node.age_millis;
+                if *entry.node != node {
+                    // Update the node in place, unless a reader still holds it.
+                    match Arc::get_mut(&mut entry.node) {
+                        Some(stored) => *stored = node,
+                        None => entry.node = Arc::new(node),
+                    }
+                    entry.changed = self.revision;
+                }
+                entry.heard = heard;
                 if self.recent[0] != index {
                     self.recent = [index, self.recent[0]];
                 }
@@ -105,24 +184,55 @@ impl View {
                 if self.nodes.len() == self.nodes.capacity() {
                     self.nodes.reserve_exact(self.nodes.len() / 4 + 2); // doubling would waste more
                 }
-                self.nodes.insert(index, (Arc::new(node), heard));
+                let entry = Entry { node: Arc::new(node), heard, changed: self.revision };
+                self.nodes.insert(index, entry);
+                self.placements = RwLock::default();
             }
         }
     }
 
     /// Returns the index of the node with this name, or else the one at which it would be inserted.
     fn search(&self, name: &str) -> Result<usize, usize> {
-        self.nodes.binary_search_by(|(node, _)| (*node.name).cmp(name))
+        self.nodes.binary_search_by(|entry| (*entry.node.name).cmp(name))
     }
 
-    fn named(&self, name: &str) -> Option<&(Arc<Node>, Time)> {
-        self.nodes.get(self.search(name).ok()?)
+    /// Returns the position of the current leader.
+    pub(crate) fn leader_position(&self) -> Option<usize> {
+        self.search(self.leader.0.as_ref()?).ok()
     }
 
     /// Returns the current leader.
     pub(crate) fn leader(&self, now: Time) -> Option<Arc<Node>> {
-        let entry = self.named(self.leader.0.as_ref()?)?;
-        Some(aged(entry, now))
+        Some(self.node(self.leader_position()?, now))
+    }
+
+    /// Returns the node at a position, with its age at `now`.
+    pub(crate) fn node(&self, position: usize, now: Time) -> Arc<Node> {
+        self.nodes[position].aged(now)
+    }
+
+    /// Returns a reference to the node at a position.
+    pub(crate) fn reference(&self, position: usize, now: Time) -> NodeReference {
+        let entry = &self.nodes[position];
+        let id = (entry.changed << POSITION_BITS) | (position as u64 % (1 << POSITION_BITS));
+        NodeReference { id, age_millis: entry.age_millis(now) }
+    }
+
+    /// Returns a reference for a snapshot from the engine. If the table has changed since, it
+    /// [resolves](Self::resolve) to nothing.
+    pub(crate) fn reference_to(&self, node: &Node) -> NodeReference {
+        let state = |node: &Node| (node.generation, node.status);
+        let position = self.search(&node.name).ok();
+        let unchanged = position.filter(|&at| state(&self.nodes[at].node) == state(node));
+        // No entry has changed at revision 0.
+        let id = unchanged.map_or(1, |at| self.reference(at, Time::default()).id);
+        NodeReference { id, age_millis: node.age_millis }
+    }
+
+    /// Returns the node with a reference's id, unless it has changed or moved since.
+    pub(crate) fn resolve(&self, id: u64, now: Time) -> Option<Arc<Node>> {
+        let entry = self.nodes.get((id % (1 << POSITION_BITS)) as usize)?;
+        (entry.changed == id >> POSITION_BITS).then(|| entry.aged(now))
     }
 
     /// Returns the term of the leader that was announced last.
@@ -130,59 +240,82 @@ impl View {
         self.leader.1
     }
 
-    /// Returns all nodes, sorted by name, with their ages at `now`.
-    pub(crate) fn all(&self, now: Time) -> Vec<Arc<Node>> {
-        self.nodes.iter().map(|entry| aged(entry, now)).collect()
-    }
-
-    /// Returns the nodes that are ALIVE or SUSPECTED, sorted by name, with their ages at `now`.
-    pub(crate) fn healthy(&self, now: Time) -> Vec<Arc<Node>> {
-        let healthy = self.nodes.iter().filter(|(node, _)| node.is_healthy());
-        healthy.map(|entry| aged(entry, now)).collect()
+    /// Returns the chosen nodes, sorted by name, with their ages at `now`.
+    pub(crate) fn list(
+        view: &RwLock<Self>,
+        now: Time,
+        is_chosen: impl Fn(&Node) -> bool,
+    ) -> Vec<Arc<Node>> {
+        // Setting the ages in place saves a copy of each node, but is not worth a wait.
+        if let Some(mut view) = view.try_write() {
+            for entry in &mut view.nodes {
+                let age_millis = entry.age_millis(now);
+                if entry.node.age_millis != age_millis {
+                    Arc::make_mut(&mut entry.node).age_millis = age_millis;
+                }
+            }
+        }
+        let entries = &view.read().nodes;
+        let chosen = entries.iter().filter(|entry| is_chosen(&entry.node));
+        let mut nodes = Vec::with_capacity(entries.len());
+        nodes.extend(chosen.map(|entry| entry.aged(now)));
+        nodes
     }
 
     pub(crate) fn healthy_count(&self) -> usize {
         self.healthy_count
     }
 
-    /// Iterates over all nodes by name, without copies. Their ages are not set.
+    /// Iterates over all nodes by name, without copies. Their ages are out of date.
     pub(crate) fn nodes(&self) -> impl Iterator<Item = &Node> {
-        self.nodes.iter().map(|(node, _)| &**node)
+        self.nodes.iter().map(|entry| &*entry.node)
     }
 
-    /// Returns the first `count` owners of a key among the healthy nodes that have these tags.
+    /// Returns the positions of the first `count` owners of a key among the healthy nodes that have these tags.
     pub(crate) fn owners(
         &self,
         key: &[u8],
         count: usize,
         tags: &BTreeMap<String, String>,
-        now: Time,
-    ) -> Vec<Arc<Node>> {
-        let mut healthy = self.nodes().enumerate().filter(|(_, node)| node.is_healthy());
-        let owners = owner_indexes(&mut healthy, key, count, tags);
-        owners.map(|index| aged(&self.nodes[index], now)).collect()
+    ) -> Vec<usize> {
+        let owners =
+            |placement: &ClusterPlacement, budget| placement.owners(key, count, budget).collect();
+        if let Some(placement) = self.placements.read().get(tags) {
+            return owners(placement, Some(&self.tables));
+        }
+        let placement = ClusterPlacement::new(&mut self.nodes(), tags);
+        let found = owners(&placement, None);
+        let mut placements = self.placements.write();
+        if placements.len() < MAX_PLACEMENTS {
+            placements.insert(tags.clone(), placement);
+        }
+        found
     }
 
     /// Returns the node with this name, or else with this address. If several nodes have had the
     /// address, the choice follows the same rule as in the engine.
     pub(crate) fn find(&self, name_or_address: &str, now: Time) -> Option<Arc<Node>> {
-        let by_name = self.named(name_or_address);
-        by_name.or_else(|| self.at(name_or_address.parse().ok()?)).map(|entry| aged(entry, now))
+        Some(self.node(self.position(name_or_address)?, now))
     }
 
-    /// Returns the node at an address. Among several, it prefers healthy ones, then alive ones,
-    /// then the most recently heard, then the newest generation.
-    fn at(&self, address: SocketAddr) -> Option<&(Arc<Node>, Time)> {
+    /// Returns the position of the node that [`find`](Self::find) returns.
+    pub(crate) fn position(&self, name_or_address: &str) -> Option<usize> {
+        self.search(name_or_address).ok().or_else(|| self.at(name_or_address.parse().ok()?))
+    }
+
+    /// Returns the position of the node at an address. Among several, it prefers healthy ones, then
+    /// alive ones, then the most recently heard, then the newest generation.
+    fn at(&self, address: SocketAddr) -> Option<usize> {
         // A node that was added but has not responded yet is not known to be at its address.
         let is_there = |node: &Node| {
             let own_address = node.ip.map(|ip| SocketAddr::new(ip, node.port));
             node.status != NodeStatus::Unknown && own_address == Some(address)
         };
-        let rank = |(node, heard): &(Arc<Node>, Time)| {
+        let rank = |Entry { node, heard, .. }: &Entry| {
             (node.is_healthy(), node.status == NodeStatus::Alive, *heard, node.generation)
         };
-        let there = self.nodes.iter().filter(|(node, _)| is_there(node));
-        there.max_by_key(|entry| rank(entry))
+        let there = (0..self.nodes.len()).filter(|&index| is_there(&self.nodes[index].node));
+        there.max_by_key(|&index| rank(&self.nodes[index]))
     }
 
     /// Returns the events that describe the present state to a new subscription: the members (as
@@ -194,20 +327,10 @@ impl View {
             source: Arc::clone(&node.status_source),
             node,
         };
-        let members = self.all(now).into_iter().map(present);
+        let members = self.nodes.iter().map(|entry| present(entry.aged(now)));
         let (_, term, scope) = self.leader;
         let leader = Event::Leader { leader: self.leader(now), term, scope };
         let validity = Event::Validity { validity: Arc::clone(&self.validity) };
         members.chain([leader, validity]).collect()
     }
-}
-
-/// Returns the node with its age at `now`.
-fn aged((node, heard): &(Arc<Node>, Time), now: Time) -> Arc<Node> {
-    if *heard == Time::NEVER {
-        return Arc::clone(node);
-    }
-    let mut node = Node::clone(node);
-    node.age_millis = u64::try_from(now.since(*heard).as_millis()).unwrap_or(u64::MAX);
-    Arc::new(node)
 }

@@ -1,8 +1,9 @@
 //! [`Group`]: members that exchange ordered messages, requests and answers.
 
+use std::borrow::Cow;
 use std::fmt;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, OnceLock, Weak};
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use seafoam_proto::unstable::SubjectCall;
@@ -17,9 +18,10 @@ use crate::events::queue::Queue;
 use crate::messaging::serve::Serving;
 use crate::shared::Shared;
 use crate::shared::calls::{Call, Reply};
+use crate::shared::outgoing::{GroupSend, Outgoing};
 use crate::shared::pending::{Pending, Promise};
 use crate::shared::waiters::Wanted;
-use crate::{GroupEvent, Node, Receipt, Result, limits};
+use crate::{GroupEvent, Node, Receipt, Result};
 
 /// This program's membership in a group: processes that run the same service, for example.
 ///
@@ -93,6 +95,8 @@ pub(crate) struct Membership {
     shared: Arc<Handle>,
     id: u64,
     pub(crate) serving: OnceLock<Arc<Serving>>,
+    /// Whether `serve` has found that the handlers of requests hang.
+    pub(crate) hangs: Arc<AtomicBool>,
     /// Whether a garbage collector drops the group, which the application does not mean as a leave.
     is_collected: AtomicBool,
 }
@@ -126,7 +130,23 @@ impl Cluster {
     /// # Errors
     /// Those of [`group`](Self::group).
     pub fn group_with(&self, name: &str, options: GroupOptions) -> Result<Group> {
-        self.join_group(name, Some(options), true, None)
+        self.group_with_weight(name, options, 1)
+    }
+
+    /// Joins a group with a weight other than 1.
+    ///
+    /// The other members know the weight from the start, so a node with the weight 0 never owns a
+    /// key. See [`Group::set_weight`].
+    ///
+    /// # Errors
+    /// `invalid_config` for a weight above 100; those of [`group`](Self::group).
+    pub fn group_with_weight(
+        &self,
+        name: &str,
+        options: GroupOptions,
+        weight: u8,
+    ) -> Result<Group> {
+        self.join_group(name, Some((options, weight)), true, None)
     }
 
     /// Joins a group only to send messages and requests.
@@ -154,30 +174,33 @@ impl Cluster {
     /// subscriptions, and omit it. The integrations use this.
     #[doc(hidden)]
     pub fn group_with_all_subjects(&self, name: &str) -> Result<Group> {
-        self.join_group(name, Some(GroupOptions { shares_state: false }), true, Some(">"))
+        self.join_group(name, Some((GroupOptions::default(), 1)), true, Some(">"))
     }
 
-    /// Joins a group. `reader` has the options of an application that reads everything, and is
-    /// `None` for one that only sends. `pattern` is subscribed to in the same step.
+    /// Joins a group. `reader` has the options and the weight of an application that reads everything,
+    /// and is `None` for one that only sends. `pattern` is subscribed to in the same step.
     fn join_group(
         &self,
         name: &str,
-        reader: Option<GroupOptions>,
+        reader: Option<(GroupOptions, u8)>,
         has_events: bool,
         pattern: Option<&str>,
     ) -> Result<Group> {
         let shared = &self.shared;
         shared.check_peers("a group")?;
         shared.begin_use(Feature::Group)?;
+        let hangs = Arc::new(AtomicBool::new(false));
         let (id, queue) = shared.with_engine(|engine, now| {
             let id = match reader {
-                Some(options) => engine.join_group(now, name, options.shares_state)?,
+                Some((options, weight)) => {
+                    engine.join_group_with_weight(now, name, options.shares_state, weight)?
+                }
                 None => engine.join_group_for_sending(now, name)?,
             };
             // Under the engine's lock, so that the queue receives the first events.
-            let queue = Arc::new(queue_of(id, Arc::downgrade(shared)));
+            let queue = Arc::new(queue_of(id, shared, Arc::clone(&hangs)));
             shared.leaving.add_group(id);
-            let shares_state = reader.is_some_and(|options| options.shares_state);
+            let shares_state = reader.is_some_and(|(options, _)| options.shares_state);
             shared.inboxes.open(id, Arc::clone(&queue), has_events, shares_state);
             if let Some(pattern) = pattern {
                 let ticket = shared.calls.ticket(); // no call waits for the result
@@ -188,7 +211,7 @@ impl Cluster {
         let events = Arc::new(Events { queue, hub: Arc::clone(&shared.hub) });
         let (serving, is_collected) = Default::default();
         let membership =
-            Arc::new(Membership { shared: Arc::clone(shared), id, serving, is_collected });
+            Arc::new(Membership { shared: Arc::clone(shared), id, serving, hangs, is_collected });
         Ok(Group { membership, shared: Arc::clone(shared), id, name: name.into(), events })
     }
 }
@@ -205,13 +228,23 @@ impl Group {
     /// # Errors
     /// `closed`, `forked`.
     pub fn members(&self) -> Result<Vec<Arc<Node>>> {
-        self.shared.with_engine(|engine, _| Ok(engine.group_members(self.id)))
+        self.shared.with_engine(|engine, now| Ok(engine.group_members(now, self.id)))
+    }
+
+    /// Hashes which nodes are the members, so that a binding can cache its copy of them.
+    #[doc(hidden)]
+    pub fn hash_members(&self, hasher: &mut impl std::hash::Hasher) -> Result<()> {
+        self.shared.with_engine(|engine, _| {
+            engine.hash_group_members(self.id, hasher);
+            Ok(())
+        })
     }
 
     /// Waits until the group has `min_members` members, including this node.
     ///
     /// If the group shares state and has other members, the call also waits until this application
-    /// has merged the state of one of those members.
+    /// has merged the state of one of those members. With a number below 2, it waits until this
+    /// node has found its cluster.
     ///
     /// Before it returns, the call waits up to 1 s for the other members to learn that this node is
     /// in the group. After it has returned, this node receives every message, or a
@@ -231,21 +264,20 @@ impl Group {
     /// members that were running when this node started.
     ///
     /// # Errors
-    /// `timeout`, `closed`, `forked`.
+    /// `timeout`, as for [`Cluster::settled`]; `closed`, `forked`.
     pub fn settled(&self, timeout: Duration) -> Pending<()> {
         self.shared.ready(Wanted { settled: true, group: Some(self.id), ..Wanted::ANY }, timeout)
     }
 
-    /// Returns the group's member that owns a key, skipping those that do not read events.
-    ///
-    /// The owner is chosen as in [`Cluster::owner`].
-    ///
-    /// Returns `None` if the group has no member that reads messages.
-    ///
-    /// # Errors
-    /// `closed`, `forked`.
-    pub fn owner(&self, key: &[u8]) -> Result<Option<Arc<Node>>> {
-        self.shared.with_engine(|engine, _| Ok(engine.group_owner(self.id, key)))
+    /// Lets the group's messages wait while a new node waits for its name, as they do during the first search,
+    /// instead of failing with `conflict`. A framework's server must keep serving during a rolling update.
+    #[doc(hidden)]
+    pub fn queue_during_name_wait(&self) -> Result<()> {
+        self.shared.with_engine(|engine, _| {
+            let name = engine.check_group_messages(self.id, &[])?;
+            self.shared.backlog.add_patient_group(name);
+            Ok(())
+        })
     }
 
     /// Returns the events of the group. Each goes to one reader. Async code awaits
@@ -269,7 +301,10 @@ impl Group {
     /// is not reading its messages, and 4 s for a member that this node cannot reach. The receipt
     /// lists such a member as missing, and the message stays queued for that member.
     ///
+    /// The messages and requests of a new node wait, in order, until it has found its cluster.
+    ///
     /// # Errors
+    /// `timeout` if the call waits for that until its timeout, or for 30 s if it has none;
     /// `payload_too_large`; `busy` if the send queue for a member is full (64 MiB); `closed`,
     /// `forked`. Nothing was sent in these cases.
     pub fn publish(&self, bytes: &[u8]) -> Pending<Receipt> {
@@ -291,8 +326,9 @@ impl Group {
     /// # Errors
     /// The same as [`publish`](Self::publish).
     pub fn post(&self, bytes: &[u8]) -> Result<()> {
-        let messages = [bytes.into()];
-        self.shared.with_engine(|engine, now| engine.post_to_group(now, self.id, &messages))
+        let payloads = [bytes.into()];
+        let messages = GroupSend::Messages { to: None, payloads: (&payloads).into() };
+        self.shared.post(Outgoing::InGroup(self.id, messages))
     }
 
     /// Sends a message as [`publish`](Self::publish) does, but only to some members.
@@ -308,10 +344,7 @@ impl Group {
         bytes: &[u8],
         timeout: Option<Duration>,
     ) -> Pending<Receipt> {
-        let (names, messages) = (names(members), [bytes.into()]);
-        self.shared.call(Call::Receipt, |engine, now, ticket| {
-            engine.send_to_part_of_group(now, (self.id, &names), &messages, Some((ticket, timeout)))
-        })
+        self.shared.send_call(Call::Receipt, self.to_part(members, bytes), timeout)
     }
 
     /// Sends a message as [`publish_to`](Self::publish_to) does, without waiting.
@@ -319,10 +352,12 @@ impl Group {
     /// # Errors
     /// The same as [`publish`](Self::publish).
     pub fn post_to(&self, members: &[impl AsRef<str>], bytes: &[u8]) -> Result<()> {
-        let (names, messages) = (names(members), [bytes.into()]);
-        let to = (self.id, &*names);
-        self.shared
-            .with_engine(|engine, now| engine.send_to_part_of_group(now, to, &messages, None))
+        self.shared.post(self.to_part(members, bytes))
+    }
+
+    fn to_part<'a>(&self, members: &'a [impl AsRef<str>], bytes: &[u8]) -> Outgoing<'a> {
+        let names = members.iter().map(|name| name.as_ref().into()).collect();
+        Outgoing::InGroup(self.id, GroupSend::ToPart { names, payload: bytes.into() })
     }
 
     /// Sends several messages to all other members, for a binding that collects them. One receipt
@@ -365,10 +400,9 @@ impl Group {
     }
 
     fn send_with(&self, node: &str, bytes: &[u8], timeout: Option<Duration>) -> Pending<()> {
-        let (to, messages) = ((self.id, Some(node)), [bytes.into()]);
-        self.shared.call(Call::send(node), |engine, now, ticket| {
-            engine.send_to_group_within(now, to, &messages, (ticket, timeout))
-        })
+        let payloads = [bytes.into()];
+        let messages = GroupSend::Messages { to: Some(node.into()), payloads: (&payloads).into() };
+        self.shared.send_call(Call::send(node), Outgoing::InGroup(self.id, messages), timeout)
     }
 
     /// Sends a request to one member and returns its response.
@@ -404,10 +438,9 @@ impl Group {
         bytes: &[u8],
         timeout: Duration,
     ) -> Pending<T> {
-        let (to, bytes) = ((self.id, Some(node)), bytes.into());
-        self.shared.call(kind, |engine, now, ticket| {
-            engine.ask_group(now, to, &bytes, (ticket, timeout.min(limits::WAIT)))
-        })
+        let request =
+            GroupSend::Request { to: Some(node.into()), payload: bytes.into(), is_stream: false };
+        self.shared.send_call(kind, Outgoing::InGroup(self.id, request), Some(timeout))
     }
 
     /// Sends a request to all other members, and yields their responses.
@@ -449,7 +482,7 @@ impl Group {
     /// `forked`.
     pub fn reply(&self, id: u64, bytes: &[u8]) -> Result<()> {
         let answer = bytes.into();
-        self.shared.with_engine(|engine, now| engine.reply(now, id, Ok(answer)))
+        self.shared.with_kept_engine(|engine, now| engine.reply(now, id, Ok(answer)))?
     }
 
     /// Rejects a request, an exchange of state, or work.
@@ -465,7 +498,7 @@ impl Group {
     /// # Errors
     /// `closed`, `forked`.
     pub fn refuse(&self, id: u64, reason: &str) -> Result<()> {
-        self.shared.with_engine(|engine, now| engine.reply(now, id, Err(reason)))
+        self.shared.with_kept_engine(|engine, now| engine.reply(now, id, Err(reason)))?
     }
 
     /// Counts an event that this application could not handle.
@@ -481,14 +514,20 @@ impl Group {
     /// Divides keys of work among the members that list them.
     ///
     /// A [`Work`](crate::GroupEvent::Work) event reports the keys that this application gains and
-    /// loses. Each member gets a number of keys in proportion to its weight (1 to 100). The
-    /// application gets its first keys after one second, which gives the node time to find the
-    /// other members. When a member joins or leaves, the only keys that move are those that this
-    /// member gains or loses. During a network partition, both sides work on all keys, so the work
-    /// must do no harm if it is done twice.
+    /// loses. Each member gets a number of keys in proportion to its weight. A weight that you pass
+    /// has the effect of [`set_weight`](Self::set_weight). The application gets its first keys
+    /// after one second, which gives the node time to find the other members. When a member joins
+    /// or leaves, the only keys that move are those that this member gains or loses. During a
+    /// network partition, both sides work on all keys, so the work must do no harm if it is done
+    /// twice.
+    ///
+    /// An application that reads no events of the group for `work_timeout_millis` loses its keys,
+    /// and gets them back when it reads again.
     ///
     /// Each call replaces the list of keys from the previous call. With an empty list, this
     /// application gives up all its keys.
+    ///
+    /// Note: With `None` as the weight, this node keeps its weight.
     ///
     /// # Errors
     /// `invalid_config` for more than 100,000 keys, for a weight that is not accepted, or for a key
@@ -496,7 +535,7 @@ impl Group {
     pub fn share<Key: AsRef<str>>(
         &self,
         keys: impl IntoIterator<Item = Key>,
-        weight: u8,
+        weight: impl Into<Option<u8>>,
     ) -> Result<()> {
         let keys = keys.into_iter().map(|key| key.as_ref().into()).collect();
         self.shared.with_engine(|engine, now| engine.share_work(now, self.id, keys, weight))
@@ -530,7 +569,7 @@ impl Group {
     pub fn share_exclusively<Key: AsRef<str>>(
         &self,
         keys: impl IntoIterator<Item = Key>,
-        weight: u8,
+        weight: impl Into<Option<u8>>,
     ) -> Result<()> {
         let keys = keys.into_iter().map(|key| key.as_ref().into()).collect();
         self.shared.begin_use(Feature::ExclusiveKeys)?;
@@ -550,8 +589,12 @@ impl Group {
     /// # Errors
     /// `closed`, `forked`.
     pub fn fence(&self, key: &str) -> Result<Option<u64>> {
+        // The handler that stops the work after `close` may ask, and must not fail halfway.
+        if self.shared.check().is_err() && self.shared.check_engine().is_ok() {
+            return Ok(None);
+        }
         self.shared.with_engine(|engine, now| {
-            engine.group_alive(now, self.id);
+            engine.note_token_use(now, self.id);
             Ok(engine.fence(now, self.id, key))
         })
     }
@@ -573,9 +616,10 @@ impl Group {
     /// Leaves the group, without waiting.
     ///
     /// The other members stop sending to this node. Messages that they have already sent still
-    /// arrive, and the group's stream of events ends a fraction of a second later. The application
-    /// has up to 10 s more to respond to the requests that it has received. [`Cluster::leave`]
-    /// waits until all of these steps are complete. It is safe to leave a group more than once.
+    /// arrive, and the group's stream of events ends when the members have confirmed that. The
+    /// application can respond to each request that it has received until that request's timeout,
+    /// for up to `work_timeout_millis`. [`Cluster::leave`] waits until all of these steps are
+    /// complete. It is safe to leave a group more than once.
     pub fn leave(&self) {
         let _ = self.shared.with_engine(|engine, now| {
             engine.leave_group(now, self.id);
@@ -585,14 +629,19 @@ impl Group {
 
     /// Leaves the group, and does not wait for a confirmation that the work has stopped, because nothing
     /// can read the events. With `has_stopped`, the exclusive keys move immediately, and otherwise when
-    /// the permit expires.
+    /// the permit expires. The keys of `serve` stay until its handler has stopped their work.
     #[doc(hidden)]
     pub fn leave_unconfirmed(&self, has_stopped: bool) {
-        let _ = self.shared.with_engine(|engine, now| {
+        let is_served = self.membership.serving.get().is_some();
+        let _ = self.shared.with_kept_engine(|engine, now| {
             engine.leave_group(now, self.id);
-            engine.end_work_wait(now, self.id, has_stopped);
-            Ok(())
-        }); // this fails only if the cluster is closed
+            if is_served {
+                engine.keep_keys_without_waiting(now, self.id);
+            } else {
+                engine.end_work_wait(now, self.id, has_stopped);
+                engine.abandon_keys(self.id);
+            }
+        }); // this fails only if the engine has stopped
     }
 
     /// Keeps the presence entries when the last clone is dropped. It is for languages in which the garbage
@@ -602,13 +651,6 @@ impl Group {
     pub fn garbage_collected(self) -> Self {
         self.membership.is_collected.store(true, Ordering::Relaxed);
         self
-    }
-
-    /// Returns whether the last read of events was on another thread, which is still running.
-    #[doc(hidden)]
-    #[must_use]
-    pub fn is_read_elsewhere(&self) -> bool {
-        self.shared.check().is_ok() && self.shared.leaving.is_read_elsewhere(self.id)
     }
 }
 
@@ -624,14 +666,22 @@ impl Drop for Membership {
                 serving.abandon();
             }
             self.shared.leaving.remove_group(self.id);
-            let _ = self.shared.with_engine(|engine, now| {
+            let is_served = self.serving.get().is_some();
+            let _ = self.shared.with_kept_engine(|engine, now| {
+                // Work that a handler has started does not end with the group's object.
+                if is_served {
+                    engine.leave_group(now, self.id);
+                    engine.keep_keys_without_waiting(now, self.id);
+                }
                 // If the node stays in the group for its presence entries, the engine sends no last
                 // event, so the queue must be ended here.
                 if engine.release_group(now, self.id, self.is_collected.load(Ordering::Relaxed)) {
                     self.shared.inboxes.publish(self.id, GroupEvent::Closed { error: None });
                 }
-                Ok(())
-            }); // this fails only if the cluster is closed
+                if !is_served {
+                    engine.abandon_keys(self.id);
+                }
+            }); // this fails only if the engine has stopped
         }
     }
 }
@@ -649,13 +699,8 @@ pub(crate) fn publish(
     messages: &[Arc<[u8]>],
     timeout: Option<Duration>,
 ) -> Pending<Receipt> {
-    shared.call(Call::Receipt, |engine, now, ticket| {
-        engine.send_to_group_within(now, (group, None), messages, (ticket, timeout))
-    })
-}
-
-fn names(members: &[impl AsRef<str>]) -> Vec<&str> {
-    members.iter().map(AsRef::as_ref).collect()
+    let messages = GroupSend::Messages { to: None, payloads: messages.into() };
+    shared.send_call(Call::Receipt, Outgoing::InGroup(group, messages), timeout)
 }
 
 /// Asks all other members of a group that this node has joined, or the one with this name or address.
@@ -665,9 +710,10 @@ pub(crate) fn ask(
     bytes: &[u8],
     timeout: Duration,
 ) -> Result<Events<GroupEvent>> {
-    let (bytes, timeout) = (bytes.into(), timeout.min(limits::WAIT));
+    let request =
+        GroupSend::Request { to: node.map(Cow::from), payload: bytes.into(), is_stream: false };
     results_as_events(shared, |engine, now, ticket| {
-        engine.ask_group(now, (group, node), &bytes, (ticket, timeout))
+        shared.submit(engine, now, Outgoing::InGroup(group, request), Some(ticket), Some(timeout))
     })
 }
 
@@ -685,16 +731,28 @@ pub(crate) fn results_as_events(
 }
 
 /// Creates the event queue of a group, which reports to the engine what the program has read.
-fn queue_of(id: u64, shared: Weak<Handle>) -> Queue<GroupEvent> {
+fn queue_of(id: u64, shared: &Arc<Handle>, hangs: Arc<AtomicBool>) -> Queue<GroupEvent> {
+    let (expiry, shared) = (shared.expiry(), Arc::downgrade(shared));
     let on_read = move |cost, is_end| {
         let Some(shared) = shared.upgrade() else { return };
         shared.leaving.note_reader(id);
-        shared.note_read(id, cost, is_end);
+        shared.note_read_unless(&hangs, id, cost, is_end);
     };
-    Queue::lossless(Some(Box::new(on_read)))
+    let queue = Queue::for_requests(Box::new(on_read), expiry);
+    queue.probe(); // the engine must learn of the first read, even if that frees nothing
+    queue
 }
 
 impl Shared {
+    /// As [`note_read`](Self::note_read), but only frees the memory while the handlers of requests hang.
+    pub(crate) fn note_read_unless(&self, hangs: &AtomicBool, id: u64, cost: usize, is_end: bool) {
+        if is_end || !hangs.load(Ordering::Relaxed) {
+            self.note_read(id, cost, is_end);
+        } else {
+            self.feed(|engine, _| engine.group_dropped(id, cost));
+        }
+    }
+
     /// Reports that the application has looked for events of a group, and has freed this much memory.
     pub(crate) fn note_read(&self, id: u64, cost: usize, is_end: bool) {
         // The usual read takes the cheaper path. The last one can complete a leave, whose outputs

@@ -2,6 +2,8 @@
 
 pub(crate) mod caches;
 pub(crate) mod group;
+mod owners;
+pub(crate) mod parts;
 pub(crate) mod presence;
 pub(crate) mod serve;
 pub(crate) mod subjects;

@@ -12,8 +12,7 @@
 //! word `register`, the wall clock time of the write, and the register in base64.
 
 use std::fmt::Write as _;
-use std::fs::OpenOptions;
-use std::io::{self, Write as _};
+use std::io;
 use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
@@ -153,9 +152,7 @@ fn write_to(
     if write.replaces {
         return dir.replace_durably(NAME, &text);
     }
-    let mut file = OpenOptions::new().append(true).open(dir.path().join(NAME))?;
-    file.write_all(text.as_bytes())?;
-    file.sync_data()
+    dir.append_durably(NAME, &text)
 }
 
 /// Returns the lines of the claims, preceded by the three header lines if the write replaces the

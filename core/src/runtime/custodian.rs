@@ -9,6 +9,7 @@ use seafoam_proto::will::{Deposit, FRAME_BYTES, Will};
 use tokio::sync::Semaphore;
 use tokio::time::{sleep, timeout};
 
+use super::slots::{Counted, has_spare_descriptors};
 use crate::limits;
 use crate::log::LogLimiter;
 use crate::shared::Shared;
@@ -39,16 +40,20 @@ pub(super) async fn listen(shared: Arc<Shared>, listener: Listener) {
                 continue;
             }
         };
-        let Ok(permit) = Arc::clone(&permits).try_acquire_owned() else {
+        // A will stays for long, so it must not take the descriptors that other members need.
+        let permit =
+            Arc::clone(&permits).try_acquire_owned().ok().filter(|_| has_spare_descriptors());
+        let Some(permit) = permit else {
             shared.counters.wills_refused.one();
             continue;
         };
+        let counted = Counted::new();
         let task_shared = Arc::clone(&shared);
         super::spawn(&shared, async move {
             if let Some(will) = keep(&task_shared, connection).await {
                 task_shared.feed(|engine, now| engine.execute_will(now, will));
             }
-            drop(permit);
+            drop((permit, counted));
         });
     }
 }

@@ -168,7 +168,10 @@ impl Driver {
                 self.pairs.follow_keys();
             }
             self.follow_host(now);
-            if self.shared.outbox.is_open() || self.shared.engine.lock().has_transmits() {
+            if self.shared.outbox.is_open()
+                || self.shared.calls.cancellations.has_tickets()
+                || self.shared.engine.lock().has_transmits()
+            {
                 exit_marks::check(&self.shared);
                 self.feed_and_send(|_, _| ()); // sends the messages and packets of the program's commands
             }

@@ -1,7 +1,7 @@
 //! The kinds of seeds: one host, the hosts in a file, or those of a DNS service.
 
 use std::io;
-use std::net::SocketAddr;
+use std::net::{IpAddr, SocketAddr};
 use std::path::Path;
 use std::time::Duration;
 
@@ -59,6 +59,24 @@ pub(super) struct Addresses {
     pub(super) without_port: Vec<SocketAddr>,
     /// Why one of several hosts has no address.
     pub(super) unresolved: Option<String>,
+    /// The loopback addresses to which names other than `localhost` have resolved. Such a name is that of this host:
+    /// Debian, for example, writes it into `/etc/hosts` with 127.0.1.1.
+    of_own_name: Vec<IpAddr>,
+}
+
+impl Addresses {
+    /// Lets the name of this host lead to a node that listens on only one external address, as it does elsewhere.
+    pub(super) fn redirect_own_name(&mut self, listen: SocketAddr) {
+        if listen.ip().is_loopback() || listen.ip().is_unspecified() {
+            return;
+        }
+        let with_own_port = self.with_port.iter_mut().filter(|at| at.port() == listen.port());
+        for at in with_own_port.chain(&mut self.without_port) {
+            if self.of_own_name.contains(&at.ip()) {
+                at.set_ip(listen.ip());
+            }
+        }
+    }
 }
 
 impl Host {
@@ -85,10 +103,18 @@ impl Host {
     /// specified.
     pub(super) async fn look_up(&self, ipv4: bool) -> io::Result<Addresses> {
         let found = self.addresses(ipv4).await?;
-        Ok(match self.has_port {
-            true => Addresses { with_port: found, ..Addresses::default() },
-            false => Addresses { without_port: found, ..Addresses::default() },
-        })
+        Ok(self.classify(found))
+    }
+
+    fn classify(&self, found: Vec<SocketAddr>) -> Addresses {
+        let is_name =
+            self.target.literal().is_none() && !self.target.host.eq_ignore_ascii_case("localhost");
+        let ips = found.iter().map(SocketAddr::ip);
+        let of_own_name = ips.filter(|ip| is_name && ip.is_loopback()).collect();
+        match self.has_port {
+            true => Addresses { with_port: found, of_own_name, ..Addresses::default() },
+            false => Addresses { without_port: found, of_own_name, ..Addresses::default() },
+        }
     }
 }
 
@@ -149,6 +175,7 @@ pub(super) async fn look_up(hosts: Vec<Host>, ipv4: bool) -> io::Result<Addresse
             Ok((Ok(addresses), _)) => {
                 found.with_port.extend(addresses.with_port);
                 found.without_port.extend(addresses.without_port);
+                found.of_own_name.extend(addresses.of_own_name);
             }
             Ok((Err(error), host)) => {
                 found.unresolved = Some(format!("its host {host}: {error}"));
@@ -161,5 +188,30 @@ pub(super) async fn look_up(hosts: Vec<Host>, ipv4: bool) -> io::Result<Addresse
         Err(failed)
     } else {
         Ok(found)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::Host;
+
+    #[test]
+    fn the_name_of_this_host_leads_to_the_address_on_which_the_node_listens() {
+        for (seed, resolved, listen, expected) in [
+            ("node1:9999", "127.0.1.1:9999", "10.9.0.1:9999", "10.9.0.1:9999"),
+            ("node1", "127.0.0.1:9999", "10.9.0.1:9999", "10.9.0.1:9999"),
+            ("node1:7000", "127.0.1.1:7000", "10.9.0.1:9999", "127.0.1.1:7000"),
+            ("node2:9999", "10.9.0.2:9999", "10.9.0.1:9999", "10.9.0.2:9999"),
+            ("node2:9999", "127.0.0.2:9999", "127.0.0.1:9999", "127.0.0.2:9999"),
+            ("node1:9999", "127.0.1.1:9999", "0.0.0.0:9999", "127.0.1.1:9999"),
+            ("localhost:9999", "127.0.0.1:9999", "10.9.0.1:9999", "127.0.0.1:9999"),
+            ("127.0.1.1:9999", "127.0.1.1:9999", "10.9.0.1:9999", "127.0.1.1:9999"),
+        ] {
+            let host = Host::parse(seed, 9999).expect("a host");
+            let mut found = host.classify(vec![resolved.parse().expect("an address")]);
+            found.redirect_own_name(listen.parse().expect("an address"));
+            let all = [found.with_port, found.without_port].concat();
+            assert_eq!(all[0].to_string(), expected, "{seed} on {listen}");
+        }
     }
 }

@@ -5,7 +5,6 @@ use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
 
-use seafoam_proto::unstable::CompactSort;
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep, timeout, timeout_at};
 
@@ -159,9 +158,9 @@ async fn reach_all(shared: &Arc<Shared>, seeds: Vec<(String, Seed)>, deadline: I
             }
         }
     }
-    members.compact_sort_by(|one: &Arc<Node>, other| one.name.cmp(&other.name));
+    members.sort_by(|one: &Arc<Node>, other| one.name.cmp(&other.name));
     members.dedup_by(|one, other| one.name == other.name);
-    failures.compact_sort_by_key(|(index, _)| *index);
+    failures.sort_by_key(|(index, _)| *index);
     Joined::new(members, failures.into_iter().map(|(_, failure)| failure).collect())
 }
 

@@ -7,6 +7,7 @@ use seafoam_os::{check_private, is_pipe, open_at_once, read_into};
 use seafoam_proto::secure::{Key, KeyList};
 use zeroize::Zeroizing;
 
+use crate::api::text::shown_path;
 use crate::system::System;
 use crate::{Error, ErrorCode, Result, Settings};
 
@@ -48,16 +49,14 @@ pub(crate) fn read(path: &str) -> Result<KeyList> {
 }
 
 fn read_within(path: &str, patience: Duration) -> Result<KeyList> {
-    let bytes = read_private(path, &format!("keys_file = {path:?}"), Some(patience))?;
-    let keys = KeyList::read(&bytes).map_err(|error| {
-        Error::new(error.code(), format!("keys_file = {path:?}: {}", error.message()))
-    })?;
+    let what = format!("keys_file = {}", shown_path(path));
+    let bytes = read_private(path, &what, Some(patience))?;
+    let keys = KeyList::read(&bytes)
+        .map_err(|error| Error::new(error.code(), format!("{what}: {}", error.message())))?;
     if keys.0.is_empty() {
         return Err(Error::new(
             ErrorCode::KeyRequired,
-            format!(
-                "keys_file = {path:?} has no key: write one per line, as generate_key creates them"
-            ),
+            format!("{what} has no key: write one per line, as generate_key creates them"),
         ));
     }
     Ok(keys)

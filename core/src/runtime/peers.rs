@@ -58,7 +58,7 @@ pub(super) async fn save_at_end(shared: &Shared, dir: &Arc<StateDir>) {
 pub(super) async fn follow(shared: Arc<Shared>) {
     // `turn` is the index of the last contacted peer, modulo their number.
     let (mut turn, mut pause, mut is_first) = (usize::MAX - 1, FIRST_PAUSE, true);
-    while !shared.waiters.leaves() {
+    while shared.seeks_members() {
         let (own, healthy) = (shared.advertised(), shared.healthy_addresses());
         let alone = healthy.len() <= 1;
         let count = if alone { TRIES } else { 1 };
@@ -70,6 +70,7 @@ pub(super) async fn follow(shared: Arc<Shared>) {
         }
         if std::mem::take(&mut is_first) {
             shared.search.tried();
+            shared.seeds.evidence_changed.notify_one(); // the search may be over now
         }
         tokio::time::sleep(pause).await;
         pause = if alone { (pause * 2).min(LONGEST_PAUSE) } else { LONGEST_PAUSE };

@@ -6,7 +6,6 @@ use std::ops::RangeInclusive;
 use std::sync::Arc;
 use std::time::Duration;
 
-use seafoam_proto::unstable::CompactSort;
 use tokio::sync::oneshot;
 use tokio::task::JoinSet;
 use tokio::time::timeout;
@@ -59,7 +58,7 @@ impl PortSearch {
     /// Searches the ports of a host until a member responds. `attempt` is the number of earlier searches.
     pub(super) async fn run(&self, host: IpAddr, attempt: usize) -> Finding {
         let is_own_host = is_own(&self.shared, self.listen, (host, self.listen.port()).into());
-        let own = Some(self.listen.port()).filter(|_| is_own_host);
+        let own = is_own_host.then(|| self.listen.port());
         let known = {
             let engine = self.shared.engine.lock();
             self.ports.clone().find(|port| engine.knows_at((host, *port).into()))
@@ -139,7 +138,7 @@ impl PortSearch {
             return None;
         }
         results.retain(|(_, result)| *result == TcpProbeResult::Accepted);
-        results.compact_sort_by_key(|(address, _)| *address);
+        results.sort_by_key(|(address, _)| *address);
         Some(results.into_iter().map(|(address, _)| address).collect())
     }
 

@@ -4,8 +4,6 @@ use std::io;
 use std::net::{IpAddr, SocketAddr, ToSocketAddrs};
 use std::sync::Arc;
 
-use seafoam_proto::unstable::CompactSort;
-
 use super::hosts::Seed;
 use super::seeds::{FIRST_PAUSE, LONGEST_PAUSE, SeedLog};
 use crate::api::value::split_host;
@@ -108,7 +106,7 @@ impl Shared {
             }
             match found {
                 Ok(mut addresses) if self.waits_for(text) => {
-                    addresses.compact_sort(); // resolvers rotate their answers, which is not a change
+                    addresses.sort(); // resolvers rotate their answers, which is not a change
                     // Checked again under the engine's lock, so that it cannot undo a `remove_node`.
                     self.feed(|engine, now| {
                         if self.waits_for(text) {

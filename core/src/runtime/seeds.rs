@@ -8,6 +8,7 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
+use seafoam_proto::Time;
 use tokio::task::JoinSet;
 use tokio::time::timeout;
 
@@ -69,20 +70,29 @@ pub(super) async fn at_start(
 /// Starts the tasks that contact the seeds. `search` is for those without a port.
 pub(super) fn start(search: &PortSearch, seeds: BTreeSet<String>) {
     let shared = &search.shared;
-    shared.await_seeds(&seeds);
-    let task_shared = Arc::clone(shared);
-    spawn(shared, async move {
-        while task_shared.seeds.first_contact.needs_review() {
-            task_shared.seeds.evidence_changed.notified().await;
-            task_shared.on_seed_evidence();
-        }
-    });
+    begin_search(shared, &seeds);
     for seed in &seeds {
         spawn(shared, follow_seed(search.clone(), seed.clone(), true));
     }
-    if !shared.settings.read().lighthouses.is_empty() {
-        spawn(shared, follow_voters(search.clone(), seeds));
-    }
+    spawn(shared, follow_changes(search.clone(), seeds));
+}
+
+/// Starts the task that draws the conclusions of the first search.
+pub(super) fn begin_search(shared: &Arc<Shared>, seeds: &BTreeSet<String>) {
+    shared.await_seeds(seeds);
+    let task_shared = Arc::clone(shared);
+    spawn(shared, async move {
+        let shared = task_shared;
+        while shared.needs_evidence() {
+            let (due, changed) =
+                (shared.advance_search(), shared.seeds.evidence_changed.notified());
+            if due == Time::NEVER {
+                changed.await;
+            } else {
+                let _is_early = timeout(due.since(shared.now()), changed).await;
+            }
+        }
+    });
 }
 
 /// Returns the configured hosts, and those of the voters other than the node with this name.
@@ -92,11 +102,11 @@ pub(super) fn seeds_of(settings: &Settings, name: &str) -> BTreeSet<String> {
     settings.initial_hosts.iter().cloned().chain(others).collect()
 }
 
-/// Makes the voters that are added at run time seeds. `followed` has the seeds that have a task.
-async fn follow_voters(search: PortSearch, mut followed: BTreeSet<String>) {
+/// Starts a task for each seed that is added at run time. `followed` has the seeds that have a task.
+async fn follow_changes(search: PortSearch, mut followed: BTreeSet<String>) {
     let shared = &search.shared;
     loop {
-        shared.seeds.voters_changed.notified().await;
+        shared.seeds.list_changed.notified().await;
         let seeds = seeds_of(&shared.settings.read(), &shared.name);
         for seed in seeds.difference(&followed) {
             spawn(shared, follow_seed(search.clone(), seed.clone(), false));
@@ -116,7 +126,7 @@ async fn follow_seed(search: PortSearch, text: String, mut is_first: bool) {
     };
     let mut log = SeedLog::new(&text, &seed, search.listen.ip());
     let (mut pause, mut attempt) = (FIRST_PAUSE, 0_usize);
-    while !shared.waiters.leaves() {
+    while shared.seeks_members() {
         // The first search waits for the first attempt, so that one happens in any case.
         if !is_first && !is_seed(shared, &text) {
             return shared.seeds.remove(&text);
@@ -124,7 +134,8 @@ async fn follow_seed(search: PortSearch, text: String, mut is_first: bool) {
         let changes = shared.seeds.changes();
         // Boxed, because the task waits most of the time and would need their memory meanwhile.
         match Box::pin(look_up(&seed, shared, &mut log)).await {
-            Ok(addresses) => {
+            Ok(mut addresses) => {
+                addresses.redirect_own_name(search.listen);
                 let all = [&*addresses.with_port, &*addresses.without_port].concat();
                 shared.place_seed(&text, &all, addresses.unresolved.is_none());
                 let is_found = Box::pin(contact(&search, &text, addresses, attempt)).await;
@@ -173,7 +184,7 @@ fn is_seed(shared: &Shared, text: &str) -> bool {
 /// this node itself.
 async fn contact(search: &PortSearch, seed: &str, addresses: Addresses, attempt: usize) -> bool {
     let PortSearch { shared, listen, .. } = search;
-    let Addresses { with_port: mut exact, without_port: mut hosts, unresolved } = addresses;
+    let Addresses { with_port: mut exact, without_port: mut hosts, unresolved, .. } = addresses;
     // Without a range of ports, a host without a port has only the default one to try.
     if !search.has_range() {
         exact.append(&mut hosts);

@@ -1,7 +1,7 @@
 //! Limits of incoming TCP connections, in total and per address, so that a few hosts cannot block
 //! all others.
 //!
-//! The connections of all nodes in a process also have a share of its file descriptors. Beyond that,
+//! The connections of all nodes and admin endpoints in a process have one share of its file descriptors. Beyond that,
 //! new ones wait in the kernel, where they take none. A connection that a group, a tunnel or a watch takes over
 //! counts against the share of its kind.
 
@@ -23,15 +23,38 @@ const DESCRIPTOR_PART: usize = 4;
 
 static ACCEPTED: ForkLocal<Accepted> = ForkLocal::new(Accepted::default);
 
-/// The slots that are taken in this process.
+/// The accepted connections of this process.
 #[derive(Default)]
 struct Accepted {
     count: AtomicUsize,
     released: Notify,
 }
 
+/// Counts one accepted connection against the share until it is dropped.
+pub(crate) struct Counted(());
+
+impl Counted {
+    pub(crate) fn new() -> Self {
+        ACCEPTED.get().count.fetch_add(1, Ordering::SeqCst);
+        Self(())
+    }
+}
+
+impl Drop for Counted {
+    fn drop(&mut self) {
+        let Accepted { count, released } = ACCEPTED.get();
+        count.fetch_sub(1, Ordering::SeqCst);
+        released.notify_waiters();
+    }
+}
+
+/// Returns whether accepted connections have taken their whole share.
+pub(crate) fn is_share_taken() -> bool {
+    ACCEPTED.get().count.load(Ordering::SeqCst) >= descriptor_share()
+}
+
 /// Returns the number of file descriptors for accepted connections. An application can change its limit at any time.
-fn descriptor_share() -> usize {
+pub(crate) fn descriptor_share() -> usize {
     descriptor_limit().unwrap_or(usize::MAX) / DESCRIPTOR_PART
 }
 
@@ -63,6 +86,7 @@ pub(super) struct Slots {
 pub(super) struct Slot {
     slots: Arc<Slots>,
     ip: IpAddr,
+    _counted: Counted,
 }
 
 impl Slots {
@@ -100,8 +124,7 @@ impl Slots {
             return None;
         }
         taken.insert(ip, from_this_address + 1);
-        ACCEPTED.get().count.fetch_add(1, Ordering::SeqCst);
-        Some(Slot { slots: Arc::clone(self), ip })
+        Some(Slot { slots: Arc::clone(self), ip, _counted: Counted::new() })
     }
 }
 
@@ -114,9 +137,6 @@ impl Drop for Slot {
                 taken.remove(&self.ip);
             }
         }
-        let Accepted { count, released } = ACCEPTED.get();
-        count.fetch_sub(1, Ordering::SeqCst);
-        released.notify_waiters();
     }
 }
 

@@ -12,13 +12,13 @@ use crate::log::logged;
 use crate::shared::Shared;
 use crate::shared::seeds::other_users::{SHARING_REMEDY, describe};
 
-/// Interval at which a new node checks whether its first search has ended.
+/// Interval at which a new node checks whether the members have had their time to respond.
 const SEARCH_CHECK: Duration = Duration::from_millis(20);
 
 impl Shared {
-    /// Waits for the end of the first search. From then on, no other user can close this node.
+    /// Waits until the members have had their time to respond. From then on, no other user can close this node.
     pub(super) async fn await_establishment(&self) {
-        while !self.is_settled() {
+        while !self.has_waited_for_members() {
             tokio::time::sleep(SEARCH_CHECK).await;
         }
         self.seeds.other_users.is_established.store(true, Ordering::Release);
@@ -46,7 +46,7 @@ impl Shared {
         *state.last.lock() = Some((user, Instant::now()));
         let text = format!("{}: {SHARING_REMEDY}", describe(user));
         state.warning.warn(format_args!("{name}: {text}"));
-        if !state.is_established.load(Ordering::Acquire) && !self.is_settled() {
+        if !state.is_established.load(Ordering::Acquire) && !self.has_waited_for_members() {
             self.shut(Some(Error::conflict(text)));
         }
     }

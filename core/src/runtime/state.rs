@@ -9,14 +9,14 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-use seafoam_os::disk::create_file;
+use seafoam_os::disk::open_private_file;
 use seafoam_os::{Inherited, inherited, replace_file, sync_folder};
 use siphasher::sip::SipHasher24;
 
 use crate::api::error::{Cause, Error, Result};
 use crate::log::logged;
 use crate::sync::Mutex;
-use crate::system::executor::waiting_for_disk;
+use crate::system::executor::waiting_for_disk_often;
 use crate::system::fork::Home;
 use crate::system::user_dir;
 use seafoam_proto::SortedMap;
@@ -46,6 +46,8 @@ pub(super) struct StateDir {
     writes: Arc<tokio::sync::Mutex<()>>,
     /// Contents of files that were read in advance.
     ahead: Mutex<SortedMap<&'static str, io::Result<String>>>,
+    /// The files that are open for appending, with their lengths.
+    logs: Mutex<SortedMap<&'static str, (File, u64)>>,
     _inherited: Inherited,
     home: Home,
     lock: File,
@@ -90,11 +92,7 @@ impl StateDir {
             Error::invalid(format!("{title} = {:?}: it {what}: {error}", path.display()))
         };
         user_dir::create(&path).map_err(|error| refused("cannot be created", &error))?;
-        let lock = OpenOptions::new()
-            .create(true)
-            .truncate(false)
-            .write(true)
-            .open(path.join("lock"))
+        let lock = open_private_file(&path.join("lock"))
             .map_err(|error| refused("cannot be written to", &error))?;
         let is_locked = try_lock(&lock).map_err(|error| refused("cannot be locked", &error))?;
         Ok(Self {
@@ -104,6 +102,7 @@ impl StateDir {
             is_owned: is_locked.into(),
             writes: Arc::default(),
             ahead: Mutex::default(),
+            logs: Mutex::default(),
             _inherited: inherited(&lock),
             home: Home::here(),
             lock,
@@ -163,7 +162,7 @@ impl StateDir {
         turn: Turn,
         save: impl FnOnce(&Self) -> io::Result<()> + Send + 'static,
     ) -> io::Result<()> {
-        waiting_for_disk(move || {
+        waiting_for_disk_often(move || {
             let saved = match self.is_owned() {
                 true => save(&self),
                 false => Err(io::Error::other("another process has the folder")),
@@ -210,6 +209,26 @@ impl StateDir {
         self.replace(stored.name, &render(entries, stored.title, &self.cluster))
     }
 
+    /// Appends to a file, which stays open. When this returns, the text survives a crash.
+    pub(super) fn append_durably(&self, name: &'static str, text: &str) -> io::Result<()> {
+        let path = self.path.join(name);
+        // After an error, the next call opens the file again.
+        let open = self.logs.lock().remove(name);
+        let (mut file, length) = match open {
+            Some(open) => open,
+            None => (OpenOptions::new().append(true).open(&path)?, path.metadata()?.len()),
+        };
+        file.write_all(text.as_bytes())?;
+        file.sync_data()?;
+        // A write to an open file succeeds even if the file has lost its name, so that a restart would not find it.
+        let length = length + text.len() as u64;
+        if path.metadata()?.len() != length {
+            return Err(io::Error::other("another process has replaced or changed the file"));
+        }
+        self.logs.lock().insert(name, (file, length));
+        Ok(())
+    }
+
     /// Replaces a file. When this returns, the new file survives a crash.
     pub(super) fn replace_durably(&self, name: &str, text: &str) -> io::Result<()> {
         self.replace(name, text)?;
@@ -219,13 +238,11 @@ impl StateDir {
     /// Replaces a whole file. After a crash, either the old or the new file exists. Only this user can
     /// read the new one, because it can have the names of locks.
     pub(super) fn replace(&self, name: &str, text: &str) -> io::Result<()> {
+        self.logs.lock().remove(name);
         let fresh = self.path.join(format!("{name}.new"));
-        let mut file = match create_file(&fresh) {
-            // A killed process has left it.
-            Err(error) if error.kind() == io::ErrorKind::AlreadyExists => File::create(&fresh),
-            created => created,
-        }?;
+        let mut file = open_private_file(&fresh)?;
         file.write_all(text.as_bytes())?;
+        file.set_len(text.len() as u64)?; // a killed process may have left a longer one
         // Before the rename, or a crash could leave an incomplete file under the final name.
         file.sync_all()?;
         replace_file(&fresh, &self.path.join(name))
@@ -345,6 +362,29 @@ mod tests {
         assert!(open().is_ok());
         drop(copy);
         std::fs::remove_dir_all(path).expect("it is there");
+    }
+
+    #[test]
+    #[cfg(unix)]
+    fn files_that_others_could_read_become_private() {
+        use std::fs;
+        use std::os::unix::fs::PermissionsExt;
+
+        let path = std::env::temp_dir().join(format!("seafoam-modes-{}", std::process::id()));
+        fs::create_dir(&path).expect("a directory");
+        for name in ["lock", "peers", "peers.new"] {
+            fs::write(path.join(name), "a longer text").expect("a file");
+            fs::set_permissions(path.join(name), fs::Permissions::from_mode(0o644))
+                .expect("a mode");
+        }
+        let dir = StateDir::open(path.to_str().expect("text"), "reef").expect("it is free");
+        dir.replace("peers", "new").expect("a write");
+        let files = fs::read_dir(&path).expect("a list").flatten();
+        let mode =
+            |file: fs::DirEntry| file.metadata().expect("a file").permissions().mode() & 0o777;
+        assert_eq!(files.map(mode).collect::<Vec<_>>(), [0o600; 2]);
+        assert_eq!(fs::read_to_string(path.join("peers")).expect("a file"), "new");
+        fs::remove_dir_all(path).expect("it is there");
     }
 
     #[test]

@@ -9,6 +9,7 @@ use super::resolve::{Target, short};
 use crate::api::value::split_host;
 use crate::shared::Shared;
 use crate::shared::calls::{Call, Reply};
+use crate::shared::outgoing::Outgoing;
 use crate::shared::pending::{Pending, Promise, pending};
 use crate::{Error, ErrorCode, NodeStatus, Result, limits};
 
@@ -32,6 +33,12 @@ impl Shared {
     }
 
     pub(crate) fn send(self: &Arc<Self>, node: &str, bytes: &[u8]) -> Pending<()> {
+        let is_unknown = |error: Error| error.code() == ErrorCode::UnknownNode;
+        // The first search may still find a member with this name.
+        if self.backlog.is_open() && self.recipient(node).is_err_and(is_unknown) {
+            let message = Outgoing::ToMember { name: node.into(), bytes: bytes.into() };
+            return self.send_call(Call::send(node), message, None);
+        }
         let bytes: Arc<[u8]> = bytes.into();
         let copy = Arc::clone(&bytes);
         self.call_node(

@@ -37,6 +37,8 @@ pub(crate) enum Call {
     RequestEvent(Promise<GroupEvent>),
     /// A request whose answers arrive as events.
     Ask(Arc<Queue<GroupEvent>>),
+    /// A request whose response arrives in parts.
+    Stream(Arc<Queue<GroupEvent>>),
     /// A new subscription or presence entry, or a call of `ready`.
     Change(Promise<()>),
     /// A list of presence entries, with those that have arrived.
@@ -92,6 +94,11 @@ impl Call {
         move |promise| Self::Send(promise, node.into())
     }
 
+    /// Returns whether this is a request to members of a group.
+    pub(super) const fn is_request(&self) -> bool {
+        matches!(self, Self::Request(_) | Self::RequestEvent(_) | Self::Ask(_) | Self::Stream(_))
+    }
+
     /// Converts the engine's final reply to the result of this call, and delivers it.
     fn complete(self, reply: Reply) {
         match (self, reply) {
@@ -122,6 +129,10 @@ impl Call {
                 let end = GroupEvent::Closed { error: None };
                 queue.push(event.into_iter().chain([end]).map(Arc::new));
             }
+            (
+                Self::Stream(queue),
+                Reply::Answer { event: Some(end @ GroupEvent::Closed { .. }), .. },
+            ) => queue.push([Arc::new(end)]),
             (Self::Change(promise), Reply::Sent { acknowledged }) => {
                 promise.deliver(ensure(acknowledged, left_group));
             }
@@ -192,6 +203,9 @@ impl Call {
             Self::Ask(queue) => {
                 queue.push([Arc::new(GroupEvent::Closed { error: reason.map(Arc::new) })]);
             }
+            Self::Stream(queue) => {
+                queue.push([Arc::new(GroupEvent::Closed { error: Some(Arc::new(error())) })]);
+            }
         }
     }
 }
@@ -201,7 +215,7 @@ impl Call {
 pub(crate) struct Calls {
     next_ticket: AtomicU64,
     state: Mutex<State>,
-    cancellations: Arc<Cancellations>,
+    pub(crate) cancellations: Arc<Cancellations>,
 }
 
 #[derive(Default)]
@@ -224,16 +238,22 @@ impl Calls {
         ticket
     }
 
+    /// Returns the number of requests to members of groups that await a response.
+    pub(crate) fn count_requests(&self) -> usize {
+        self.state.lock().waiting.values().filter(|call| call.is_request()).count()
+    }
+
     /// Adds a call whose results arrive as events. Returns its ticket and their queue.
     pub(crate) fn add_queue(&self) -> (u64, Arc<Queue<GroupEvent>>) {
         let (ticket, mut queue) = (self.ticket(), Queue::lossless(None));
-        queue.canceller = Some(self.canceller(ticket));
+        queue.canceller = Some(self.canceller(ticket).urgent());
         let queue = Arc::new(queue);
         self.insert(ticket, Call::Ask(Arc::clone(&queue)));
         (ticket, queue)
     }
 
-    fn insert(&self, ticket: u64, call: Call) {
+    /// Adds a call that has a [`ticket`](Self::ticket).
+    pub(crate) fn insert(&self, ticket: u64, call: Call) {
         let mut state = self.state.lock();
         match state.closed.clone() {
             None => state.waiting.insert(ticket, call),
@@ -242,6 +262,11 @@ impl Calls {
                 call.fail(closed);
             }
         }
+    }
+
+    /// Returns whether the application still waits for the call with this ticket.
+    pub(super) fn is_waiting(&self, ticket: u64) -> bool {
+        self.state.lock().waiting.get(ticket).is_some()
     }
 
     pub(crate) fn canceller(&self, ticket: u64) -> Canceller {
@@ -262,7 +287,7 @@ impl Calls {
     /// program.
     pub(crate) fn complete(&self, ticket: u64, reply: Reply) {
         let mut state = self.state.lock();
-        if let Some(Call::Ask(queue)) = state.waiting.get(ticket)
+        if let Some(Call::Ask(queue) | Call::Stream(queue)) = state.waiting.get(ticket)
             && let Reply::Answer { event, is_last: false } = reply
         {
             // Under the lock, so that no answer follows the end of the queue.

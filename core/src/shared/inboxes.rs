@@ -1,13 +1,12 @@
 //! The event queues of the groups that this node has joined.
 
-use std::sync::Arc;
+use std::sync::{Arc, Weak};
 
 use seafoam_proto::SortedMap;
 
-use crate::events::queue::{Batch, Queue};
+use crate::events::queue::{Batch, EventType, Queue, Scheduler};
 use crate::sync::Mutex;
-use crate::system::thread_mark::ThreadOrTask;
-use crate::{Error, GroupEvent};
+use crate::{Error, GroupEvent, limits};
 
 struct Inbox {
     queue: Arc<Queue<GroupEvent>>,
@@ -21,7 +20,11 @@ struct Inbox {
 
 /// The queues of all groups of one cluster, by the id of the group.
 #[derive(Default)]
-pub(crate) struct Inboxes(Mutex<SortedMap<u64, Inbox>>);
+pub(crate) struct Inboxes {
+    open: Mutex<SortedMap<u64, Inbox>>,
+    /// Also those that have their last event, because their requests can still be open.
+    queues: Mutex<SortedMap<u64, Weak<Queue<GroupEvent>>>>,
+}
 
 impl Inboxes {
     /// Adds the queue of a group.
@@ -32,21 +35,16 @@ impl Inboxes {
         reads: bool,
         shares_state: bool,
     ) {
-        self.0.lock().insert(id, Inbox { queue, others: 0, is_current: !shares_state, reads });
-    }
-
-    /// Returns each thread or task that waits in `serve`, with its group.
-    pub(super) fn waiting(&self) -> Vec<(ThreadOrTask, u64)> {
-        let mut all = Vec::new();
-        for (group, inbox) in self.0.lock().iter() {
-            all.extend(inbox.queue.inner.lock().waiting().map(|worker| (worker, *group)));
-        }
-        all
+        let mut queues = self.queues.lock();
+        queues.retain(|_, queue| queue.strong_count() > 0);
+        queues.insert(id, Arc::downgrade(&queue));
+        drop(queues);
+        self.open.lock().insert(id, Inbox { queue, others: 0, is_current: !shares_state, reads });
     }
 
     /// Puts an event into the queue of its group.
     pub(crate) fn publish(&self, group: u64, event: GroupEvent) {
-        let mut groups = self.0.lock();
+        let mut groups = self.open.lock();
         let Some(inbox) = groups.get_mut(&group) else { return };
         let is_last = matches!(event, GroupEvent::Closed { .. });
         if inbox.reads || is_last {
@@ -59,29 +57,47 @@ impl Inboxes {
 
     /// Puts messages that the engine has accepted into the queue of their group.
     pub(crate) fn publish_batch(&self, group: u64, batch: Batch<GroupEvent>, payload_bytes: usize) {
-        if let Some(inbox) = self.0.lock().get(&group) {
+        if let Some(inbox) = self.open.lock().get(&group) {
             inbox.queue.push_batch(batch, payload_bytes);
         }
     }
 
-    /// Updates the number of other members of each group. Events do not show it: the event that a member
-    /// has left follows its last messages.
-    pub(crate) fn count_members(&self, others: impl Fn(u64) -> usize) {
-        for (id, inbox) in self.0.lock().iter_mut() {
-            inbox.others = others(*id);
+    fn queue(&self, group: u64) -> Option<Arc<Queue<GroupEvent>>> {
+        self.queues.lock().get(&group)?.upgrade()
+    }
+
+    /// Returns the scheduler of a group that the application serves.
+    pub(super) fn scheduler(&self, group: u64) -> Option<Arc<dyn Scheduler<GroupEvent>>> {
+        self.queue(group)?.inner.lock().scheduler.clone()
+    }
+
+    /// Drops a request that the application has not read, and returns its cost. Otherwise its handler is told to stop.
+    pub(super) fn cancel_request(&self, group: u64, id: u64) -> Option<usize> {
+        let queue = self.queue(group)?;
+        // The queue stays locked, so that the request cannot move to the scheduler in between.
+        let mut inner = queue.inner.lock();
+        let queued = inner.remove_request(id);
+        let scheduled = inner.scheduler.as_ref().and_then(|scheduler| scheduler.on_cancel(id));
+        queued.or(scheduled).map(|request| request.payload_bytes() + limits::GROUP_ITEM_BYTES)
+    }
+
+    /// Sets the number of other members of a group.
+    pub(crate) fn set_others(&self, group: u64, others: usize) {
+        if let Some(inbox) = self.open.lock().get_mut(&group) {
+            inbox.others = others;
         }
     }
 
     /// Wakes the readers of a group without an event, to see whether its program still runs.
     pub(crate) fn probe(&self, group: u64) {
-        if let Some(inbox) = self.0.lock().get(&group) {
+        if let Some(inbox) = self.open.lock().get(&group) {
             inbox.queue.probe();
         }
     }
 
     /// Notes that the program has merged the state of another member.
     pub(crate) fn note_current(&self, group: u64) {
-        if let Some(inbox) = self.0.lock().get_mut(&group) {
+        if let Some(inbox) = self.open.lock().get_mut(&group) {
             inbox.is_current = true;
         }
     }
@@ -90,15 +106,17 @@ impl Inboxes {
     /// to date.
     pub(crate) fn members(&self) -> SortedMap<u64, (usize, bool)> {
         let members = |inbox: &Inbox| (inbox.others + 1, inbox.is_current || inbox.others == 0);
-        self.0.lock().iter().map(|(id, inbox)| (*id, members(inbox))).collect()
+        self.open.lock().iter().map(|(id, inbox)| (*id, members(inbox))).collect()
     }
 
     /// Ends all queues, because the cluster has closed.
     pub(crate) fn end(&self, error: Option<&Error>) {
-        let groups = std::mem::take(&mut *self.0.lock());
+        let groups = std::mem::take(&mut *self.open.lock());
         let event = Arc::new(GroupEvent::Closed { error: error.cloned().map(Arc::new) });
         for inbox in groups.into_values() {
             inbox.queue.push([Arc::clone(&event)]);
         }
+        let groups: Vec<_> = self.queues.lock().keys().copied().collect();
+        groups.into_iter().filter_map(|group| self.scheduler(group)).for_each(|it| it.on_close());
     }
 }

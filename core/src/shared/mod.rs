@@ -2,6 +2,7 @@
 //!
 //! This module does not import the runtime or the facade. They are built on top of it.
 
+mod backlog;
 mod batching;
 pub(crate) mod buffers;
 pub(crate) mod calls;
@@ -9,18 +10,23 @@ pub(crate) mod cancellation;
 mod closing;
 pub(crate) mod connections;
 mod counters;
+pub(crate) mod dispatch;
+mod expiry;
 pub(crate) mod holders;
 pub(crate) mod holds;
 mod inboxes;
 mod leaving;
+mod loss;
 pub(crate) mod machine;
 mod outbox;
+pub(crate) mod outgoing;
 mod output;
 mod peers;
 pub(crate) mod pending;
 pub(crate) mod room;
 mod search;
 pub(crate) mod seeds;
+mod sending;
 mod settings;
 pub(crate) mod waiters;
 
@@ -48,6 +54,7 @@ use crate::system::clock::Clock;
 use crate::system::executor::Tasks;
 use crate::system::fork::Home;
 use crate::{Error, EventKinds, Node, Receipt, Result, Settings, Stats, limits};
+use backlog::Backlog;
 use batching::Batching;
 use calls::{Call, Calls, Reply};
 use closing::Closing;
@@ -58,8 +65,9 @@ use inboxes::Inboxes;
 use leaving::Leaving;
 use machine::Machine;
 use outbox::{Burst, Outbox};
+use outgoing::{GroupSend, Outgoing};
 use peers::PeerAddresses;
-use search::{Found, Search};
+use search::Search;
 use seeds::Seeds;
 use waiters::{Deliveries, Met, Readiness, Waiters, Wanted};
 
@@ -73,7 +81,7 @@ const REFUSAL_AGE: Duration = Duration::from_secs(70);
 
 /// State of one cluster: the engine behind its lock, and copies of its state for readers.
 ///
-/// Lock order: engine, outbox, settings, waiters, view, hub. The engine's lock is held for one input or
+/// Lock order: engine, backlog, outbox, settings, waiters, view, hub. The engine's lock is held for one input or
 /// command at a time, which takes microseconds. No code of the program runs under any of these
 /// locks, except the wake functions of subscriptions.
 pub(crate) struct Shared {
@@ -105,12 +113,14 @@ pub(crate) struct Shared {
     pub(crate) counters: Counters,
     pub(crate) tasks: Tasks,
     /// Wakes the driver, because there is something to send or an earlier deadline.
-    pub(crate) wake: Notify,
+    pub(crate) wake: Arc<Notify>,
     /// Time until which the driver sleeps unless it is woken, in microseconds; 0 while it runs.
     /// Written under the engine's lock.
     pub(crate) sleeps_until: AtomicU64,
     /// Time until which this side of a partition is valid, in microseconds. Read without a lock.
     valid_until: AtomicU64,
+    /// The time from which a queued request may have expired, in microseconds. Written under the engine's lock.
+    next_expiry: Arc<AtomicU64>,
     pub(crate) closing: Closing,
     /// Limits the number of host names that are looked up for calls of the program.
     pub(crate) lookups: Arc<Semaphore>,
@@ -120,6 +130,7 @@ pub(crate) struct Shared {
     pub(crate) search: Search,
     pub(crate) groups: GroupConnections,
     pub(crate) inboxes: Inboxes,
+    pub(crate) backlog: Backlog,
     pub(crate) outbox: Outbox,
     pub(crate) batching: Batching,
 }
@@ -144,6 +155,7 @@ impl Shared {
     ) -> Self {
         // These two have other owners, see `settings.rs`.
         (settings.keys, settings.advertise_address) = (KeyList::default(), None);
+        let calls = Calls::default();
         let shared = Self {
             home: Home::here(),
             clock: Clock::start(),
@@ -159,16 +171,17 @@ impl Shared {
             callbacks,
             log,
             waiters: Waiters::default(),
-            calls: Calls::default(),
+            wake: Arc::clone(&calls.cancellations.wake),
+            calls,
             claims_changed: Notify::new(),
             store_requested: Notify::new(),
             store: OnceLock::new(),
             machine: Machine::default(),
             counters: Counters::default(),
             tasks,
-            wake: Notify::new(),
             sleeps_until: AtomicU64::new(0),
             valid_until: AtomicU64::new(0),
+            next_expiry: Arc::default(),
             closing: Closing::default(),
             lookups: Arc::new(Semaphore::new(limits::LOOKUPS)),
             peers: PeerAddresses::default(),
@@ -176,6 +189,7 @@ impl Shared {
             search: Search::default(),
             groups: GroupConnections::default(),
             inboxes: Inboxes::default(),
+            backlog: Backlog::default(),
             outbox: Outbox::default(),
             batching: Batching::default(),
         };
@@ -321,11 +335,14 @@ impl Shared {
             return Pending::ready(Err(forked));
         }
         let (promise, pending) = pending();
-        let ticket = self.calls.add(kind(promise));
+        let call = kind(promise);
+        let is_request = call.is_request();
+        let ticket = self.calls.add(call);
         if let Err(error) = self.with_engine(|engine, now| command(engine, now, ticket)) {
             self.calls.complete(ticket, Reply::Failed(error));
         }
-        pending.cancel_on_drop(self.calls.canceller(ticket))
+        let canceller = self.calls.canceller(ticket);
+        pending.cancel_on_drop(if is_request { canceller.urgent() } else { canceller })
     }
 
     /// Publishes a message to a group. During a burst of short messages, it goes through the [`Outbox`].
@@ -339,8 +356,12 @@ impl Shared {
         // The outbox has not taken the message, so it goes to the engine directly.
         added.unwrap_or_else(|payload| {
             self.call(Call::Receipt, |engine, now, ticket| {
-                engine.send_to_group(now, (group, None), &[payload], ticket)?;
-                if is_short && self.batching.is_burst(now) && engine.group_others(group) > 0 {
+                let payloads = [payload];
+                let messages = GroupSend::Messages { to: None, payloads: (&payloads).into() };
+                self.submit(engine, now, Outgoing::InGroup(group, messages), Some(ticket), None)?;
+                let is_burst = is_short && self.batching.is_burst(now);
+                // The outbox would overtake the backlog.
+                if is_burst && !self.backlog.is_open() && engine.group_others(group) > 0 {
                     self.outbox.open(group);
                 }
                 Ok(())
@@ -378,6 +399,9 @@ impl Shared {
         // The explanation for a `ready` that has found too few members. A wait for the name takes
         // precedence over the arbiter, and `explain_seeds` reports it.
         let seeds = || {
+            if self.lacks_cluster() {
+                return self.explain_search();
+            }
             if has_arbiter && self.name_wait().is_none() {
                 return "the arbiter lists no other member that responds, or has failed".to_owned();
             }
@@ -391,7 +415,11 @@ impl Shared {
 
     /// Passes the calls of `ready` whose conditions are met to the engine. Must run without locks.
     fn become_ready(&self, met: Vec<Met>) {
-        for Met { promise, group, deadline } in met {
+        for Met { promise, group, deadline, counts_others } in met {
+            // The application has said which cluster it needs, and expects to send at once.
+            if counts_others {
+                self.end_search();
+            }
             let ticket = self.calls.add(Call::Change(promise));
             self.feed(|engine, now| engine.become_ready(now, group, ticket, deadline.since(now)));
         }
@@ -427,7 +455,10 @@ impl Shared {
     }
 
     pub(crate) fn broadcast(&self, bytes: &[u8]) -> Result<String> {
-        let index = self.with_engine(|engine, now| engine.broadcast(now, bytes))?;
+        let index = self.with_engine(|engine, now| {
+            let index = self.backlog.next_broadcast_index(engine);
+            self.submit(engine, now, Outgoing::Broadcast(bytes.into()), None, None).map(|()| index)
+        })?;
         Ok(format!("{}:{index}", self.advertised()))
     }
 
@@ -436,10 +467,7 @@ impl Shared {
         bytes: &[u8],
         timeout: Duration,
     ) -> Pending<Receipt> {
-        let timeout = timeout.min(limits::WAIT);
-        self.call(Call::Receipt, |engine, now, ticket| {
-            engine.broadcast_with_receipt(now, bytes, ticket, timeout).map(drop)
-        })
+        self.send_call(Call::Receipt, Outgoing::Broadcast(bytes.into()), Some(timeout))
     }
 
     pub(crate) fn subscribe(&self, options: &EventOptions) -> Result<Events> {
@@ -479,30 +507,21 @@ impl Shared {
 
     /// Returns what `ready` compares with its conditions.
     fn readiness(&self) -> Readiness {
-        let is_settled = self.is_settled();
+        let (has_waited, lacks_cluster) = (self.has_waited_for_members(), self.lacks_cluster());
         let view = self.view.read();
         let validity = Arc::clone(&view.validity);
         let (members, groups) = (view.healthy_count(), self.inboxes.members());
         let refusal = view.refusal.as_ref();
         let refusal = refusal.filter(|(at, _)| self.now().since(*at) < REFUSAL_AGE);
         let refusal = refusal.map(|(_, reason)| Arc::clone(reason));
-        Readiness { members, groups, is_valid: self.is_valid(), validity, refusal, is_settled }
+        let is_valid = self.is_valid();
+        Readiness { members, groups, is_valid, validity, refusal, has_waited, lacks_cluster }
     }
 
-    /// Returns whether the first search for other members has ended.
-    pub(crate) fn is_settled(&self) -> bool {
-        let now = self.now();
-        // Read before the members, because an exchange adds its members before it ends.
-        let awaits_seeds = self.search.awaits_seeds() || self.seeds.first_contact.is_in_doubt();
-        let view = self.view.read();
-        let Some(me) = view.find(&self.name, now) else { return false };
-        let (age, generation) = (now.since(Time::ZERO), me.generation);
-        let oldest = &|| {
-            let healthy = view.nodes().filter(|node| node.is_healthy());
-            healthy.map(|node| node.generation).fold(generation, u64::min)
-        };
-        let found = Found { age, generation, members: view.healthy_count(), oldest };
-        self.search.is_over(awaits_seeds, &found)
+    /// Returns whether the first search has not ended. A node that waits for its name has found its cluster, and a
+    /// rollout may wait for its `ready` before it frees that name.
+    fn lacks_cluster(&self) -> bool {
+        !self.search.has_ended() && self.name_wait().is_none()
     }
 
     /// Fails with `not_valid` if `is_valid` can never return true with this configuration.
@@ -525,6 +544,8 @@ impl Shared {
 
     /// Waits until the conditions are met. Fails immediately if the configuration rules them out.
     pub(crate) fn ready(&self, wanted: Wanted, timeout: Duration) -> Pending<()> {
+        // A node counts itself, so this number alone would also be met by one that cannot find its cluster.
+        let wanted = Wanted { settled: wanted.settled || wanted.min_members <= 1, ..wanted };
         // If the cluster closed itself, return the reason, as a call that was waiting would.
         let open = self.check().map_err(|error| self.reason().unwrap_or(error));
         let open = open.and_then(|()| match wanted.min_members {

@@ -5,13 +5,14 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
-use seafoam_proto::unstable::name_wait;
+use seafoam_proto::unstable::{HoldKey, name_wait};
 use seafoam_proto::{Engine, Error, GroupAction, Notice, Time, WorkNotice};
 
 use super::batching::DIRECT_WRITES;
 use super::calls::Reply;
 use super::holds::Due;
 use super::{Shared, defect};
+use crate::events::queue::EventType;
 use crate::log::is_logged;
 use crate::system::executor::is_engine_thread;
 use crate::{Event, GroupEvent, Label, Receipt};
@@ -36,6 +37,8 @@ pub(super) struct EngineOutput {
     receipts: Vec<(u64, Receipt)>,
     group_actions: Vec<GroupAction>,
     holds: Due,
+    /// The hung functions for which the node no longer waits, each with its hold, its term and its id.
+    given_up: Vec<(HoldKey, u64, u64)>,
     /// Whether the calls of `leave` complete.
     left: bool,
     has_announced_leave: bool,
@@ -66,12 +69,15 @@ impl Shared {
     ) -> EngineOutput {
         engine.advance_maps(now);
         let holds = self.holds.lock().settle(engine, now);
-        let mut output = EngineOutput { now, holds, ..self.publish(engine) };
+        let mut output = EngineOutput { now, holds, ..self.publish(engine, now) };
+        self.update_expiry(engine);
         output.replies.extend(reply);
         output.undelivered = engine.undelivered().filter(|_| output.left).map(str::to_owned);
         output.has_announced_leave = engine.has_announced_leave();
         output.has_sent = engine.take_has_sent();
-        self.search.set_exchanging(engine.awaits_seed());
+        if self.search.set_exchanging(engine.awaits_seed()) && !self.search.has_ended() {
+            self.seeds.evidence_changed.notify_one();
+        }
         while let Some((ticket, result)) = engine.poll_claim() {
             output.replies.push((ticket, Reply::Claimed(result)));
         }
@@ -109,7 +115,7 @@ impl Shared {
     ///
     /// The view stays locked while events are published, so that a subscription with `initial`
     /// neither misses an event nor receives one twice.
-    fn publish(&self, engine: &mut Engine) -> EngineOutput {
+    fn publish(&self, engine: &mut Engine, now: Time) -> EngineOutput {
         self.valid_until.store(engine.valid_until().0, Ordering::Release);
         let mut output = EngineOutput::default();
         output.group_actions.extend(std::iter::from_fn(|| engine.poll_group_action()));
@@ -130,27 +136,48 @@ impl Shared {
         }
         let mut events = Vec::new();
         while let Some(next) = notice {
+            self.follow_request(engine, now, &next);
             if let Some(event) = self.apply_notice(next, &mut output) {
                 output.changed |= view.note(&event);
                 events.push(event);
             }
             notice = engine.poll_notice();
         }
+        // Dropping a request can let the engine read a connection again.
+        output.group_actions.extend(std::iter::from_fn(|| engine.poll_group_action()));
         view.refusal = engine.refusal();
         // The engine logs each change.
-        let was_waiting = std::mem::replace(&mut view.name_wait, name_wait(engine)).is_some();
+        let was_waiting = view.set_name_wait(name_wait(engine));
         // The node's name has become free, so it can now join through its seeds.
         if was_waiting && view.name_wait.is_none() {
             self.seeds.try_again();
         }
-        if output.changed {
-            self.inboxes.count_members(|group| engine.group_others(group));
-        }
+        output.changed |= was_waiting != view.name_wait.is_some();
         if !events.is_empty() {
             crate::log::log_statuses(&self.name, &events, || view.healthy_count());
             self.hub.publish(events);
         }
         output
+    }
+
+    /// Passes what happens to a received request on to its queue and its handler.
+    fn follow_request(&self, engine: &mut Engine, now: Time, notice: &Notice) {
+        if let Notice::Group { group, ref event } = *notice
+            && let Some(id) = event.request_id()
+        {
+            // After a pause, the cancellation of a request can be among the next notices.
+            self.include_expiry(engine.request_deadline(id));
+            if engine.needs_own_thread(group, id) {
+                self.inboxes.scheduler(group).inspect(|scheduler| scheduler.set_aside(id));
+            }
+        } else if let Notice::StreamRoom { group, id } = *notice {
+            self.inboxes.scheduler(group).inspect(|scheduler| scheduler.on_room(id));
+        } else if let Notice::RequestCancelled { group, id } = *notice
+            && let Some(cost) = self.inboxes.cancel_request(group, id)
+        {
+            engine.decline(now, id, "the request was cancelled before it started");
+            engine.group_dropped(group, cost);
+        }
     }
 
     /// Applies a notice about shared work, or adds it to `output`.
@@ -160,6 +187,9 @@ impl Shared {
                 output.replies.push((ticket, Reply::Work(report)));
             }
             WorkNotice::GroupProbe { group } => self.inboxes.probe(group),
+            WorkNotice::FunctionGivenUp { job, function, term } => {
+                output.given_up.push((job.map_or(HoldKey::Lead, HoldKey::Job), term, function));
+            }
         }
     }
 
@@ -188,6 +218,10 @@ impl Shared {
                 self.inboxes.note_current(group);
                 output.changed = true;
             }
+            Notice::GroupSize { group, others } => {
+                self.inboxes.set_others(group, others);
+                output.changed = true;
+            }
             Notice::GroupSent { ticket, number, confirmed, missing } => {
                 // The address is read once, because it has a lock.
                 let earlier = output.receipts.last().and_then(|(_, receipt)| receipt.label.parts());
@@ -202,6 +236,7 @@ impl Shared {
             Notice::GroupAnswer { ticket, event, is_last } => {
                 output.replies.push((ticket, Reply::Answer { event, is_last }));
             }
+            Notice::RequestCancelled { .. } | Notice::StreamRoom { .. } => {} // see `follow_request`
             Notice::Lease(_) => output.changed = true,
             Notice::Resigned { ticket, done } => {
                 output.replies.push((ticket, Reply::Resigned { done }));
@@ -252,9 +287,6 @@ impl Shared {
         if output.concerns_driver {
             self.wake.notify_one();
         }
-        if output.has_sent {
-            self.note_send();
-        }
         if !output.receipts.is_empty() || !output.replies.is_empty() {
             self.batching.note_received();
         }
@@ -265,6 +297,9 @@ impl Shared {
             self.calls.complete(ticket, reply);
         }
         output.holds.deliver();
+        for (key, term, function) in output.given_up {
+            self.forget_function(&key, term, function);
+        }
         // A send counts towards a burst even if it has caused no action.
         if output.has_sent || !output.group_actions.is_empty() {
             self.act_on_connections(output.group_actions, output.now);
@@ -273,15 +308,14 @@ impl Shared {
             self.on_leave_announced();
         }
         if output.left {
-            self.report_lost_messages();
-            self.waiters.left(&self.leave_result(output.undelivered)).deliver();
+            self.complete_leave(output.undelivered.as_deref());
         }
         if let Some((reason, grace)) = output.closes {
             self.waiters.schedule_close(self.now() + grace, reason);
             self.wake.notify_one();
         }
         if output.changed {
-            if self.seeds.first_contact.is_in_doubt() {
+            if self.needs_evidence() {
                 self.seeds.evidence_changed.notify_one(); // a member may have contacted this node
             }
             self.check_waiters().deliver();

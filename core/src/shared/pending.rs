@@ -11,7 +11,6 @@ use crate::events::hook::call_hook;
 use crate::shared::cancellation::Canceller;
 use crate::sync::{Condvar, Mutex, MutexGuard};
 use crate::system::fork::Home;
-use crate::system::thread_mark::ThreadMark;
 use crate::{Error, Result, limits};
 
 /// Function that is called once when a result arrives. It runs on the engine's thread, so it must
@@ -26,6 +25,7 @@ pub type WakeOnce = Box<dyn FnOnce() + Send>;
 #[must_use = "the outcome is unknown unless the result is awaited or waited for"]
 pub struct Pending<T> {
     shared: Arc<Shared<T>>,
+    before_blocking: Option<Check>,
     before_timeout: Option<Check>,
     on_drop: Option<Check>,
     canceller: Option<Canceller>,
@@ -57,10 +57,6 @@ struct State<T> {
     abandoned: bool,
     /// Whether a thread waits or has waited. Otherwise there is no need for a system call to wake it.
     blocks: bool,
-    /// Whether `thread` is recorded.
-    is_traced: bool,
-    /// The last thread that has waited for the result, or has taken it.
-    thread: Option<ThreadMark>,
     waker: Option<Waker>,
     wake: Option<WakeOnce>,
 }
@@ -75,15 +71,8 @@ enum Stored<T> {
 type Maker<T> = dyn Fn(usize) -> T + Send + Sync;
 
 impl<T> State<T> {
-    fn note_thread(&mut self) {
-        if self.is_traced {
-            self.thread = Some(ThreadMark::current());
-        }
-    }
-
     fn take(&mut self) -> Option<Result<T>> {
         let result = self.result.take()?;
-        self.note_thread();
         Some(match result {
             Stored::Made(result) => result,
             Stored::OneOf(make, index) => Ok(make(index)),
@@ -100,8 +89,6 @@ pub(crate) fn pending<T>() -> (Promise<T>, Pending<T>) {
             delivered: false,
             abandoned: false,
             blocks: false,
-            is_traced: false,
-            thread: None,
             waker: None,
             wake: None,
         }),
@@ -109,7 +96,13 @@ pub(crate) fn pending<T>() -> (Promise<T>, Pending<T>) {
     });
     (
         Promise { shared: Arc::clone(&shared), is_fulfilled: false },
-        Pending { shared, before_timeout: None, on_drop: None, canceller: None },
+        Pending {
+            shared,
+            before_blocking: None,
+            before_timeout: None,
+            on_drop: None,
+            canceller: None,
+        },
     )
 }
 
@@ -153,19 +146,7 @@ impl<T> Promise<T> {
     }
 
     pub(crate) fn delivery(&self) -> Delivery<T> {
-        self.trace();
         Delivery { shared: Arc::clone(&self.shared) }
-    }
-
-    /// Records which thread blocks for the result, or takes it.
-    pub(crate) fn trace(&self) {
-        self.shared.state.lock().is_traced = true;
-    }
-
-    /// Returns the thread that blocks for a [traced](Self::trace) result.
-    pub(crate) fn blocked_thread(&self) -> Option<ThreadMark> {
-        let state = self.shared.state.lock();
-        state.thread.clone().filter(|_| !state.abandoned)
     }
 
     /// Stores the result. Returns `None` if nothing waits for it.
@@ -214,11 +195,6 @@ impl<T> Delivery<T> {
         true
     }
 
-    /// Returns the thread that took the result.
-    pub(crate) fn taker(&self) -> Option<ThreadMark> {
-        self.shared.state.lock().thread.clone()
-    }
-
     /// Returns whether the receiver took the result, or `None` while it still can.
     pub(crate) fn was_taken(&self) -> Option<bool> {
         let state = self.shared.state.lock();
@@ -253,6 +229,15 @@ impl<T> Pending<T> {
     /// resumes, the timeout and the awaited result can both be due.
     pub(crate) fn check_before_timeout(mut self, check: impl Fn() + Send + Sync + 'static) -> Self {
         self.before_timeout = Some(Box::new(check));
+        self
+    }
+
+    /// Sets a function that a thread calls before it first blocks for the result.
+    pub(crate) fn notify_before_blocking(
+        mut self,
+        notify: impl Fn() + Send + Sync + 'static,
+    ) -> Self {
+        self.before_blocking = Some(Box::new(notify));
         self
     }
 
@@ -309,11 +294,17 @@ impl<T> Pending<T> {
     fn await_delivery(&self, timeout: Duration) -> MutexGuard<'_, State<T>> {
         let mut deadline = None;
         let mut state = self.shared.state.lock();
+        if let Some(notify) = &self.before_blocking
+            && !(state.delivered || state.blocks || timeout.is_zero())
+        {
+            drop(state);
+            notify();
+            state = self.shared.state.lock();
+        }
         while !state.delivered {
             let deadline =
                 *deadline.get_or_insert_with(|| Instant::now() + timeout.min(limits::WAIT));
-            state.blocks = true;
-            state.note_thread();
+            state.blocks |= !timeout.is_zero();
             let timed_out;
             (state, timed_out) = self.shared.arrived.wait_until(state, deadline);
             if timed_out {

@@ -1,17 +1,31 @@
-//! The first search of a node for other members. `settled` waits for its end.
+//! The first search of a node for other members. `settled` and all messages wait for its end.
+//!
+//! The search ends when the node has found a member, or when it may be the first one and its other sources have had
+//! their time. A node that is neither keeps searching (`seeds/first_contact.rs`).
 
 use std::sync::atomic::Ordering::{AcqRel, Acquire, Release};
 use std::sync::atomic::{AtomicBool, AtomicU64, AtomicUsize};
 use std::time::Duration;
 
+use crate::limits;
+use crate::sync::Mutex;
+
 /// Time after the start at which a node that has found other members stops to wait for further seeds.
 const SHORT_PATIENCE: Duration = Duration::from_secs(1);
-/// Time after the start at which a node that has found no member stops waiting for its seeds. It
+/// Time for which a node that may be the first member waits for its other seeds. It
 /// covers one lost SYN, which Linux retransmits after 1 s (RFC 6298, section 2.1), and a slow
 /// lookup.
 const LONG_PATIENCE: Duration = Duration::from_secs(3);
 /// Time for the table exchange that answers a multicast announcement.
 const ANSWER_MILLIS: u64 = 100;
+/// Time for which a call without a timeout waits for the search. It covers the lease of a crashed
+/// leader that the arbiter still lists, which is 10 s on Kubernetes.
+const CALL_PATIENCE: Duration = Duration::from_secs(30);
+
+/// Returns the time after which a call with this timeout fails if the search has not ended.
+pub(super) fn patience(timeout: Option<Duration>) -> Duration {
+    timeout.filter(|timeout| *timeout < limits::WAIT).unwrap_or(CALL_PATIENCE)
+}
 
 /// The sources of members that a node still waits for after its start.
 #[derive(Default)]
@@ -22,6 +36,11 @@ pub(crate) struct Search {
     is_exchanging: AtomicBool,
     /// Time in which members answer the node's multicast announcement, in milliseconds; 0 without one.
     window_millis: AtomicU64,
+    /// The age of the node since which it may be the first member.
+    first_since: Mutex<Option<Duration>>,
+    /// Whether the node may not be the first member, although its sources have failed or are late.
+    is_overdue: AtomicBool,
+    has_ended: AtomicBool,
 }
 
 /// The members that a node has found so far.
@@ -50,8 +69,38 @@ impl Search {
         self.untried.fetch_sub(1, AcqRel);
     }
 
-    pub(crate) fn set_exchanging(&self, is_exchanging: bool) {
+    /// Returns whether the value has changed.
+    pub(crate) fn set_exchanging(&self, is_exchanging: bool) -> bool {
+        let has_changed = self.is_exchanging.load(Acquire) != is_exchanging;
         self.is_exchanging.store(is_exchanging, Release);
+        has_changed
+    }
+
+    /// Sets whether the node may start a cluster alone, at this `age`.
+    pub(super) fn set_may_be_first(&self, age: Duration, may_be_first: bool) {
+        let mut since = self.first_since.lock();
+        *since = may_be_first.then_some(since.unwrap_or(age));
+    }
+
+    /// Notes that the node knows no member at this age, and may not be the first.
+    pub(super) fn note_stranded(&self, awaits_seeds: bool, age: Duration) {
+        if !awaits_seeds || age >= SHORT_PATIENCE {
+            self.is_overdue.store(true, Release);
+        }
+    }
+
+    /// Returns whether the search goes on, although a healthy cluster would have been found by now.
+    pub(super) fn is_overdue(&self) -> bool {
+        self.is_overdue.load(Acquire) && !self.has_ended()
+    }
+
+    /// Returns whether the node has joined a cluster, or has started one. This is final.
+    pub(crate) fn has_ended(&self) -> bool {
+        self.has_ended.load(Acquire)
+    }
+
+    pub(super) fn end(&self) {
+        self.has_ended.store(true, Release);
     }
 
     pub(crate) fn has_announced(&self) -> bool {
@@ -63,8 +112,8 @@ impl Search {
         self.untried.load(Acquire) > 0 || self.is_exchanging.load(Acquire)
     }
 
-    /// Returns whether the node has found the other members, or knows that there are none.
-    pub(crate) fn is_over(&self, awaits_seeds: bool, found: &Found<'_>) -> bool {
+    /// Returns whether all sources have responded, or have had their time since the start.
+    pub(crate) fn has_waited(&self, awaits_seeds: bool, found: &Found<'_>) -> bool {
         let window = self.window_millis.load(Acquire);
         // A member that has started at the same time may not know the older ones yet.
         let awaits_answers = found.age < Duration::from_millis(window)
@@ -72,36 +121,71 @@ impl Search {
         let patience = if found.members > 1 { SHORT_PATIENCE } else { LONG_PATIENCE };
         !awaits_answers && (!awaits_seeds || found.age >= patience)
     }
+
+    /// Returns whether the node has found the other members, or knows that there are none.
+    pub(super) fn may_end(&self, awaits_seeds: bool, found: &Found<'_>) -> bool {
+        // The lookup or read that shows late that this node may be the first can also have
+        // listed other nodes, which need their time to respond.
+        let has_tried_others = |since| !awaits_seeds || found.age >= since + LONG_PATIENCE;
+        let is_first = self.first_since.lock().is_some_and(has_tried_others);
+        (found.members > 1 || is_first) && self.has_waited(awaits_seeds, found)
+    }
+
+    /// Returns the next age at which [`may_end`](Self::may_end) can change without new evidence.
+    pub(super) fn next_limit(&self, age: Duration) -> Option<Duration> {
+        let window = Duration::from_millis(self.window_millis.load(Acquire));
+        let alone = self.first_since.lock().map(|since| since + LONG_PATIENCE);
+        [window, SHORT_PATIENCE].into_iter().chain(alone).filter(|limit| *limit > age).min()
+    }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
 
-    /// Returns the first age, in steps of 100 ms, at which the search is over.
-    fn ends_at(awaits_seeds: bool, has_announced: bool, others: &[u64]) -> u64 {
+    /// Returns the first age, in steps of 100 ms, at which the search ends. The node may be the
+    /// first from the age `first_since`.
+    fn ends_at(
+        awaits_seeds: bool,
+        has_announced: bool,
+        first_since: Option<u64>,
+        others: &[u64],
+    ) -> Option<u64> {
         let (generation, members) = (10_000, others.len() + 1);
         let oldest = &|| others.iter().copied().fold(generation, u64::min);
         let search = Search::default();
         search.begin(0, has_announced.then_some(500));
-        let is_over = |millis: &u64| {
+        let may_end = |millis: &u64| {
             let age = Duration::from_millis(*millis);
-            search.is_over(awaits_seeds, &Found { age, generation, members, oldest })
+            search.set_may_be_first(age, first_since.is_some_and(|since| since <= *millis));
+            search.may_end(awaits_seeds, &Found { age, generation, members, oldest })
         };
-        (0..).step_by(100).find(is_over).expect("an end")
+        (0..60_000).step_by(100).find(may_end)
     }
 
     #[test]
     fn a_silent_seed_delays_the_end_for_a_limited_time() {
-        assert_eq!(ends_at(false, false, &[]), 0);
-        assert_eq!(ends_at(true, false, &[]), 3000);
-        assert_eq!(ends_at(true, false, &[1]), 1000);
+        assert_eq!(ends_at(false, false, Some(0), &[]), Some(0));
+        assert_eq!(ends_at(true, false, Some(0), &[]), Some(3000));
+        assert_eq!(ends_at(true, false, None, &[1]), Some(1000));
+    }
+
+    #[test]
+    fn a_node_that_may_not_be_the_first_searches_until_it_finds_a_member() {
+        assert_eq!(ends_at(false, false, None, &[]), None);
+        assert_eq!(ends_at(true, true, None, &[]), None);
+    }
+
+    #[test]
+    fn seeds_that_resolve_late_get_their_whole_time() {
+        assert_eq!(ends_at(true, false, Some(8000), &[]), Some(11_000));
+        assert_eq!(ends_at(false, false, Some(8000), &[]), Some(8000));
     }
 
     #[test]
     fn only_an_older_member_ends_the_wait_for_answers_to_multicast() {
-        assert_eq!(ends_at(false, true, &[]), 600);
-        assert_eq!(ends_at(false, true, &[9900]), 600);
-        assert_eq!(ends_at(false, true, &[9900, 5000]), 0);
+        assert_eq!(ends_at(false, true, Some(0), &[]), Some(600));
+        assert_eq!(ends_at(false, true, Some(0), &[9900]), Some(600));
+        assert_eq!(ends_at(false, true, Some(0), &[9900, 5000]), Some(0));
     }
 }

@@ -51,8 +51,8 @@ pub(crate) struct Seeds {
     pub(crate) other_users: OtherUsers,
     /// Notified when there may be new evidence about a seed.
     pub(crate) evidence_changed: Notify,
-    /// Notified when the voter list has changed.
-    pub(crate) voters_changed: Notify,
+    /// Notified when the voter list or `initial_hosts` has changed.
+    pub(crate) list_changed: Notify,
     again: Notify,
     /// Number of changes of the network.
     changes: AtomicU32,

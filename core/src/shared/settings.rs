@@ -94,7 +94,7 @@ impl Shared {
         settings.lighthouses = lighthouses;
         let entries = settings.lighthouse_entries();
         settings.is_lighthouse = entries.iter().any(|entry| *entry.name == *self.name);
-        self.seeds.voters_changed.notify_one();
+        self.seeds.list_changed.notify_one();
     }
 }
 

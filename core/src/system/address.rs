@@ -6,8 +6,6 @@ use std::net::{IpAddr, Ipv4Addr, SocketAddr, SocketAddrV6};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU32, Ordering};
 
-use seafoam_proto::unstable::CompactSort;
-
 use super::host;
 use crate::{Error, Result};
 
@@ -288,7 +286,7 @@ fn multicast_interfaces(all: &[Local], listen: IpAddr) -> Vec<(u32, IpAddr)> {
         let family = all.iter().filter(|local| local.ip.is_ipv4() == listen.is_ipv4());
         let found = family.filter(|local| local.is_up && local.interface != 0 && wanted(local));
         let mut found: Vec<_> = found.map(|local| (local.interface, local.ip)).collect();
-        found.compact_sort();
+        found.sort();
         found.dedup_by_key(|(number, _)| *number);
         found
     };

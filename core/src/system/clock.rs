@@ -12,6 +12,7 @@ use seafoam_os::boot_time;
 use seafoam_proto::Time;
 
 /// Clock that starts with a cluster.
+#[derive(Clone, Copy)]
 pub(crate) struct Clock {
     begun: Duration,
 }
@@ -21,7 +22,7 @@ impl Clock {
         Self { begun: boot_time() }
     }
 
-    pub(crate) fn now(&self) -> Time {
+    pub(crate) fn now(self) -> Time {
         let since = boot_time().saturating_sub(self.begun);
         Time(u64::try_from(since.as_micros()).unwrap_or(u64::MAX))
     }

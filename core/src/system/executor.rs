@@ -1,9 +1,9 @@
 //! The engine thread of the process. It starts with the first cluster and ends with the last one.
 
-use std::cell::Cell;
+use std::cell::{Cell, RefCell};
 use std::io;
 use std::pin::Pin;
-use std::sync::Arc;
+use std::sync::{Arc, mpsc};
 
 use seafoam_os::leave_signals;
 use tokio::runtime::{Builder, Handle};
@@ -33,7 +33,12 @@ static REFUSED: ForkLocal<LogLimiter> = ForkLocal::new(LogLimiter::default);
 
 thread_local! {
     static IS_ENGINE_THREAD: Cell<bool> = const { Cell::new(false) };
+    /// The idle threads of [`waiting_for_disk_often`]. They exit when the engine thread does, which drops this list.
+    static IDLE_THREADS: RefCell<Vec<mpsc::Sender<Work>>> = const { RefCell::new(Vec::new()) };
 }
+
+/// It is boxed, because the standard library generates much code for each closure type.
+type Work = Box<dyn FnOnce() + Send>;
 
 pub(crate) fn is_engine_thread() -> bool {
     IS_ENGINE_THREAD.get()
@@ -46,7 +51,7 @@ pub(crate) fn is_engine_thread() -> bool {
 pub(crate) async fn waiting_for_names<T: Send + 'static>(
     look_up: impl FnOnce() -> io::Result<T> + Send + 'static,
 ) -> io::Result<T> {
-    on_own_thread(LOOKUPS.get(), look_up).await
+    on_own_thread(LOOKUPS.get(), look_up, start_thread).await
 }
 
 /// Runs `access`, which waits for the disk, on a new thread.
@@ -56,10 +61,41 @@ pub(crate) async fn waiting_for_names<T: Send + 'static>(
 pub(crate) async fn waiting_for_disk<T: Send + 'static>(
     access: impl FnOnce() -> io::Result<T> + Send + 'static,
 ) -> io::Result<T> {
-    on_own_thread(DISK.get(), access).await
+    on_own_thread(DISK.get(), access, start_thread).await
 }
 
-/// Runs `work` on a new thread as soon as one of the `permits` is free. If this future is dropped,
+/// Does what [`waiting_for_disk`] does, but the engine thread keeps the thread for later calls. Starting one costs as much as
+/// a small write.
+///
+/// # Errors
+/// Those of [`on_own_thread`].
+pub(crate) async fn waiting_for_disk_often<T: Send + 'static>(
+    access: impl FnOnce() -> io::Result<T> + Send + 'static,
+) -> io::Result<T> {
+    let mut thread = None;
+    let run = |work| reuse_thread(work).map(|used| thread = Some(used));
+    let result = on_own_thread(DISK.get(), access, run).await;
+    // If this future is dropped, the thread exits after its work instead, so no work ever waits behind another.
+    IDLE_THREADS.with_borrow_mut(|idle| {
+        idle.extend(thread.filter(|_| is_engine_thread() && idle.len() < DISK_THREADS));
+    });
+    result
+}
+
+/// Runs `work` on an idle thread, or else on a new one. That thread takes further work until the result is dropped.
+fn reuse_thread(mut work: Work) -> io::Result<mpsc::Sender<Work>> {
+    while let Some(thread) = IDLE_THREADS.with_borrow_mut(Vec::pop) {
+        match thread.send(work) {
+            Ok(()) => return Ok(thread),
+            Err(mpsc::SendError(returned)) => work = returned, // the thread has panicked
+        }
+    }
+    let (thread, later) = mpsc::channel();
+    start_thread(Box::new(move || std::iter::once(work).chain(later).for_each(|work| work())))?;
+    Ok(thread)
+}
+
+/// Passes `work` to `run`, which gives it a thread, as soon as one of the `permits` is free. If this future is dropped,
 /// the thread continues and keeps its permit until `work` returns.
 ///
 /// Tokio's `spawn_blocking` cannot be used here, because it panics if the system refuses a thread.
@@ -70,22 +106,22 @@ pub(crate) async fn waiting_for_disk<T: Send + 'static>(
 async fn on_own_thread<T: Send + 'static>(
     permits: &Arc<Semaphore>,
     work: impl FnOnce() -> io::Result<T> + Send + 'static,
+    run: impl FnOnce(Work) -> io::Result<()>,
 ) -> io::Result<T> {
     let permit = Arc::clone(permits).acquire_owned().await.map_err(io::Error::other)?;
     let (sender, receiver) = oneshot::channel();
-    start_thread(Box::new(move || {
-        let outcome = work();
-        drop(permit);
-        let _ = sender.send(outcome); // fails if the caller has stopped waiting
-    }))?;
-    receiver.await.unwrap_or_else(|_| Err(io::Error::other("a thread of seafoam panicked")))
+    run(Box::new(with_current_log(move || {
+        // The permit goes with the outcome, so that the next call does not begin before this thread counts as idle.
+        let _ = sender.send((work(), permit)); // fails if the caller has stopped waiting
+    })))?;
+    let (outcome, _permit) =
+        receiver.await.map_err(|_| io::Error::other("a thread of seafoam panicked"))?;
+    outcome
 }
 
-/// Runs `work` on a new thread. It is boxed, because the standard library generates much code for
-/// each closure type.
-fn start_thread(work: Box<dyn FnOnce() + Send>) -> io::Result<()> {
+fn start_thread(work: Work) -> io::Result<()> {
     let thread = std::thread::Builder::new().name("seafoam-waits".to_owned());
-    if let Err(error) = thread.spawn(with_current_log(work)) {
+    if let Err(error) = thread.spawn(work) {
         let text = format!("the system refuses a thread: {error}");
         REFUSED.get().warn(format_args!("{text}; seafoam tries again"));
         return Err(io::Error::new(error.kind(), text));

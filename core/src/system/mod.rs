@@ -6,7 +6,6 @@ pub(crate) mod container;
 pub(crate) mod executor;
 pub(crate) mod fork;
 pub(crate) mod host;
-pub(crate) mod thread_mark;
 pub(crate) mod user_dir;
 
 use std::sync::atomic::{AtomicU64, Ordering};

@@ -26,12 +26,22 @@ pub(crate) fn lasting() -> Result<PathBuf, String> {
 fn check_lasts(path: &Path) -> Result<(), String> {
     let defect = match medium(path)? {
         Medium::Disk => return create(path),
-        Medium::RootVolume if !super::container::is_inside() => return create(path),
+        Medium::RootDisk if !super::container::is_inside() || is_in_scratch_home(path) => {
+            return create(path);
+        }
         Medium::Memory => "is in memory",
-        Medium::Container | Medium::RootVolume => "is on the container's own file system",
+        Medium::Container | Medium::RootDisk => "is on the container's own file system",
         Medium::Network => "is on a network file system",
     };
     Err(format!("{} {defect}", path.display()))
+}
+
+/// Returns whether the user's directory is in a home or `XDG_STATE_HOME` that was made inside the temporary directory,
+/// as tests do. Its maker has chosen its lifetime. `/tmp` itself does not count, because many images use it as the home.
+fn is_in_scratch_home(path: &Path) -> bool {
+    let depth = if path.ends_with(".local/state/seafoam") { 3 } else { 1 };
+    let parent_of_home = path.ancestors().nth(depth + 1);
+    parent_of_home.is_some_and(|it| it.starts_with("/tmp") || it.starts_with(std::env::temp_dir()))
 }
 
 /// Returns the path itself if it exists, and otherwise the directory in which it would be created.
@@ -70,4 +80,23 @@ pub(crate) fn create(path: &Path) -> Result<(), String> {
         disk::check_writable(path)
     };
     create().map_err(|error| format!("{} is not writable: {error}", path.display()))
+}
+
+#[cfg(test)]
+#[cfg(target_os = "linux")]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_a_home_below_the_temporary_directory_is_a_scratch_home() {
+        for (path, is_scratch) in [
+            ("/tmp/test-1/seafoam", true),
+            ("/tmp/test-1/.local/state/seafoam", true),
+            ("/tmp/seafoam", false),
+            ("/tmp/.local/state/seafoam", false),
+            ("/var/lib/app/.local/state/seafoam", false),
+        ] {
+            assert_eq!(is_in_scratch_home(Path::new(path)), is_scratch, "{path}");
+        }
+    }
 }

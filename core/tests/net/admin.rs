@@ -233,7 +233,11 @@ fn actions_change_the_cluster() {
         send(&at, "PATCH /tags", "", br#"{"a": null, "c": "3"}"#).json(),
         json!({"b": "2", "c": "3"})
     );
-    assert_eq!(send(&at, "PUT /tags", "", br#"{"d": "4"}"#).json(), json!({"d": "4"}));
+    for body in [r#"{"a": null}"#, r#"{"a": 1}"#, r#"{"a": "b"} x"#, "[]"] {
+        assert_eq!(send(&at, "PUT /tags", "", body.as_bytes()).status, 400, "{body}");
+    }
+    let with_mark = "\u{feff}{\"d\": \"4\"}";
+    assert_eq!(send(&at, "PUT /tags", "", with_mark.as_bytes()).json(), json!({"d": "4"}));
     assert_eq!(first.local_node().expect("it is open").tags["d"], "4");
     assert_eq!(send(&at, "POST /leader/resign", "", b"").code(), "not_leader");
     assert_eq!(send(&at, "POST /leave", "", b"").json(), json!({}));
@@ -344,18 +348,16 @@ fn a_program_that_does_not_read_is_reported() {
 
 #[test]
 fn the_state_of_a_node_is_readable() {
-    let config = with_endpoint(&cluster_name()).keys(seafoam::generate_key().expect("a key"));
-    let cluster = start(config.admin_requires_key(false));
+    let cluster = start(with_endpoint(&cluster_name()));
     let at = endpoint(&cluster);
     let config = get(&at, "/config").json();
     assert_eq!(config["admin_address"], at.as_str());
-    let id = cluster.keyring().list().expect("it is open")[0].id.clone();
-    assert!(config["keys"].as_str().is_some_and(|text| text.contains(&id) && text.len() < 40));
-    assert_eq!(get(&at, "/keys").json(), json!([{"id": id, "seals": true}]));
+    assert_eq!(get(&at, "/keys").json(), json!([]));
     assert_eq!(get(&at, "/stats").json()["members"], 1);
     assert_eq!(send(&at, "POST /voters", "", b"d=h:1").code(), "invalid_config");
     assert_eq!(send(&at, "POST /voters", "", b"d").code(), "bad_request");
-    assert_eq!(send(&at, "POST /claims", "", b"one").json()["claimed"], true);
+    assert_eq!(send(&at, "POST /claims", "", b"one").code(), "bad_request");
+    assert_eq!(send(&at, "POST /claims?remember=forever", "", b"one").json()["claimed"], true);
     let stats = get(&at, "/stats").json();
     assert_eq!(stats["claims_limit"], 100_000);
     assert_eq!(get(&at, "/quorum").json()["state"], "fallback");
@@ -372,6 +374,8 @@ fn the_state_of_a_node_is_readable() {
     let lines = [
         "# TYPE seafoam_datagrams_sent_total counter\n",
         "# TYPE seafoam_members gauge\nseafoam_members 1\n",
+        " histogram\nseafoam_request_duration_seconds_bucket{le=\"0.001\"} 0\n",
+        "_bucket{le=\"+Inf\"} 0\nseafoam_request_duration_seconds_sum 0\n",
     ];
     assert!(lines.iter().all(|line| metrics.contains(line)), "{metrics}");
     let document = get(&at, "/openapi.json").json();
@@ -613,10 +617,12 @@ fn fields_have_the_names_of_the_api() {
         wanted.sort_unstable();
         assert_eq!(has.collect::<Vec<_>>(), wanted);
     };
-    check(&get(&at, "/members").json()["members"][0], seafoam::NODE_FIELDS, &["about"]);
-    check(&get(&at, "/quorum").json(), seafoam::VALIDITY_FIELDS, &["is_valid"]);
-    check(&get(&at, "/keys").json()[0], seafoam::KEY_INFO_FIELDS, &[]);
-    check(&get(&at, "/keys/report").json()[0], seafoam::MEMBER_KEYS_FIELDS, &[]);
+    let header = format!("Authorization: Bearer {}\r\n", first.endpoint_token().expect("a token"));
+    let read = |path| send(&at, &format!("GET {path}"), &header, b"").json();
+    check(&read("/members")["members"][0], seafoam::NODE_FIELDS, &["about"]);
+    check(&read("/quorum"), seafoam::VALIDITY_FIELDS, &["is_valid"]);
+    check(&read("/keys")[0], seafoam::KEY_INFO_FIELDS, &[]);
+    check(&read("/keys/report")[0], seafoam::MEMBER_KEYS_FIELDS, &[]);
     crash(first);
 
     let first = start(with_endpoint(&name));
@@ -647,7 +653,8 @@ fn dashboards_and_alerts_use_existing_metrics() {
         let used: Vec<_> = parts.filter(|part| part.starts_with("seafoam_")).collect();
         assert!(used.len() > 5, "{file}");
         for metric in used {
-            assert!(metrics.contains(&format!("# TYPE {metric} ")), "{file}: {metric}");
+            let family = metric.trim_end_matches("_bucket");
+            assert!(metrics.contains(&format!("# TYPE {family} ")), "{file}: {metric}");
         }
     }
 }

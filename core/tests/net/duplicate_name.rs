@@ -4,7 +4,7 @@ use std::sync::mpsc;
 use std::time::Duration;
 
 use crate::net_support::{LONG, address, cluster_name, config, crash, ready, start, wait_for};
-use seafoam::{Cluster, Event, EventKind, EventOptions, LogLevel};
+use seafoam::{Cluster, ErrorCode, Event, EventKind, EventOptions, Invalidator, LogLevel};
 
 #[test]
 fn it_warns_of_the_name_and_of_nothing_else() {
@@ -50,4 +50,30 @@ fn a_node_that_was_alone_keeps_its_name_when_it_finds_a_later_one() {
     assert!(!reason(&first).contains("frees the name"), "{}", reason(&first));
     crash(second);
     crash(first);
+}
+
+#[test]
+fn its_caches_keep_nothing_and_its_invalidations_are_not_confirmed() {
+    let twin = config(&cluster_name()).name("twin").wait_for_name(true);
+    let seed = start(twin.clone().name("seed"));
+    let twin = twin.initial_hosts([address(&seed).as_str()]);
+    let first = start(twin.clone());
+    ready(&[&seed, &first], 2);
+    let cache = |cluster: &Cluster| {
+        let (sender, removed) = mpsc::channel();
+        let remove = move |key: Option<&str>| drop(sender.send(key.map(str::to_owned)));
+        (Invalidator::new(cluster, "prices", remove).unwrap(), removed)
+    };
+    let second = start(twin);
+    let ((waiting, cleared), (_member, removed)) = (cache(&second), cache(&seed));
+    for _ in 0..3 {
+        assert_eq!(cleared.recv_timeout(LONG), Ok(None));
+    }
+    assert_eq!(waiting.invalidate("tea").wait().unwrap_err().code(), ErrorCode::Conflict);
+
+    crash(first);
+    let mut keys = std::iter::from_fn(|| removed.recv_timeout(LONG).ok()).flatten();
+    assert_eq!(keys.next().as_deref(), Some("tea"));
+    crash(second);
+    crash(seed);
 }

@@ -1,4 +1,4 @@
-//! Environment variables: their precedence, their checks, and warnings about misspelled ones. Each
+//! Environment variables: their precedence, their checks, and misspelled ones. Each
 //! case runs in a child process, because variables belong to a whole process.
 
 use std::process::{Command, Output};
@@ -54,6 +54,11 @@ fn the_child() {
             Ok(settings) => settings.get("suspicion_floor_millis").unwrap(),
             Err(error) => error.to_string(),
         }),
+        "name" => print(match Config::new().resolve() {
+            Ok(settings) => settings.cluster_name,
+            Err(error) => error.to_string(),
+        }),
+        "named" => print(Config::new().cluster_name("shop").resolve().is_ok().to_string()),
         "start" => {
             for _ in 0..2 {
                 let config = Config::new().listen_port(0_u16).multicast_enabled(false);
@@ -126,42 +131,133 @@ fn a_variable_that_is_not_utf8_is_reported() {
     );
 }
 
+/// Returns the name of the cluster, or the error.
+fn name_with(variables: &[(&str, &str)]) -> String {
+    printed(&child("name", variables)).concat()
+}
+
+const KEY: &str = "+/v7+/v7+/v7+/v7+/v7+/v7+/v7+/v7+/v7+/v7+/s=";
+
 #[test]
-fn a_misspelled_variable_is_reported_once() {
-    let output = child("start", &[("SEAFOAM_HEARTBEAT", "250"), ("SEAFOAM_LOG_LEVEL", "warn")]);
-    assert_eq!(printed(&output), ["level warn", "level warn"]);
-    let log = String::from_utf8_lossy(&output.stderr).into_owned();
-    let warnings = log.lines().filter(|line| line.contains("SEAFOAM_HEARTBEAT looks like"));
-    assert_eq!(warnings.count(), 1, "{log}");
-    assert!(!log.contains("listens on"), "info is below the threshold: {log}");
+fn a_near_miss_of_a_variable_stops_the_start() {
+    for (name, value, meant, cause) in [
+        ("SEAFOAM_LISTEN_PRT", "7", "LISTEN_PORT", "no setting has this name"),
+        ("SEAFOAM_CLUSTERNAME", "shop", "CLUSTER_NAME", "no setting"),
+        ("SEAFORM_CLUSTER_NAME", "shop", "CLUSTER_NAME", "no setting"),
+        ("SEAFOAM_CLUSTER", "shop", "CLUSTER_NAME", "no setting"),
+        ("SEAFOAM_HEARTBEAT", "250", "HEARTBEAT_MILLIS", "no setting"),
+        ("SEAFOAM_LEADER_LEASE_MS", "900", "LEADER_LEASE_MILLIS", "no setting"),
+        ("SEAFOAM_LEADER_LEASE", "10s", "LEADER_LEASE_MILLIS", "no setting"),
+        ("SEAFOAM_WORK_TIMEOUT", "60s", "WORK_TIMEOUT_MILLIS", "no setting"),
+        ("SEAFOAM_HEARTBEAT", "1s", "HEARTBEAT_MILLIS", "no setting"),
+        ("SEAFOAM_HEARTBEAT_SECONDS", "0.5", "HEARTBEAT_MILLIS", "no setting"),
+        ("SEAFOAM_ARBITER_PASSWORD", KEY, "ARBITER_PASSWORD_FILE", "no setting"),
+        ("SEAFOAM_ARBITER_URI", "postgres://db/shop", "ARBITER", "no setting"),
+        ("SEAFOAM_ARBITER_DSN", "host=db", "ARBITER", "no setting"),
+        ("SEAFOAM_ADMIN_TOKEN", KEY, "ADMIN_TOKEN_FILE", "no setting"),
+        ("SEAFOAM_ADMIN_ADDR", "127.0.0.1:7000", "ADMIN_ADDRESS", "no setting"),
+        ("SEAFOAM_CLUSTER_KEY", KEY, "KEYS", "no setting"),
+        ("SEAFOAM_STATE_DIRECTORY", "/data", "STATE_DIR", "no setting"),
+        ("SEAFOAM_MULTICAST", "false", "MULTICAST_ENABLED", "no setting"),
+        ("SEAFOAM_SEEDS", "a:1 b:2", "INITIAL_HOSTS", "no setting"),
+        ("SEAFOAM_KEY", KEY, "KEYS", "no setting"),
+        ("SEAFOAM_KEY_FILE", "/run/key", "KEYS_FILE", "no setting"),
+        ("SEAFOAM_ARBITOR", "kubernetes", "ARBITER", "no setting"),
+        ("SEAFOAM_SEEDS", "a:1,b:2", "INITIAL_HOSTS", "no setting"),
+        ("SEAFOAM_PORT", "9000", "LISTEN_PORT", "no setting"),
+        ("export SEAFOAM_KEYS", KEY, "KEYS", "only a shell removes"),
+        ("  SEAFOAM_NAME", "a", "NAME", "white space"),
+        ("SEAFOAM_NAME ", " a", "NAME", "white space"),
+        ("\u{feff}SEAFOAM_TAGS", "role=cache", "TAGS", "byte-order mark"),
+        #[cfg(unix)]
+        ("seafoam_udp", "false", "UDP", "not in capitals"),
+    ] {
+        let error = name_with(&[(name, value)]);
+        assert!(error.contains(&format!("Write SEAFOAM_{meant} to")), "{name}: {error}");
+        assert!(error.contains(cause) && !error.contains(KEY), "{name}: {error}");
+    }
 }
 
 #[test]
-fn warnings_suggest_a_name_and_ignore_variables_of_kubernetes() {
-    let output = child(
-        "start",
-        &[
-            ("SEAFOAM_LISTEN_PRT", "7"),
-            ("SEAFOAM_CLUSTER_NAME", "\"shop\"\n"),
-            ("SEAFOAM_SERVICE_HOST", "10.0.0.1"),
-            ("SEAFOAM_SERVICE_PORT", "9999"),
-            ("SEAFOAM_SERVICE_PORT_GOSSIP", "9999"),
-            ("SEAFOAM_PORT", "tcp://10.0.0.1:9999"),
-            ("SEAFOAM_PORT_9999_TCP", "tcp://10.0.0.1:9999"),
-            ("SEAFOAM_PORT_9999_TCP_PROTO", "tcp"),
-            ("SEAFOAM_PORT_9999_TCP_PORT", "9999"),
-            ("SEAFOAM_PORT_9999_TCP_ADDR", "10.0.0.1"),
-            ("\u{feff}SEAFOAM_TAGS", "role=cache"), // the first line of a file saved by Notepad
-        ],
-    );
-    let log = String::from_utf8_lossy(&output.stderr).into_owned();
-    let warnings: Vec<_> =
-        log.lines().filter(|line| line.contains("looks like a setting")).collect();
-    assert_eq!(warnings.len(), 1, "{log}");
-    assert!(warnings[0].ends_with("did you mean SEAFOAM_LISTEN_PORT?"), "{log}");
-    assert!(log.contains("in cluster \"shop\""), "{log}");
-    assert!(log.contains("SEAFOAM_TAGS is ignored, because its name begins with a byte"), "{log}");
-    assert!(log.contains(r#"cluster_name = "\"shop\"\n" is taken as "shop""#), "{log}");
+fn a_near_miss_is_accepted_if_code_gives_the_setting_or_ignores_the_environment() {
+    let lines = printed(&child("settings", &[("SEAFOAM_HEARTBEAT", "250")]));
+    assert!(lines[0].contains("is not understood"), "{lines:?}");
+    assert_eq!(lines[1..3], ["300", "500"]);
+    for (name, value, starts) in [
+        ("SEAFOAM_CLUSTER_NAM", "staging", "false"),
+        ("SEAFOAM_CLUSTERNAME", "shop", "true"),
+        ("SEAFOAM_CLUSTER", "europe", "true"),
+    ] {
+        assert_eq!(printed(&child("named", &[(name, value)])), [starts], "{name}");
+    }
+}
+
+#[test]
+fn variables_of_applications_and_tools_are_accepted() {
+    let names = "EVENT NODE TERM TOKEN ATTEMPT AGENT_ADDRESS AGENT_TOKEN LIBRARY LIBRARY_FD CACHE ENABLED \
+                 BUILD_PROFILE INVALIDATE_CACHES LOCK_TIMEOUT TAG KEY VERSION URL HOME DIR BETA GAME \
+                 CALLBACK HOST ID DEBUG IMAGE CLUSTER_SIZE NAME_2 AGENT_NAME DATABASE_URL";
+    let names: Vec<_> = names.split(' ').map(|name| format!("SEAFOAM_{name}")).collect();
+    for value in ["1", "shop"] {
+        let variables: Vec<_> = names.iter().map(|name| (name.as_str(), value)).collect();
+        assert_eq!(name_with(&variables), "seafoam");
+    }
+    assert_eq!(name_with(&[("_SEAFOAM_KEYS", KEY), ("OLD_SEAFOAM_KEYS", KEY)]), "seafoam");
+}
+
+#[test]
+fn a_password_in_the_arbiter_can_have_any_character_and_a_variable_of_its_own() {
+    for arbiter in [
+        "host=db user=u password=$ecret dbname=shop",
+        r"host=db user=u password='a \' # $ecret' dbname=shop",
+        "postgres://u@db/shop?password=$ecret&sslmode=disable",
+        "postgres://u:$ecret@db/shop",
+    ] {
+        let variables = [
+            ("SEAFOAM_CLUSTER_NAME", "shop"),
+            ("SEAFOAM_KEYS", KEY),
+            ("SEAFOAM_ARBITER", arbiter),
+            ("SEAFOAM_ARBITER_PASSWORD", "$ecret"),
+        ];
+        assert_eq!(name_with(&variables), "shop", "{arbiter}");
+    }
+}
+
+#[test]
+fn variables_of_services_and_links_are_accepted() {
+    for suffix in ["", "-admin", "-voters", "-cluster", "-listen", "-multicast", "-lister", "-bind"]
+    {
+        let alias = format!("seafoam{suffix}");
+        let link = format!("/web/{alias}");
+        let variables = [
+            ("SERVICE_HOST", "10.0.0.1"),
+            ("SERVICE_PORT", "7373"),
+            ("SERVICE_PORT_ADMIN", "7373"),
+            ("PORT", "tcp://10.0.0.1:7373"),
+            ("PORT_7373_TCP", "tcp://10.0.0.1:7373"),
+            ("PORT_7373_TCP_PROTO", "tcp"),
+            ("PORT_7373_TCP_PORT", "7373"),
+            ("PORT_7373_TCP_ADDR", "10.0.0.1"),
+            ("NAME", &link),
+            ("ENV_SEAFOAM_KEYS", KEY),
+        ];
+        let prefix = alias.replace('-', "_").to_uppercase();
+        let variables = variables.map(|(name, value)| (format!("{prefix}_{name}"), value));
+        let variables = variables.each_ref().map(|(name, value)| (name.as_str(), *value));
+        assert_eq!(name_with(&variables), "seafoam", "{alias}");
+    }
+    let typed = name_with(&[("SEAFOAM_LISTEN_PORT", "tcp://0.0.0.0:7")]);
+    assert!(typed.contains("is refused"), "{typed}");
+}
+
+#[test]
+fn a_node_needs_a_withheld_secret_from_elsewhere() {
+    let withheld = seafoam::api::environment::WITHHELD;
+    for name in ["SEAFOAM_KEYS_FILE", "SEAFOAM_ARBITER"] {
+        let error = name_with(&[(name, withheld)]);
+        assert!(error.ends_with("give that command --pass-keys"), "{error}");
+    }
+    assert_eq!(name_with(&[("SEAFOAM_KEYS_FILE", withheld), ("SEAFOAM_KEYS", KEY)]), "seafoam");
 }
 
 #[test]
@@ -186,6 +282,9 @@ fn a_lighthouse_without_a_name_is_refused_with_a_hint() {
 #[test]
 fn starting_a_cluster_keeps_the_default_log_level() {
     assert_eq!(printed(&child("start", &[])), ["level info", "level info"]);
+    let output = child("start", &[("SEAFOAM_LOG_LEVEL", "warn")]);
+    assert_eq!(printed(&output), ["level warn", "level warn"]);
+    assert!(!String::from_utf8_lossy(&output.stderr).contains("listens on"), "{output:?}");
 }
 
 #[test]
@@ -212,17 +311,45 @@ fn an_overridden_variable_is_logged_with_the_time() {
 }
 
 #[test]
-fn a_comment_in_a_value_causes_a_warning() {
-    for (value, warns) in [
-        ("shop # live", true),
-        ("\"shop\" #live\r", true),
-        (" # none yet", true),
-        ("'shop' # or 'staging'", true),
-        ("shop#1", false),
-        ("'shop #1'", false),
+fn a_value_that_was_not_meant_as_it_stands_stops_the_start() {
+    for (name, value, cause) in [
+        ("CLUSTER_NAME", "shop # live", "a comment"),
+        ("CLUSTER_NAME", "\"shop\" #live\r", "a comment"),
+        ("CLUSTER_NAME", " # none yet", "a comment"),
+        ("CLUSTER_NAME", "'shop' # or 'staging'", "a comment"),
+        ("CLUSTER_NAME", "shop ; live", "a comment"),
+        ("ARBITER", "host=db password=p # live", "a comment"),
+        ("ARBITER", "host=db password=p dbname=$DB", "expanded"),
+        ("ARBITER", "password = 'p q' host=$HOST user=a@b", "expanded"),
+        ("ARBITER", "postgres://db/shop?password=p&user=$USER", "expanded"),
+        ("LISTEN_PORT", "7 # gossip", "a comment"),
+        ("KEYS", "# fill in", "a comment"),
+        ("ARBITER", "postgres://u:p@db/shop # live", "a comment"),
+        ("TAGS", "role=api # or db", "a comment"),
+        ("CLUSTER_NAME", "\"${CLUSTER}\"", "expanded"),
+        ("KEYS", "$(cat key)", "expanded"),
+        ("TAGS", "zone=$ZONE", "expanded"),
+        ("TAGS", "role=api;zone=a", "with commas"),
+        ("TAGS", "role=api zone=a", "with commas"),
+        ("TAGS", "role=\"api\" zone=\"a\"", "with commas"),
+        ("TAGS", "\u{201c}role=api\u{201d}", "typographic"),
     ] {
-        let output = child("start", &[("SEAFOAM_CLUSTER_NAME", value)]);
-        let log = String::from_utf8_lossy(&output.stderr);
-        assert_eq!(log.contains("seems to end with a comment"), warns, "{value}: {log}");
+        let name = format!("SEAFOAM_{name}");
+        let error = name_with(&[(&name, value)]);
+        assert!(error.contains(&name) && error.contains(cause), "{value}: {error}");
+    }
+}
+
+#[test]
+fn quotes_keep_a_value_and_other_uses_of_those_characters_are_accepted() {
+    for (value, name) in [("shop#1", "shop#1"), ("\"shop #1\"\n", "shop #1"), ("'${A}'", "${A}")] {
+        assert_eq!(name_with(&[("SEAFOAM_CLUSTER_NAME", value)]), name);
+    }
+    for (name, value) in [
+        ("SEAFOAM_KEYS", &*format!("{KEY} # since May")),
+        ("SEAFOAM_TAGS", "colour=#fff, url=http://a/?b=1&c=2,note=two words,query='a=1;b=2'"),
+        ("SEAFOAM_META", r#"{"a": {"b": "$5"}}"#),
+    ] {
+        assert_eq!(name_with(&[(name, value)]), "seafoam");
     }
 }

@@ -372,10 +372,12 @@ fn only_members_that_read_own_keys() {
     for group in [&members[0].1, &sending] {
         group.ready(3, LONG).wait().unwrap();
     }
-    let readers: Vec<_> = members.iter().map(|(it, _)| it.local_node().unwrap()).collect();
+    let readers: Vec<_> =
+        members.iter().map(|(it, _)| it.local_node().unwrap().name.clone()).collect();
     for key in (0..100_u8).map(|key| [key]) {
-        let names = readers.iter().map(|node| &*node.name);
-        let expected = seafoam_proto::hash::owner(&key, names);
+        let of_cluster = outsider.owners(&key, 4, &std::collections::BTreeMap::new()).unwrap();
+        let expected =
+            of_cluster.iter().find(|node| readers.contains(&node.name)).map(|node| &*node.name);
         for group in [&members[0].1, &sending] {
             assert_eq!(group.owner(&key).unwrap().as_ref().map(|node| &*node.name), expected);
         }
@@ -420,4 +422,15 @@ fn a_response_arrives_although_the_key_of_its_connection_is_retired() {
     client.keyring().retire(&old).unwrap();
     responder.reply(id, &[7; 5000]).unwrap();
     assert_eq!(*response.wait().unwrap(), [7; 5000]);
+}
+
+#[test]
+fn members_and_owners_have_their_ages() {
+    let pair = crate::serve::Pair::new();
+    pair.client.set_weight(0).unwrap();
+    let group = &pair.client;
+    eventually("members", || group.members().unwrap()[1].age_millis > 0);
+    eventually("owner", || group.owner(b"key").unwrap().unwrap().age_millis > 0);
+    eventually("owners", || group.owners(b"key", 1, false).unwrap()[0].age_millis > 0);
+    assert_eq!(group.members().unwrap()[0].age_millis, 0, "this node");
 }

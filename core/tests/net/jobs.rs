@@ -9,7 +9,7 @@ use crate::net_support::{
     LONG, LONG_LEASE_MILLIS, Pauses, address, cluster_name, config, eventually, free_ports, ready,
     skip, start,
 };
-use seafoam::{Cluster, ErrorCode, GroupEvent, Handlers, Job, Leadership, Tenure, limits};
+use seafoam::{Cluster, ErrorCode, Job, Leadership, Tenure, limits};
 
 /// Starts a lighthouse and another node.
 fn pair() -> (Cluster, Cluster) {
@@ -71,9 +71,11 @@ fn jobs_are_independent_and_move_when_a_tenure_ends() {
     assert!(there.is_leader() && reports.is_held());
 
     let back = here.elected(term);
-    second.leave(LONG).wait().unwrap();
+    let left = second.leave(LONG);
     assert!(!there.is_leader() && !reports.is_held());
     assert_eq!(reports.lost().wait_for(LONG), Some(Ok(())));
+    drop((reports, there.step_down(later)));
+    left.wait().unwrap();
     assert!(back.wait_for(LONG).expect("a tenure").unwrap().term > later);
 }
 
@@ -184,14 +186,7 @@ fn a_leave_waits_for_the_lost_callback() {
 #[test]
 fn a_leave_does_not_wait_for_work_that_cannot_be_running() {
     let (_voter, node) = pair_with_lease(3000);
-    let group = node.group("feeds").unwrap();
-    group.share_exclusively(["feed"], 1).unwrap();
-    while !matches!(*group.events().next_timeout(LONG).unwrap().unwrap(), GroupEvent::Work { .. }) {
-    }
-    let _of_this_thread = tenure(&node.job("own").unwrap());
-    let (kept, exited) = (node.job("kept").unwrap(), node.job("exited").unwrap());
-    tenure(&kept).keep();
-    std::thread::spawn(move || exited.elected(0).wait().unwrap()).join().unwrap();
+    tenure(&node.job("kept").unwrap()).keep();
     let untaken = node.job("untaken").unwrap();
     let result = untaken.elected(0);
     eventually("a grant", || untaken.is_leader());
@@ -216,31 +211,6 @@ fn wrong_names_and_too_many_jobs_are_refused() {
     let fallback = start(config(&cluster_name()).fallback(true));
     let never = fallback.job("mailer").unwrap().elected(0).wait().unwrap_err();
     assert_eq!(never.code(), ErrorCode::NotValid);
-}
-
-#[test]
-fn a_leave_ends_the_group_that_a_job_serves_and_the_job_can_still_send() {
-    let (first, second) = pair_with_lease(3000);
-    let (here, there) = (second.group("orders").unwrap(), first.group("orders").unwrap());
-    here.ready(2, LONG).wait().unwrap();
-    assert!(here.events().try_next().is_ok(), "the job is not the first reader");
-    let other = second.group("prices").unwrap();
-    let (began, has_begun) = channel();
-    std::thread::scope(|scope| {
-        scope.spawn(|| {
-            let _held = tenure(&second.job("orders").unwrap());
-            began.send(()).unwrap();
-            here.serve(Handlers::new()).unwrap();
-            assert_eq!(other.ready(1, LONG).wait(), Ok(()), "other groups outlast the work");
-            assert!(here.publish(b"last").wait().unwrap().is_complete());
-        });
-        has_begun.recv_timeout(LONG).unwrap();
-        assert_eq!(other.events().try_next(), Ok(None));
-        scope.spawn(|| while let Ok(Some(_)) = other.events().next_timeout(LONG) {});
-        second.leave(LONG).wait().unwrap();
-    });
-    let mut events = std::iter::from_fn(|| there.events().next_timeout(LONG).unwrap());
-    assert!(events.any(|event| event.payload() == Some(b"last")));
 }
 
 /// Handlers of `atexit` and destructors of statics run in the same state.

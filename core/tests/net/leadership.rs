@@ -147,16 +147,18 @@ fn a_tenure_ends_by_transfer_and_by_close() {
     let (number, held) = elected(&nodes);
     let heir = (number + 1) % 3;
     let name = nodes[heir].local_node().unwrap().name.to_string();
-    nodes[number].transfer_leadership(&name).wait().unwrap();
+    let (transfer, term) = (nodes[number].transfer_leadership(&name), held.term());
     ends(&held);
+    drop(held);
+    transfer.wait().unwrap();
     let next = tenure(&nodes[heir]);
-    assert!(next.term() > held.term());
+    assert!(next.term() > term);
     nodes[heir].close().wait().unwrap();
     ends(&next);
     let refused = nodes[heir].leadership().next_timeout(LONG).map(drop);
     assert_eq!(refused.map_err(|error| error.code()), Err(ErrorCode::Closed));
     nodes[heir].step_down(next.term()).wait().unwrap();
-    drop((held, next));
+    drop(next);
     nodes.into_iter().for_each(crash);
 }
 

@@ -20,8 +20,8 @@ fn logging_and_threads_do_not_disturb_the_program() {
     let cluster = start(config(&cluster_name()));
     let _handle = cluster.on_broadcast(|_, _| ()).unwrap();
     #[cfg(target_os = "linux")]
-    eventually("only the engine thread blocks signals", || {
-        threads_without_signals() == ["seafoam"]
+    eventually("the engine thread and the idle thread for callbacks block signals", || {
+        threads_without_signals() == ["seafoam", "seafoam-calls"]
     });
     crash(cluster);
     callbacks_run_like_functions_of_the_program();

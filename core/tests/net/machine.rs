@@ -5,7 +5,9 @@
 
 use std::time::Duration;
 
-use seafoam::{Cluster, Config, Error, ErrorCode, Event, LockOptions, generate_key};
+use seafoam::{
+    Cluster, Config, Error, ErrorCode, Event, LockOptions, REMEMBER_FOREVER, generate_key,
+};
 
 use crate::net_support::*;
 
@@ -22,7 +24,9 @@ fn nodes<const COUNT: usize>(names: [&str; COUNT]) -> [Cluster; COUNT] {
 }
 
 fn elected(node: &Cluster, after: u64) -> u64 {
-    node.elected(after).wait_for(LONG).expect("a tenure in time").unwrap().term
+    let term = node.elected(after).wait_for(LONG).expect("a tenure in time").unwrap().term;
+    node.work_returned(None, term);
+    term
 }
 
 fn knows_leader(node: &Cluster, name: &str) {
@@ -39,6 +43,7 @@ fn the_lead_moves_by_resignation_transfer_and_close() {
     knows_leader(&b, "a");
     a.resign().wait().unwrap();
     let second = waiting.wait_for(LONG).unwrap().unwrap().term;
+    b.work_returned(None, second);
     knows_leader(&a, "b");
     b.transfer_leadership("a").wait().unwrap();
     let third = elected(&a, first);
@@ -85,7 +90,7 @@ fn a_seed_on_another_machine_rules_out_all_decisions() {
     assert_ruled_out(node.elected(0).wait_for(LONG));
     assert_ruled_out(node.job("mailer").unwrap().elected(0).wait_for(LONG));
     assert_ruled_out(Some(node.group("feeds").unwrap().share_exclusively(["one"], 1)));
-    assert_ruled_out(node.claim("invoices").wait_for(LONG));
+    assert_ruled_out(node.claim("invoices", REMEMBER_FOREVER).wait_for(LONG));
     assert_ruled_out(node.try_lock("report", LockOptions::default()).wait_for(LONG));
     assert_ruled_out(Some(node.map("sessions")));
 }
@@ -148,7 +153,7 @@ fn a_node_leaves_the_store_alone_until_it_needs_a_decision() {
     assert_eq!(node.tasks().wait().unwrap().len(), 0);
     assert!(!path.exists(), "a list creates no store");
 
-    assert!(node.claim("invoices").wait().unwrap());
+    assert!(node.claim("invoices", REMEMBER_FOREVER).wait().unwrap());
     assert!(path.exists());
     assert_eq!(node.leader().unwrap(), None, "a claim needs no leader");
     assert!(!node.is_valid(), "the store is no quorum");
@@ -165,7 +170,7 @@ fn a_key_that_identifies_the_cluster_keeps_its_claims_through_a_rotation() {
     let with = |keys: &str| start(unnamed.clone().keys(keys));
     let wins = |keys: &str| {
         let node = with(keys);
-        let has_won = node.claim("invoices").wait().unwrap();
+        let has_won = node.claim("invoices", REMEMBER_FOREVER).wait().unwrap();
         node.close().wait().unwrap();
         has_won
     };
@@ -189,12 +194,12 @@ fn a_store_that_is_deleted_in_use_gives_a_lock_no_second_holder() {
     assert_eq!(error.code(), ErrorCode::NotValid, "{error}");
     assert!(error.message().contains("uses another store"), "{error}");
     eventually("the holder's calls fail", || {
-        let claim = holder.claim_with("invoices", None, Some(MOMENT)).wait();
+        let claim = holder.claim_with("invoices", Some(REMEMBER_FOREVER), Some(MOMENT)).wait();
         claim.is_err_and(|it| it.code() == ErrorCode::NotValid && it.message().contains("deleted"))
     });
     drop(held);
     holder.close().wait().unwrap();
-    eventually("a new store", || late.claim("invoices").wait().is_ok());
+    eventually("a new store", || late.claim("invoices", REMEMBER_FOREVER).wait().is_ok());
     late.close().wait().unwrap();
     std::fs::remove_dir_all(path).unwrap();
 }

@@ -1,5 +1,6 @@
 //! Members that join, fail, leave and return, over real sockets on loopback.
 
+use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use crate::net_support::{
@@ -31,6 +32,34 @@ fn three_nodes_find_each_other_and_agree() {
     for cluster in [&third, &second, &first] {
         leave(cluster);
     }
+}
+
+#[test]
+fn a_list_copies_no_node_and_its_ages_never_change() {
+    let name = cluster_name();
+    let first = start(config(&name));
+    let second = join(&name, &first);
+    ready(&[&first, &second], 2);
+    let other = address(&second);
+    let listed = || first.all_nodes().unwrap().into_iter().find(|it| *it.name == other).unwrap();
+    let earlier = listed();
+    let age = earlier.age_millis;
+    eventually("the table shares a node with another age", || {
+        let node = listed();
+        node.age_millis > 0 && node.age_millis != age && Arc::strong_count(&node) == 2
+    });
+    assert_eq!(earlier.age_millis, age);
+}
+
+#[test]
+fn a_reference_lasts_until_its_node_changes() {
+    let first = start(config(&cluster_name()));
+    let id = || first.node_reference(&address(&first)).unwrap().unwrap().id;
+    eventually("the same id", || first.resolve_reference(id()).unwrap().is_some());
+    let before = id();
+    first.set_tag("role", "api").unwrap();
+    assert_ne!(id(), before);
+    assert_eq!(first.resolve_reference(before).unwrap(), None);
 }
 
 // Safety test: never retried.

@@ -2,13 +2,12 @@
 
 use std::io::Write;
 use std::net::{TcpListener, TcpStream};
-use std::sync::mpsc::{self, Receiver};
 use std::time::Duration;
 
-use seafoam::{Cluster, Config, ErrorCode, JoinReason, LogLevel, limits};
+use seafoam::{Cluster, Config, ErrorCode, JoinReason, limits};
 
 use crate::net_support::{
-    LONG, address, cluster_name, config, crash, eventually, free_ports, leave, ready, start,
+    LONG, address, cluster_name, config, eventually, free_ports, leave, ready, start,
 };
 
 fn fast<const N: usize>(name: &str, seeds: [&str; N]) -> Config {
@@ -17,7 +16,7 @@ fn fast<const N: usize>(name: &str, seeds: [&str; N]) -> Config {
 }
 
 fn claim(cluster: &Cluster, timeout: Duration) -> seafoam::Result<bool> {
-    cluster.claim_with("job", None, Some(timeout)).wait()
+    cluster.claim_with("job", Some(LONG), Some(timeout)).wait()
 }
 
 /// Waits until claims fail with this reason.
@@ -67,45 +66,7 @@ fn new_nodes_that_have_only_met_each_other_still_wait() {
     let first = start(fast(&name, [&closed_port()]));
     assert_eq!(claim(&first, LONG), Ok(true));
     one.join(&[address(&first)], LONG).wait().unwrap();
-    assert_eq!(one.claim_with("another job", None, Some(LONG)).wait(), Ok(true));
-}
-
-/// Starts a node, and returns the warnings that it logs until it is dropped.
-fn with_warnings(config: Config) -> (Cluster, Receiver<String>) {
-    let (prepared, (sender, warnings)) = (Cluster::prepare(config), mpsc::channel());
-    let logger = move |line: &seafoam::LogRecord| {
-        if line.level == LogLevel::Warn && line.text.contains("has sent a message") {
-            sender.send(line.text.clone()).unwrap();
-        }
-    };
-    prepared.set_logger(Some(Box::new(logger))).unwrap();
-    (prepared.start().wait().unwrap(), warnings)
-}
-
-#[test]
-fn a_sender_that_has_reached_no_seed_warns_once() {
-    let name = cluster_name();
-    let (member, foreign) = (start(config(&name)), start(config(&cluster_name())));
-    let mute = TcpListener::bind("127.0.0.1:0").unwrap();
-    for (seed, waits, sends, reason) in [
-        (closed_port(), true, 3, Some("refuses the connection")),
-        (address(&foreign), true, 3, Some("another cluster_name")),
-        (mute.local_addr().unwrap().to_string(), false, 1, Some("seed 127.0.0.1")),
-        (closed_port(), true, 0, None),
-        (address(&member), true, 3, None),
-    ] {
-        let (sender, warnings) = with_warnings(config(&name).initial_hosts([&*seed]));
-        let group = sender.group("chat").unwrap();
-        if waits {
-            group.settled(LONG).wait().unwrap();
-        }
-        (0..sends).for_each(|_| group.post(b"hello").unwrap());
-        drop(group);
-        crash(sender);
-        let warnings: Vec<_> = warnings.iter().collect();
-        assert_eq!(warnings.len(), usize::from(reason.is_some()), "{seed}: {warnings:?}");
-        assert!(warnings.iter().zip(reason).all(|(text, it)| text.contains(it)), "{warnings:?}");
-    }
+    assert_eq!(one.claim_with("another job", Some(LONG), Some(LONG)).wait(), Ok(true));
 }
 
 #[test]

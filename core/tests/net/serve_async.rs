@@ -43,34 +43,27 @@ fn the_membership_ends_with_the_last_clone() {
 }
 
 #[tokio::test]
-async fn leave_ends_a_group_first_only_if_a_job_waits_for_that() {
-    for awaits_end in [false, true] {
-        let pair = Pair::with(|config| config.work_timeout_millis(600_000_u32));
-        let handlers = AsyncHandlers::new().on_request(async |_, _| Ok(vec![]));
-        let tenure = pair.clusters[1].job("j").unwrap().leadership().next().await.unwrap();
-        let (cluster, client) = (pair.clusters[1].clone(), pair.client.clone());
-        let left = tokio::spawn(async move {
-            client.request("b", b"", LONG).await?;
-            cluster.leave(LONG).await
-        });
-        let mut served = pin!(pair.server.serve_async(handlers));
-        if awaits_end {
-            let stopped = async {
-                tenure.lost().await?;
-                pair.client.request("b", b"", LONG).await
-            };
-            tokio::select! {
-                _ = &mut served => panic!("the group has ended before the work"),
-                response = stopped => drop(response.unwrap()),
-            }
-            drop(tenure);
-            soon(served).await.unwrap();
-        } else {
-            soon(served).await.unwrap();
-            drop(tenure);
-        }
-        soon(left).await.unwrap().unwrap();
+async fn leave_ends_a_group_only_after_the_job_that_serves_it() {
+    let pair = Pair::with(|config| config.work_timeout_millis(600_000_u32));
+    let handlers = AsyncHandlers::new().on_request(async |_, _| Ok(vec![]));
+    let tenure = pair.clusters[1].job("j").unwrap().leadership().next().await.unwrap();
+    let (cluster, client) = (pair.clusters[1].clone(), pair.client.clone());
+    let left = tokio::spawn(async move {
+        client.request("b", b"", LONG).await?;
+        cluster.leave(LONG).await
+    });
+    let mut served = pin!(pair.server.serve_async(handlers));
+    let stopped = async {
+        tenure.lost().await?;
+        pair.client.request("b", b"", LONG).await
+    };
+    tokio::select! {
+        _ = &mut served => panic!("the group has ended before the work"),
+        response = stopped => drop(response.unwrap()),
     }
+    drop(tenure);
+    soon(served).await.unwrap();
+    soon(left).await.unwrap().unwrap();
 }
 
 #[tokio::test]
@@ -129,7 +122,7 @@ async fn leave_lets_a_request_finish() {
     let respond = soon(requests.recv()).await.unwrap();
     pair.server.leave();
     soon(async {
-        while !pair.server.events().is_ended() {
+        while pair.client.members().unwrap().len() > 1 {
             tokio::time::sleep(std::time::Duration::from_millis(5)).await;
         }
     })
@@ -205,4 +198,33 @@ async fn a_dropped_future_removes_its_keys() {
     assert_eq!(soon(changes.recv()).await, Some((1, 0)));
     serving.abort();
     assert_eq!(soon(changes.recv()).await, Some((0, 1)));
+}
+
+// Safety test: never retried.
+#[tokio::test]
+async fn a_key_stays_until_the_last_handler_of_a_dropped_future_has_returned() {
+    /// Longer than a permit and its time to stop together.
+    const SLOW_STOP: std::time::Duration = std::time::Duration::from_secs(8);
+    let pair = Pair::new();
+    let (report, mut reports) = mpsc::unbounded_channel();
+    let handlers = AsyncHandlers::new().on_work(move |_, _| {
+        let (finish, finished) = oneshot::channel::<()>();
+        report.send(finish).unwrap();
+        async { Ok(finished.await?) }
+    });
+    pair.server.share_exclusively(["k"], 1).unwrap();
+    let served = spawn(&pair.server, handlers);
+    soon(reports.recv()).await.unwrap().send(()).unwrap();
+    served.abort();
+    let finish = soon(reports.recv()).await.unwrap();
+    pair.client.share_exclusively(["k"], 1).unwrap();
+    let moves = async || {
+        while pair.client.token("k").unwrap().is_none() {
+            tokio::time::sleep(SLOW_STOP / 100).await;
+        }
+    };
+    let has_moved = tokio::time::timeout(SLOW_STOP, moves()).await.is_ok();
+    assert!(!has_moved, "the key has moved while its work was running");
+    finish.send(()).unwrap();
+    soon(moves()).await;
 }

@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use crate::net_support::{
     address, cluster_name, config, crash, free_ports, join, leave, ready, start, temp_dir,
 };
-use seafoam::{Cluster, Config, ErrorCode};
+use seafoam::{Cluster, Config, ErrorCode, REMEMBER_FOREVER};
 
 /// A folder for one test, which is removed when the test ends.
 pub struct Folder(pub PathBuf);
@@ -114,7 +114,7 @@ fn a_voter_without_a_state_dir_remembers_its_claims_in_private_files() {
     let (voter, _) = voter_in(&folder);
     for wins in [true, false] {
         let node = start(voter.clone());
-        assert_eq!(node.claim("invoices").wait(), Ok(wins));
+        assert_eq!(node.claim("invoices", REMEMBER_FOREVER).wait(), Ok(wins));
         let claims = PathBuf::from(node.get("state_dir").unwrap()).join("claims");
         assert!(claims.starts_with(&folder.0), "{claims:?}");
         crash(node);
@@ -131,7 +131,7 @@ fn a_voter_does_not_start_empty_beside_its_earlier_claims() {
     let (folder, added) = (Folder::new("earlier"), Folder::new("added"));
     let (voter, other_port) = voter_in(&folder);
     let node = start(voter.clone());
-    assert_eq!(node.claim("invoices").wait(), Ok(true));
+    assert_eq!(node.claim("invoices", REMEMBER_FOREVER).wait(), Ok(true));
     let earlier = node.get("state_dir").unwrap();
     let at_other_port = |name: &str| {
         let list = vec![format!("{name}=127.0.0.1:{other_port}")];
@@ -151,7 +151,7 @@ fn a_voter_does_not_start_empty_beside_its_earlier_claims() {
 
     std::fs::rename(PathBuf::from(&earlier).join("claims"), added.0.join("claims")).unwrap();
     let node = start(voter.clone().state_dir(added.text()));
-    assert_eq!(node.claim("invoices").wait(), Ok(false));
+    assert_eq!(node.claim("invoices", REMEMBER_FOREVER).wait(), Ok(false));
 }
 
 #[test]
@@ -159,12 +159,14 @@ fn the_successor_of_a_voter_takes_its_directory_over() {
     let folder = Folder::new("successor");
     let (voter, other_port) = voter_in(&folder);
     let old = start(voter.clone());
-    assert_eq!(old.claim("before").wait(), Ok(true));
+    assert_eq!(old.claim("before", REMEMBER_FOREVER).wait(), Ok(true));
     let successor = voter.listen_port(other_port).wait_for_name(true);
     let new = start(successor.clone());
-    assert_eq!(old.claim("during").wait(), Ok(true));
+    assert_eq!(old.claim("during", REMEMBER_FOREVER).wait(), Ok(true));
     leave(&old);
-    let wins = |node: &Cluster| ["before", "during", "after"].map(|name| node.claim(name).wait());
+    let wins = |node: &Cluster| {
+        ["before", "during", "after"].map(|name| node.claim(name, REMEMBER_FOREVER).wait())
+    };
     assert_eq!(wins(&new), [Ok(false), Ok(false), Ok(true)]);
     crash(new);
     let last = start(successor);
@@ -178,7 +180,10 @@ fn a_node_without_voters_leaves_the_file_of_claims_alone() {
     std::fs::create_dir_all(&folder.0).unwrap();
     std::fs::write(folder.0.join("claims"), "for a later voter").unwrap();
     let node = start(config(&name).fallback(true).state_dir(folder.text()));
-    assert_eq!(node.claim("invoices").wait().unwrap_err().code(), ErrorCode::NotValid);
+    assert_eq!(
+        node.claim("invoices", REMEMBER_FOREVER).wait().unwrap_err().code(),
+        ErrorCode::NotValid
+    );
     leave(&node);
     assert_eq!(std::fs::read_to_string(folder.0.join("claims")).unwrap(), "for a later voter");
 }

@@ -61,9 +61,49 @@ fn a_closed_node_keeps_its_lock_and_its_port_until_the_release() {
     assert!(first.is_closed() && !lock.is_held());
     assert!(try_lock(&second, LockOptions::default().timeout(LONG)).is_none());
     assert!(UdpSocket::bind(me.address.to_string()).is_err());
-    lock.release().wait().unwrap();
+    // The work has seen its stop, so it may be incomplete.
+    assert_eq!(lock.release().wait().unwrap_err().code(), ErrorCode::NotLeader);
     assert!(!first.is_node_running());
     assert!(try_lock(&second, LockOptions::default().timeout(LONG)).is_some());
+}
+
+#[test]
+fn close_delivers_a_release_that_nobody_has_waited_for() {
+    for leaves in [false, true] {
+        let name = cluster_name();
+        let config = || config(&name).arbiter("in-process");
+        let (first, second) = (start(config()), start(config()));
+        let lock = try_lock(&first, LockOptions::default().at_most(HOUR).timeout(LONG)).unwrap();
+        if leaves {
+            first.leave(LONG).wait().unwrap();
+        }
+        drop(lock);
+        first.close().wait().unwrap();
+        assert!(try_lock(&second, LockOptions::default().timeout(LONG)).is_some(), "{leaves}");
+    }
+}
+
+#[test]
+fn close_delivers_such_a_release_to_the_voters() {
+    for leaves in [false, true] {
+        let (voter, member) = pair();
+        let lock = try_lock(&member, LockOptions::default().at_most(HOUR).timeout(LONG)).unwrap();
+        if leaves {
+            member.leave(LONG).wait().unwrap();
+        }
+        drop(lock);
+        member.close().wait().unwrap();
+        assert!(try_lock(&voter, LockOptions::default().timeout(LONG)).is_some(), "{leaves}");
+    }
+}
+
+#[test]
+fn the_release_of_a_lost_lock_fails() {
+    let cluster = start(config(&cluster_name()).arbiter("in-process"));
+    let lock = try_lock(&cluster, LockOptions::default().at_most(HOUR).timeout(LONG)).unwrap();
+    lock.extend(Duration::ZERO, Duration::from_millis(50)).wait().unwrap();
+    lock.lost().wait().unwrap();
+    assert_eq!(lock.release().wait().unwrap_err().code(), ErrorCode::NotLeader);
 }
 
 #[test]

@@ -17,8 +17,7 @@ enum { MILLIS = 200 /* between two polls of a feed */, MOST_BYTES = 4096 /* of a
 
 static volatile sig_atomic_t is_ending = 0;
 
-static void end(int signal_number) {
-  (void)signal_number;
+static void end(int) {
   is_ending = 1;
 }
 

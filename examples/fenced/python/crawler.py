@@ -4,8 +4,6 @@
 Configuration: SEAFOAM_* for the cluster, PG* for the database. ../README.md explains the program.
 """
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import signal

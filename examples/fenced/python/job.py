@@ -4,8 +4,6 @@ Configuration: SEAFOAM_* for the cluster, PG* for the database, JOB for the row.
 what it prints, and what PAUSE_BEFORE is for.
 """
 
-from __future__ import annotations
-
 import json
 import os
 import signal

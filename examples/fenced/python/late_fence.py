@@ -3,8 +3,6 @@
 The check needs to see that this loses an update. Do not copy it.
 """
 
-from __future__ import annotations
-
 import job
 import psycopg
 

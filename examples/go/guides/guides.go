@@ -82,7 +82,7 @@ func Lead(ctx context.Context, cluster *seafoam.Cluster, sendMails func(context.
 // Claim does something once.
 func Claim(ctx context.Context, cluster *seafoam.Cluster, sendInvoices func() error) error {
 	// snippet claim
-	won, err := cluster.Claim(ctx, "send invoices 2026-12")
+	won, err := cluster.Claim(ctx, "send invoices 2026-12", seafoam.RememberForever())
 	if err != nil || !won {
 		return err
 	}

@@ -3,6 +3,7 @@ package replicas
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"math/rand/v2"
 	"testing"
@@ -36,13 +37,17 @@ func TestALockHasOneHolder(t *testing.T) {
 	t.Parallel()
 	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 	defer cancel()
-	for index, node := range startNodes(ctx, t) {
-		lock, err := node.TryLock(ctx, "migrate", seafoam.LockOptions{})
-		if err != nil {
-			t.Fatal(err)
+	nodes := startNodes(ctx, t)
+	lock, err := nodes[0].TryLock(ctx, "migrate", seafoam.LockOptions{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, other := range nodes[1:] {
+		if _, err := other.TryLock(ctx, "migrate", seafoam.LockOptions{}); !errors.Is(err, seafoam.ErrLockHeld) {
+			t.Errorf("another node got %v", err)
 		}
-		if lock.Acquired != (index == 0) {
-			t.Errorf("node %d: Acquired is %v", index, lock.Acquired)
-		}
+	}
+	if err := lock.Release(); err != nil {
+		t.Error(err)
 	}
 }

@@ -32,7 +32,10 @@ func load(key string) int64 {
 func get(cluster *seafoam.Cluster, key string) error {
 	// Ask for each request. A ring that the application does not copy cannot drift.
 	owner, err := cluster.Owner(key, shard)
-	if err != nil {
+	if errors.Is(err, seafoam.ErrNotFound) {
+		fmt.Println(key, "belongs to nobody")
+		return nil
+	} else if err != nil {
 		return err
 	}
 	self, err := cluster.LocalNode()
@@ -85,8 +88,7 @@ func handle(event seafoam.Event) error {
 
 func serve(ctx context.Context) error {
 	// It also reads SEAFOAM_...
-	// A duplicate that waited for its name would own every key meanwhile.
-	cluster, err := seafoam.Start(ctx, seafoam.WithTags(shard), seafoam.WithWaitForName(false))
+	cluster, err := seafoam.Start(ctx, seafoam.WithTags(shard))
 	if err != nil {
 		return err
 	}

@@ -8,8 +8,6 @@ All processes need the name of their cluster: `export SEAFOAM_CLUSTER_NAME=shop`
     curl -X POST localhost:8002/download --header 'Token: ...'
 """
 
-from __future__ import annotations
-
 import hashlib
 import math
 import os

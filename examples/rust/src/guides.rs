@@ -61,7 +61,7 @@ pub async fn lead<F: Future<Output = ()> + Send>(
 /// Does something once.
 pub async fn claim(cluster: &Cluster, send_invoices: fn()) -> Result<()> {
     // snippet claim
-    if cluster.claim("send invoices 2026-12").await? {
+    if cluster.claim("send invoices 2026-12", seafoam::REMEMBER_FOREVER).await? {
         send_invoices();
     }
     // end

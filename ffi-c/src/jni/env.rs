@@ -18,7 +18,7 @@ pub(super) struct Env(*mut JNIEnv);
 /// Calls a function from the table. All of those used here exist since JNI 1.4.
 macro_rules! call {
     ($env:ident.$function:ident($($argument:expr),*)) => {
-        (**$env.0).$function.unwrap_unchecked()($env.0, $($argument),*)
+        ((**$env.0).v1_4.$function)($env.0, $($argument),*)
     };
 }
 
@@ -45,7 +45,9 @@ impl Env {
         unsafe {
             let length = call!(self.GetArrayLength(array));
             let mut bytes = self.allocate::<u8>(length.unsigned_abs() as usize)?;
-            call!(self.GetByteArrayRegion(array, 0, length, bytes.as_mut_ptr().cast()));
+            if length > 0 {
+                call!(self.GetByteArrayRegion(array, 0, length, bytes.as_mut_ptr().cast()));
+            }
             bytes.set_len(length.unsigned_abs() as usize);
             Some(bytes)
         }

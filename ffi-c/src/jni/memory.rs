@@ -1,6 +1,7 @@
 //! The native methods with which Java reads the library's memory, and allocates large buffers.
 
 use std::ffi::CStr;
+use std::mem::MaybeUninit;
 use std::ptr::{self, null_mut};
 use std::slice;
 
@@ -40,11 +41,13 @@ unsafe extern "system" fn read_bytes(env: Env, _: jclass, start: jlong, len: jlo
 }
 
 /// Unlike `ByteBuffer.allocateDirect`, this does not depend on the garbage collector to free it.
-/// The buffer consists of words, because the structs of a batch need their alignment.
+/// The buffer consists of words, because the structs of a batch need their alignment. It is not
+/// cleared, so the pages that a batch does not fill cost nothing.
 unsafe extern "system" fn allocate_buffer(env: Env, _: jclass, bytes: jlong) -> jobject {
     let count = usize::from_word(bytes).div_ceil(size_of::<u64>());
-    let Some(mut words) = env.allocate::<u64>(count) else { return null_mut() };
-    words.resize(count, 0);
+    let Some(mut words) = env.allocate::<MaybeUninit<u64>>(count) else { return null_mut() };
+    // SAFETY: the vector has this capacity. Java reads only what the library has written.
+    unsafe { words.set_len(count) };
     let words = Box::into_raw(words.into_boxed_slice());
     // SAFETY: the words are valid until `free_buffer`. They are freed here only without a buffer.
     unsafe {
@@ -59,7 +62,10 @@ unsafe extern "system" fn free_buffer(env: Env, _: jclass, buffer: jobject) {
     // SAFETY: Java passes a result of `allocate_buffer`, once, and does not use it afterwards.
     unsafe {
         let (start, bytes) = env.unwrap(buffer);
-        let words = ptr::slice_from_raw_parts_mut(start.cast::<u64>(), bytes / size_of::<u64>());
+        let words = ptr::slice_from_raw_parts_mut(
+            start.cast::<MaybeUninit<u64>>(),
+            bytes / size_of::<u64>(),
+        );
         drop(Box::from_raw(words));
     }
 }

@@ -35,6 +35,11 @@ super::define_methods! {
         => crate::exports::seafoam_cluster_prepare(config.get(), &raw mut cluster, &raw mut error);
     c"clusterStartPrepared" c"(J[J)J" (cluster: Long) [error]
         => crate::exports::seafoam_cluster_start_prepared(cluster.get(), &raw mut error);
+    c"clusterLeave" c"(JJ[J)J" (cluster: Long, timeout_millis: Long) [error]
+        => crate::exports::seafoam_cluster_leave(
+            cluster.get(),
+            timeout_millis.get(),
+            &raw mut error);
     c"clusterClose" c"(J[J)J" (cluster: Long) [error]
         => crate::exports::seafoam_cluster_close(cluster.get(), &raw mut error);
     c"clusterIsClosed" c"(J[J)J" (cluster: Long) []
@@ -212,11 +217,12 @@ super::define_methods! {
             key.get(),
             value.get(),
             &raw mut error);
-    c"clusterGroup" c"(J[BJ[J)J" (cluster: Long, name: Bytes, shares_state: Long) [group, events, error]
-        => crate::exports::seafoam_cluster_group(
+    c"clusterGroupWithWeight" c"(J[BJJ[J)J" (cluster: Long, name: Bytes, shares_state: Long, weight: Long) [group, events, error]
+        => crate::exports::seafoam_cluster_group_with_weight(
             cluster.get(),
             name.get(),
             shares_state.get(),
+            weight.get(),
             &raw mut group,
             &raw mut events,
             &raw mut error);
@@ -250,6 +256,15 @@ super::define_methods! {
             bytes.get(),
             bytes.len(),
             &raw mut error);
+    c"groupStream" c"(J[B[BJ[J)J" (group: Long, node: Bytes, bytes: Bytes, timeout_millis: Long) [parts, error]
+        => crate::exports::seafoam_group_stream(
+            group.get(),
+            node.get(),
+            bytes.get(),
+            bytes.len(),
+            timeout_millis.get(),
+            &raw mut parts,
+            &raw mut error);
     c"groupAsk" c"(J[BJ[J)J" (group: Long, bytes: Bytes, timeout_millis: Long) [answers, error]
         => crate::exports::seafoam_group_ask(
             group.get(),
@@ -273,6 +288,17 @@ super::define_methods! {
             &raw mut error);
     c"groupCountFailure" c"(J[J)J" (group: Long) []
         => crate::exports::seafoam_group_count_failure(group.get());
+    c"groupOwners" c"(J[BJJ[J)J" (group: Long, key: Bytes, most: Long, nearest_first: Long) [owners, error]
+        => crate::exports::seafoam_group_owners(
+            group.get(),
+            key.get(),
+            key.len(),
+            most.get(),
+            nearest_first.get(),
+            &raw mut owners,
+            &raw mut error);
+    c"groupSetWeight" c"(JJ[J)J" (group: Long, weight: Long) [error]
+        => crate::exports::seafoam_group_set_weight(group.get(), weight.get(), &raw mut error);
     c"groupShare" c"(J[BJ[J)J" (group: Long, keys: Texts, weight: Long) [error]
         => crate::exports::seafoam_group_share(
             group.get(),
@@ -525,6 +551,48 @@ super::define_methods! {
         => crate::exports::seafoam_flat_read_node(node.get(), buffer.get(), buffer.len());
     c"flatReadNodes" c"(JLjava/nio/ByteBuffer;[J)J" (nodes: Long, buffer: Buffer) []
         => crate::exports::seafoam_flat_read_nodes(nodes.get(), buffer.get(), buffer.len());
+    c"flatTableRevision" c"(J[J)J" (cluster: Long) []
+        => crate::exports::seafoam_flat_table_revision(cluster.get());
+    c"flatGroupDigest" c"(J[J)J" (group: Long) []
+        => crate::exports::seafoam_flat_group_digest(group.get());
+    c"flatNodeWithId" c"(JJ[J)J" (cluster: Long, id: Long) [node, error]
+        => crate::exports::seafoam_flat_node_with_id(
+            cluster.get(),
+            id.get(),
+            &raw mut node,
+            &raw mut error);
+    c"flatNodeId" c"(J[B[J)J" (cluster: Long, name_or_address: Bytes) [id, age_millis, error]
+        => crate::exports::seafoam_flat_node_id(
+            cluster.get(),
+            name_or_address.get(),
+            &raw mut id,
+            &raw mut age_millis,
+            &raw mut error);
+    c"flatLeaderId" c"(J[J)J" (cluster: Long) [id, age_millis, error]
+        => crate::exports::seafoam_flat_leader_id(
+            cluster.get(),
+            &raw mut id,
+            &raw mut age_millis,
+            &raw mut error);
+    c"flatOwnerId" c"(J[B[B[B[J)J" (cluster: Long, key: Bytes, names: Texts, values: Texts) [id, age_millis, error]
+        => crate::exports::seafoam_flat_owner_id(
+            cluster.get(),
+            key.get(),
+            key.len(),
+            names.get(),
+            values.get(),
+            values.len(),
+            &raw mut id,
+            &raw mut age_millis,
+            &raw mut error);
+    c"flatGroupOwnerId" c"(J[B[J)J" (group: Long, key: Bytes) [id, age_millis, error]
+        => crate::exports::seafoam_flat_group_owner_id(
+            group.get(),
+            key.get(),
+            key.len(),
+            &raw mut id,
+            &raw mut age_millis,
+            &raw mut error);
     c"flatServeBegin" c"(JJJ[J)J" (group: Long, requests: Long, bytes: Long) [overdue, error]
         => crate::exports::seafoam_flat_serve_begin(
             group.get(),
@@ -538,6 +606,26 @@ super::define_methods! {
             id.get(),
             bytes.get(),
             bytes.len(),
+            &raw mut error);
+    c"flatServePart" c"(JJ[B[J)J" (group: Long, id: Long, bytes: Bytes) [has_room, error]
+        => crate::exports::seafoam_flat_serve_part(
+            group.get(),
+            id.get(),
+            bytes.get(),
+            bytes.len(),
+            &raw mut has_room,
+            &raw mut error);
+    c"flatServeIsCancelled" c"(JJ[J)J" (group: Long, id: Long) [is_cancelled, error]
+        => crate::exports::seafoam_flat_serve_is_cancelled(
+            group.get(),
+            id.get(),
+            &raw mut is_cancelled,
+            &raw mut error);
+    c"flatServeDecline" c"(JJ[B[J)J" (group: Long, id: Long, reason: Bytes) [error]
+        => crate::exports::seafoam_flat_serve_decline(
+            group.get(),
+            id.get(),
+            reason.get(),
             &raw mut error);
     c"flatServeFail" c"(J[B[BJ[B[J)J" (group: Long, kind: Bytes, origin: Bytes, id: Long, reason: Bytes) [line, error]
         => crate::exports::seafoam_flat_serve_fail(
@@ -562,29 +650,18 @@ super::define_methods! {
         => crate::exports::seafoam_flat_shared_check(cluster.get(), config.get(), &raw mut error);
     c"flatReadableAsync" c"(J[J)J" (events: Long) [call, error]
         => crate::exports::seafoam_flat_readable_async(events.get(), &raw mut call, &raw mut error);
-    c"flatLeave" c"(JJ[J)J" (cluster: Long, timeout_millis: Long) [error]
-        => crate::exports::seafoam_flat_leave(cluster.get(), timeout_millis.get(), &raw mut error);
-    c"flatWorkReturned" c"(J[BJ[J)J" (cluster: Long, job: Bytes, term: Long) [error]
-        => crate::exports::seafoam_flat_work_returned(
-            cluster.get(),
-            job.get(),
-            term.get(),
-            &raw mut error);
+    c"flatCheckDelivery" c"(J[J)J" (cluster: Long) [error]
+        => crate::exports::seafoam_flat_check_delivery(cluster.get(), &raw mut error);
     c"flatLeaveUnconfirmed" c"(JJ[J)J" (group: Long, has_stopped: Long) []
         => crate::exports::seafoam_flat_leave_unconfirmed(group.get(), has_stopped.get());
     c"flatIsNodeRunning" c"(J[J)J" (cluster: Long) []
         => crate::exports::seafoam_flat_is_node_running(cluster.get());
+    c"flatRunStop" c"(J[J)J" (run: Long) []
+        => crate::exports::seafoam_flat_run_stop(run.get());
     c"flatRunNoteStop" c"(J[J)J" (run: Long) []
         => crate::exports::seafoam_flat_run_note_stop(run.get());
     c"flatRunNoteIdle" c"(J[J)J" (run: Long) []
         => crate::exports::seafoam_flat_run_note_idle(run.get());
-    c"clusterJobLeadershipLost" c"(J[BJJ[J)J" (cluster: Long, job: Bytes, term: Long, timeout_millis: Long) [error]
-        => crate::exports::seafoam_cluster_job_leadership_lost(
-            cluster.get(),
-            job.get(),
-            term.get(),
-            timeout_millis.get(),
-            &raw mut error);
     c"clusterJobLeadershipResign" c"(J[BJ[J)J" (cluster: Long, job: Bytes, term: Long) [error]
         => crate::exports::seafoam_cluster_job_leadership_resign(
             cluster.get(),
@@ -602,8 +679,6 @@ super::define_methods! {
             &raw mut remaining_millis,
             &raw mut quality,
             &raw mut error);
-    c"runHolder" c"(J[J)J" (run: Long) [holder, error]
-        => crate::exports::seafoam_run_holder(run.get(), &raw mut holder, &raw mut error);
     c"clusterRunTaskWithLease" c"(J[BJJJ[BJ[J)J" (cluster: Long, name: Bytes, scheduled_millis: Long, grace_millis: Long, retries: Long, overlap: Bytes, lease_millis: Long) [run, error]
         => crate::exports::seafoam_cluster_run_task_with_lease(
             cluster.get(),
@@ -630,8 +705,6 @@ super::define_methods! {
         => crate::exports::seafoam_run_attempt(run.get());
     c"runIsHeld" c"(J[J)J" (run: Long) []
         => crate::exports::seafoam_run_is_held(run.get());
-    c"runLost" c"(JJ[J)J" (run: Long, timeout_millis: Long) [error]
-        => crate::exports::seafoam_run_lost(run.get(), timeout_millis.get(), &raw mut error);
     c"runProgress" c"(J[J)J" (run: Long) []
         => crate::exports::seafoam_run_progress(run.get());
     c"runFree" c"(J[J)J" (run: Long) []
@@ -664,12 +737,6 @@ super::define_methods! {
         => crate::exports::seafoam_tasks_run_duration_millis(tasks.get(), index.get());
     c"tasksFree" c"(J[J)J" (tasks: Long) []
         => crate::exports::seafoam_tasks_free(tasks.get());
-    c"clusterLeadershipLost" c"(JJJ[J)J" (cluster: Long, term: Long, timeout_millis: Long) [error]
-        => crate::exports::seafoam_cluster_leadership_lost(
-            cluster.get(),
-            term.get(),
-            timeout_millis.get(),
-            &raw mut error);
     c"clusterMap" c"(J[BJJJJJ[J)J" (cluster: Long, name: Bytes, max_bytes: Long, evict: Long, copy: Long, lease_millis: Long, timeout_millis: Long) [map, error]
         => crate::exports::seafoam_cluster_map(
             cluster.get(),
@@ -843,6 +910,14 @@ super::define_methods! {
             timeout_millis.get(),
             &raw mut call,
             &raw mut error);
+    c"flatServeRoomAsync" c"(JJ[J)J" (group: Long, id: Long) [call, error]
+        => crate::exports::seafoam_flat_serve_room_async(
+            group.get(),
+            id.get(),
+            &raw mut call,
+            &raw mut error);
+    c"flatRunWatchAsync" c"(J[J)J" (run: Long) [call, error]
+        => crate::exports::seafoam_flat_run_watch_async(run.get(), &raw mut call, &raw mut error);
     c"groupReadyAsync" c"(JJJ[J)J" (group: Long, min_members: Long, timeout_millis: Long) [call, error]
         => crate::exports::seafoam_group_ready_async(
             group.get(),
@@ -921,6 +996,13 @@ super::define_methods! {
             cluster.get(),
             job.get(),
             after_term.get(),
+            &raw mut call,
+            &raw mut error);
+    c"clusterJobLeadershipLostAsync" c"(J[BJ[J)J" (cluster: Long, job: Bytes, term: Long) [call, error]
+        => crate::exports::seafoam_cluster_job_leadership_lost_async(
+            cluster.get(),
+            job.get(),
+            term.get(),
             &raw mut call,
             &raw mut error);
     c"clusterJoinAsync" c"(J[BJ[J)J" (cluster: Long, addresses: Texts, timeout_millis: Long) [call, error]
@@ -1128,6 +1210,12 @@ super::define_methods! {
         => crate::exports::seafoam_cluster_leadership_async(
             cluster.get(),
             after_term.get(),
+            &raw mut call,
+            &raw mut error);
+    c"clusterLeadershipLostAsync" c"(JJ[J)J" (cluster: Long, term: Long) [call, error]
+        => crate::exports::seafoam_cluster_leadership_lost_async(
+            cluster.get(),
+            term.get(),
             &raw mut call,
             &raw mut error);
     c"clusterLeadershipResignAsync" c"(JJ[J)J" (cluster: Long, term: Long) [call, error]

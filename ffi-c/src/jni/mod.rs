@@ -66,13 +66,13 @@ use define_methods;
 unsafe extern "system" fn Java_seafoam_Jni_register(env: Env, class: jclass) -> jboolean {
     // Java unloads a library with its class loader, but the engine's threads keep running.
     if !seafoam_os::keep_library_loaded() {
-        return jboolean::from(false);
+        return false;
     }
     for method in memory::METHODS.iter().chain(methods::METHODS) {
         // SAFETY: the virtual machine passes the class, and each function matches its signature.
         unsafe { env.register(class, method) };
     }
-    jboolean::from(true)
+    true
 }
 
 /// Binds the native methods of a class `Jni` that was relocated to another package.

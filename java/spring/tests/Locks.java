@@ -66,7 +66,7 @@ public class Locks {
         return leased.isHeld();
       }
       case "unlock" -> held.get(words[1] + words[2]).unlock();
-      case "lease" -> leased = cluster.tryLock("leased");
+      case "lease" -> leased = cluster.tryLock("leased").orElseThrow();
       case "release" -> leased.close();
       case "borrow" -> borrowed.add(pool.getConnection());
       case "password" -> pool.unwrap(HikariDataSource.class).setPassword(words[1]);

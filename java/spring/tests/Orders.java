@@ -46,7 +46,8 @@ public class Orders {
   public static void main(String[] arguments) throws Exception {
     try (var context = SpringApplication.run(Orders.class, arguments)) {
       var cluster = context.getBean(Cluster.class);
-      System.out.println("claimed: " + cluster.claim("first order", Duration.ofSeconds(10)));
+      var isWon = cluster.claim("first order", Duration.ofDays(1), Duration.ofSeconds(10));
+      System.out.println("claimed: " + isWon);
     }
   }
 }

@@ -24,7 +24,7 @@ COMMON = (
 )
 BY_VERSION = {
     "3.5.16": ("org.liquibase:liquibase-core",),
-    "4.2.0": (f"{STARTER}-flyway", f"{STARTER}-liquibase"),
+    "4.2.1": (f"{STARTER}-flyway", f"{STARTER}-liquibase"),
 }
 MIGRATION = "db/migration/V1__orders.sql"
 

@@ -143,7 +143,7 @@ def database(request: pytest.FixtureRequest) -> Iterator[Postgres | None]:
 
 
 @pytest.mark.parametrize(
-    ("boot", "database"), [("3.5.16", "voters"), ("4.2.0", "arbiter")], indirect=["database"]
+    ("boot", "database"), [("3.5.16", "voters"), ("4.2.1", "arbiter")], indirect=["database"]
 )
 def test_one_mailer_one_reporter_and_fresh_prices_through_a_deployment_and_a_crash(
     boot: str, database: Postgres | None, tmp_path: Path

@@ -9,7 +9,7 @@ import { addon, at, projectWith, root, run, succeed, usePackages } from '../pack
 
 usePackages()
 
-const TOOLS = ['esbuild@0.28.2', 'webpack@5.114.2', 'webpack-cli', 'node-loader@2', '@vercel/ncc@0.45.0']
+const TOOLS = ['esbuild@0.28.2', 'webpack@5.114.6', 'webpack-cli', 'node-loader@2', '@vercel/ncc@0.45.0']
 const ESBUILD = ['esbuild', 'meet.cjs', '--bundle', '--platform=node']
 
 /** Returns the command that runs webpack with these settings. */

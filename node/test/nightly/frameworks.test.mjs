@@ -59,7 +59,7 @@ async function assertLeaves({ name, child }, observer) {
 test('NestJS shares a chat and a limit, runs each task once, and finishes it before it leaves', async (t) => {
   // The oldest versions that fit together. testing/deployment/test_recipes.py has the newest.
   const parts = ['common', 'core', 'platform-express', 'platform-socket.io', 'websockets']
-  const others = ['@nestjs/schedule@6', '@nestjs/throttler@6.4.0', 'typescript@5', '@types/node@20']
+  const others = ['@nestjs/schedule@6', '@nestjs/throttler@6.4.0', 'typescript@5', '@types/node@26']
   const project = await recipe('nestjs', ...parts.map((part) => `@nestjs/${part}@11`), ...others)
   await succeed(project, 'npx', 'tsc')
   const observer = await observe(t)

@@ -1,4 +1,5 @@
 // The stores with Keyv's own adapter tests, and in Express. express-rate-limit publishes no tests.
+// The release check runs the oldest and the current versions, which are pinned.
 
 import assert from 'node:assert/strict'
 import { cpSync } from 'node:fs'
@@ -8,9 +9,10 @@ import { test } from 'node:test'
 import '../helpers.mjs' // gives the programs a temporary store
 import { projectWith, root, succeed, usePackages } from '../packages.mjs'
 
-const TOOLS = ['@keyv/test-suite@2.1.2', 'vitest@4.1.12', '@types/node@20']
+const TOOLS = ['@keyv/test-suite@2.1.2', 'vitest@5.1.2', '@types/node@26']
 const VERSIONS = {
-  oldest: ['keyv@5.6.0', 'express@4', 'express-rate-limit@8.0.1'],
+  oldest: ['keyv@5.6.0', 'express@4.22.3', 'express-rate-limit@8.0.1'],
+  current: ['keyv@6.3.0', 'express@5.3.0', 'express-rate-limit@8.7.6'],
   newest: ['keyv@latest', 'express@latest', 'express-rate-limit@latest'],
 }
 
@@ -21,7 +23,7 @@ for (const [age, packages] of Object.entries(VERSIONS))
     const project = await projectWith(age, '--ignore-scripts', '--legacy-peer-deps', ...TOOLS, ...packages)
     cpSync(new URL('adapters', import.meta.url), project, { recursive: true })
     // The suite is for Keyv 5. In version 6, `deleteMany` returns an array.
-    const filter = age === 'newest' ? ['-t', '^(?!.*deleteMany.*resolves to false)'] : []
+    const filter = age === 'oldest' ? [] : ['-t', '^(?!.*deleteMany.*resolves to false)']
     const output = await succeed(
       project,
       'npx',

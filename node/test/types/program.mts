@@ -54,7 +54,7 @@ async function unset(cluster: Cluster): Promise<void> {
   cluster.onEvent(() => {}, { kinds: undefined })
   cluster.leadership({ signal: undefined, resign: undefined, job: undefined })
   cluster.isLeader({ job: undefined })
-  const won: boolean = await cluster.claim('nightly', { rememberMillis: undefined, timeoutMillis })
+  const won: boolean = await cluster.claim('nightly', { rememberMillis: Infinity, timeoutMillis })
   if (won) cluster.group('feeds').token('x') satisfies number | null
 }
 
@@ -211,3 +211,15 @@ const common: seafoam.Cluster = await seafoam.shared({ on: { dead: ({ node }) =>
 common.on('dead', ({ previous }) => previous).off('left', () => {})
 // @ts-expect-error: no node changes to this status
 common.on('unknown', () => {})
+
+const streaming = cluster.group('streams')
+await streaming.serve({
+  async *request(_sender, bytes, { signal }) {
+    signal.throwIfAborted()
+    yield bytes
+  },
+  subjectRequest: (sender, _subject, bytes, { signal }) => streaming.stream(sender, bytes, { signal }),
+})
+for await (const part of streaming.stream('b', 'hello', { timeoutMillis: 1000 })) part.readUInt8()
+// @ts-expect-error: a part is text or bytes
+await streaming.serve({ request: () => [1].values() })

@@ -127,7 +127,7 @@ pub const CLUSTER_CALLS: &[Call] = calls! {
         "Returns the tenures of this node, the periods in which it leads, one by one.";
     job(name: "text") -> "Job", now,
         "Returns a job: a named leadership, independent of all others.";
-    claim(name: "text", remember: "duration or none", timeout: "duration") -> "bool", waits,
+    claim(name: "text", remember: "duration or forever", timeout: "duration") -> "bool", waits,
         "Claims a name, which only the first caller in the cluster wins.";
     run_task(name: "text", scheduled: "time or none", function: "function of Run") -> "bool", waits,
         "Runs one occurrence of a scheduled task in one process of the cluster.";
@@ -135,7 +135,7 @@ pub const CLUSTER_CALLS: &[Call] = calls! {
         "Returns what the cluster has recorded about its tasks, sorted by name.";
     lock(name: "text") -> "idiom of the language", waits,
         "Waits for a lock, and holds it while a block of code runs.";
-    try_lock(name: "text") -> "Lock", waits,
+    try_lock(name: "text") -> "Lock or none", waits,
         "Acquires a lock if it is free, without waiting for its holder.";
     run_as_leader(function: "function of Run") -> "idiom of the language", now,
         "Runs a function whenever this node leads the cluster or a job.";
@@ -213,7 +213,11 @@ pub const GROUP_CALLS: &[Call] = calls! {
     ready(min_members: "u32", timeout: "duration") -> "nothing", waits,
         "Waits until the group has `min_members` members, including this node.";
     owner(key: "bytes or text") -> "Node or none", now,
-        "Returns the group's member that owns a key, skipping those that do not read events.";
+        "Returns the group's member that owns a key.";
+    owners(key: "bytes or text", count: "u32", nearest_first: "bool") -> "list of Node", now,
+        "Returns the first `count` owners of a key, spread over datacenters.";
+    set_weight(weight: "u8") -> "nothing", now,
+        "Changes the weight of this node in the group.";
     publish(bytes: "bytes or text", timeout: "duration or none") -> "Receipt", waits,
         "Sends up to 64 MiB to all other members, in order, and returns a receipt.";
     send(node: "node argument", bytes: "bytes or text", timeout: "duration or none") -> "nothing", waits,
@@ -222,6 +226,8 @@ pub const GROUP_CALLS: &[Call] = calls! {
         "Sends a message as `publish` does, without waiting.";
     request(node: "node argument", bytes: "bytes or text", timeout: "duration") -> "bytes", waits,
         "Sends a request to one member and returns its response.";
+    stream(node: "node argument", bytes: "bytes or text", timeout: "duration") -> "parts", now,
+        "Sends a request to one member, and yields the parts of its response.";
     ask(bytes: "bytes or text", timeout: "duration") -> "answers", now,
         "Sends a request to all other members, and yields their responses.";
     reply(id: "u64", bytes: "bytes or text") -> "nothing", now,

@@ -6,8 +6,22 @@ use std::ffi::OsString;
 use zeroize::{Zeroize, Zeroizing};
 
 use super::config::ConfigKey;
-use super::error::{Result, invalid};
-use super::text::{bare, trimmed};
+use super::error::{Error, Result, invalid};
+use super::near_miss;
+use super::text::{bare, shown};
+
+/// The value that replaces a secret in the environment of a command that must not get it. A node
+/// treats the variable as not set, and does not start unless it has that secret from elsewhere.
+/// A node of 0.6.0 rejects the value too, as an arbiter and as the path of a key file.
+pub const WITHHELD: &str = "/withheld unless seafoam gets --pass-keys";
+
+/// Returns the error of a node that lacks a setting because of [`WITHHELD`].
+pub(super) fn withheld(setting: &str) -> Error {
+    invalid(format!(
+        "{setting} was withheld from this process by the command `seafoam` that has started it, so \
+         this node would form a cluster of its own: give that command --pass-keys"
+    ))
+}
 
 /// An environment variable that is set.
 pub(super) struct Variable {
@@ -37,8 +51,8 @@ pub struct Environment {
     differences: BTreeMap<String, Option<Zeroizing<String>>>,
 }
 
-/// Prefixes of the variables that a node or its arbiter can read.
-const PREFIXES: [&str; 4] = ["SEAFOAM_", "PG", "SSL_CERT_", "KUBERNETES_SERVICE_"];
+/// Prefixes of the variables that the clients of an arbiter read.
+const ARBITER_PREFIXES: [&str; 3] = ["PG", "SSL_CERT_", "KUBERNETES_SERVICE_"];
 
 impl Environment {
     /// Stores how a runtime's copy differs from the variables of the process, for those that
@@ -48,8 +62,8 @@ impl Environment {
         let mut differences: BTreeMap<_, _> = own_names.map(|name| (name, None)).collect();
         differences.extend(copy.into_iter().map(|(name, text)| (name, Some(Zeroizing::new(text)))));
         differences.retain(|name, text| {
-            let without_bom = name.trim_start_matches('\u{feff}');
-            PREFIXES.iter().any(|prefix| without_bom.starts_with(prefix))
+            (near_miss::has_similar_prefix(name)
+                || ARBITER_PREFIXES.iter().any(|prefix| name.starts_with(prefix)))
                 && std::env::var(name).ok().map(Zeroizing::new) != *text
         });
         Self { differences }
@@ -70,17 +84,67 @@ impl Environment {
         }
     }
 
-    /// Returns the name of the key's variable if its value has what a shell takes for a comment.
-    pub fn commented(&self, key: &ConfigKey) -> Option<String> {
-        let Variable { name, text } = self.read(key).ok()??;
-        let is_quoted = bare(&text) != trimmed(&text);
-        (!is_quoted && text.split_whitespace().any(|word| word.starts_with('#'))).then_some(name)
-    }
-
     /// Returns the value of a variable. An empty variable counts as not set, because templates such as
     /// `SEAFOAM_NAME=${NAME}` leave one behind.
     fn value_of(&self, name: &str) -> Option<OsString> {
-        self.get(name).filter(|value| value.to_str().is_none_or(|text| !bare(text).is_empty()))
+        let is_value = |text: &str| {
+            !bare(text).is_empty() && text != WITHHELD && !self.is_of_platform(name, text)
+        };
+        self.get(name).filter(|value| value.to_str().is_none_or(is_value))
+    }
+
+    /// Returns whether Kubernetes or Docker has set a variable for a Service or a link. Its name can be
+    /// that of a setting: a link `seafoam` gives `SEAFOAM_NAME=/web/seafoam`, and a Service
+    /// `seafoam-multicast` gives `SEAFOAM_MULTICAST_PORT=udp://10.0.0.1:9998`.
+    ///
+    /// <https://kubernetes.io/docs/concepts/services-networking/service/#environment-variables>,
+    /// <https://docs.docker.com/engine/network/links/#environment-variables>
+    fn is_of_platform(&self, name: &str, text: &str) -> bool {
+        if let Some(alias) = name.strip_suffix("_NAME") {
+            let link = text.strip_prefix('/').and_then(|path| path.split_once('/'));
+            return link
+                .is_some_and(|(_, link)| link.replace('-', "_").eq_ignore_ascii_case(alias));
+        }
+        // Both add `NAME_9998_UDP`, which a person who has typed such a value has not.
+        let (Some((protocol, _)), Some((_, port))) =
+            (text.split_once("://"), text.rsplit_once(':'))
+        else {
+            return false;
+        };
+        name.ends_with("_PORT")
+            && self.get(&format!("{name}_{port}_{}", protocol.to_ascii_uppercase())).is_some()
+    }
+
+    pub(super) fn is_withheld(&self, key: &ConfigKey) -> bool {
+        self.get(key.environment).is_some_and(|value| value == WITHHELD)
+    }
+
+    /// Rejects a variable whose name nearly is that of a setting, unless `is_excused` accepts that
+    /// setting with the variable's name and value.
+    pub(super) fn check_names(
+        &self,
+        is_excused: impl Fn(&ConfigKey, &str, &str) -> bool,
+    ) -> Result<()> {
+        let own_names = std::env::vars_os().filter_map(|(name, _)| name.into_string().ok());
+        let all = own_names.chain(self.differences.keys().cloned());
+        for name in all.filter(|name| near_miss::has_similar_prefix(name)) {
+            let Some(value) = self.value_of(&name) else { continue };
+            let value = Zeroizing::new(value.to_string_lossy().into_owned());
+            let meant = near_miss::meant(&name, &value);
+            if let Some(key) = meant.first()
+                && !meant.iter().any(|key| is_excused(key, &name, bare(&value)))
+            {
+                let (known, accepts) = (key.environment, key.accepts);
+                return Err(invalid(format!(
+                    "the environment variable {} is not understood, because {}. Write {known} to set \
+                     {}, which takes {accepts}. If the variable is not meant for seafoam, rename it",
+                    shown(&name),
+                    near_miss::difference(&name, known),
+                    key.name
+                )));
+            }
+        }
+        Ok(())
     }
 
     /// Returns whether an environment variable of the key is set.

@@ -5,7 +5,6 @@ use std::net::SocketAddr;
 
 use super::text::bare;
 use super::value::{is_node_name, split_host};
-use crate::support::compact_sort::CompactSort;
 
 /// One entry of the configuration key `lighthouses`.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -60,7 +59,7 @@ impl LighthouseEntry {
     pub fn parse_all<T: AsRef<str>>(items: &[T]) -> Option<Vec<Self>> {
         let mut entries: Vec<_> =
             items.iter().map(|item| Self::parse(item.as_ref())).collect::<Option<_>>()?;
-        entries.compact_sort();
+        entries.sort();
         let has_duplicate = entries.windows(2).any(|pair| pair[0].name == pair[1].name);
         (!has_duplicate).then_some(entries)
     }

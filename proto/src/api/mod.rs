@@ -24,6 +24,10 @@ pub mod label;
 pub mod level;
 pub mod lighthouses;
 pub mod map;
+#[doc(hidden)]
+pub mod mistake;
+#[doc(hidden)]
+pub mod near_miss;
 pub mod node;
 pub mod receipt;
 #[doc(hidden)]

@@ -9,6 +9,7 @@ use super::endpoint::Address;
 use super::error::{Error, ErrorCode, Result, invalid};
 use super::lighthouses::{LighthouseEntry, ValidityRule};
 use super::node::meta_bytes;
+use super::text::shown;
 use super::value::{Accepts, LeaderScope, Profile, Setting, split_host};
 use crate::limits::{META_BYTES, TAGS_AND_META_BYTES, TAGS_BYTES};
 use crate::secure::LONG_OVERHEAD_BYTES;
@@ -290,8 +291,9 @@ pub fn tags_text(tags: &std::collections::BTreeMap<String, String>) -> Result<St
     let parsed = Setting::parse(&text, &Accepts::Tags(TAGS_BYTES));
     if parsed.as_ref() != Some(tags) {
         return Err(invalid(format!(
-            "tags {text:?}: keys must not be empty, contain = or a comma, or begin or end with \
-             white space or quotes; values must not contain a comma"
+            "tags {}: keys must not be empty, contain = or a comma, or begin or end with \
+             white space or quotes; values must not contain a comma",
+            shown(&text)
         )));
     }
     Ok(text)

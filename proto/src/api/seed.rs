@@ -1,7 +1,7 @@
 //! Seeds: those that stand for several hosts (`srv:NAME` and `file:PATH`), and what an attempt to
 //! contact them proves.
 
-use super::text::{bare, trimmed};
+use super::text::{bare, decoded, trimmed};
 use super::value::split_host;
 
 /// Where the hosts of a seed are listed.
@@ -49,17 +49,6 @@ pub fn hosts_of_file(bytes: &[u8]) -> (Vec<String>, Vec<String>) {
         }
     }
     (hosts, refused)
-}
-
-/// Decodes text in UTF-8, or in UTF-16 with a byte-order mark, as Windows saves it.
-fn decoded(bytes: &[u8]) -> String {
-    let read = match bytes {
-        [0xff, 0xfe, ..] => u16::from_le_bytes,
-        [0xfe, 0xff, ..] => u16::from_be_bytes,
-        _ => return String::from_utf8_lossy(bytes).into_owned(),
-    };
-    let units: Vec<_> = bytes.as_chunks::<2>().0.iter().map(|pair| read(*pair)).collect();
-    String::from_utf16_lossy(&units)
 }
 
 #[cfg(test)]

@@ -1,5 +1,7 @@
 //! Counters and gauges of a cluster.
 
+use std::time::Duration;
+
 macro_rules! stats {
     ($($field:ident: $kind:ident, $doc:literal;)*) => {
         /// Snapshot of the counters and gauges of a node.
@@ -115,7 +117,7 @@ stats! {
     election_ignored: counter, "Election messages ignored: of another configuration, from a node that may not send them, or too many.";
     quarantines: counter, "Times that this voter refused to elect a new leader for a while, because its process had been paused.";
     group_messages_missed: counter, "Messages that members of groups missed, because their applications did not read or they were cut off.";
-    group_members_stuck: gauge, "Members of this node's groups whose applications have not read for a second although messages wait.";
+    group_members_stuck: gauge, "Members of this node's groups whose applications do not read: their queue has been full for a second, or they have lost their keys.";
     group_failures: counter, "Messages and other events of groups that this application failed to handle.";
     will_deposited: gauge, "1 while another member on this host keeps the last will of this node, otherwise 0.";
     wills_executed: counter, "Last wills that this node sent, because a process on its host had ended.";
@@ -128,4 +130,37 @@ stats! {
     links_broken: gauge, "Healthy members that this node cannot reach, at all or by TCP.";
     links_without_udp: gauge, "Healthy members that this node reaches by TCP, but not by UDP.";
     map_evictions: counter, "Entries that this node has evicted from full maps, as their primary.";
+    requests_sent: counter, "Requests and streams that this application has addressed to members of groups, one for each member.";
+    requests_succeeded: counter, "Sent requests that got their response, or their whole stream.";
+    requests_failed: counter, "Sent requests that were rejected, or whose handler failed.";
+    requests_not_started: counter, "Sent requests that no handler has started, for example because the member was leaving.";
+    requests_timed_out: counter, "Sent requests without a response in time, or whose receiver was gone.";
+    requests_cancelled: counter, "Sent requests that this application has cancelled.";
+    request_micros: counter, "Total duration of the successful requests, in microseconds.";
+    requests_within_1ms: counter, "Successful requests that took at most 1 ms.";
+    requests_within_5ms: counter, "Successful requests that took at most 5 ms.";
+    requests_within_25ms: counter, "Successful requests that took at most 25 ms.";
+    requests_within_100ms: counter, "Successful requests that took at most 100 ms.";
+    requests_within_500ms: counter, "Successful requests that took at most 500 ms.";
+    requests_within_2500ms: counter, "Successful requests that took at most 2.5 s.";
+    requests_within_10s: counter, "Successful requests that took at most 10 s.";
+    requests_within_60s: counter, "Successful requests that took at most 60 s.";
+    requests_received: counter, "Requests that this node has received in groups.";
+    requests_abandoned: counter, "Received requests whose caller gave up or was gone before the response.";
+    requests_open: gauge, "Received requests whose caller waits, or whose handler has not ended.";
+}
+
+impl Stats {
+    /// The fields that form the histogram of the latency of requests, each with its upper bound.
+    #[doc(hidden)]
+    pub const LATENCY_BUCKETS: [(&'static str, Duration); 8] = [
+        ("requests_within_1ms", Duration::from_millis(1)),
+        ("requests_within_5ms", Duration::from_millis(5)),
+        ("requests_within_25ms", Duration::from_millis(25)),
+        ("requests_within_100ms", Duration::from_millis(100)),
+        ("requests_within_500ms", Duration::from_millis(500)),
+        ("requests_within_2500ms", Duration::from_millis(2500)),
+        ("requests_within_10s", Duration::from_secs(10)),
+        ("requests_within_60s", Duration::from_secs(60)),
+    ];
 }

@@ -1,7 +1,7 @@
-//! Normalisation of text that people write: quotes and white space around values, and misspelled
-//! names.
+//! Normalisation of text that people write: quotes and white space around values, misspelled
+//! names, and how an error quotes them.
 
-use crate::support::compact_sort::CompactSort;
+use zeroize::Zeroizing;
 
 /// Invisible characters that editors and web pages add to text. `char::is_whitespace` does not
 /// include them.
@@ -22,6 +22,14 @@ const SYNONYMS: [(&str, &str); 9] = [
     ("tags", "labels"),
     ("state_dir", "data_dir"),
 ];
+
+/// Returns the text of a file: UTF-8, or UTF-16 with a byte-order mark, as PowerShell writes it.
+/// Other bytes become U+FFFD, so a comment may have any encoding. The text is erased when it is
+/// dropped, because it may be a secret.
+#[must_use]
+pub fn decoded(bytes: &[u8]) -> Zeroizing<String> {
+    Zeroizing::new(encoding_rs::UTF_8.decode(bytes).0.into_owned())
+}
 
 /// Removes white space and invisible characters from both ends.
 pub fn trimmed(text: &str) -> &str {
@@ -45,6 +53,64 @@ pub fn bare(text: &str) -> &str {
     }
 }
 
+/// Stands for a secret in a message.
+pub(super) const HIDDEN: &str = "\"(hidden)\"";
+
+/// Quotes a rejected input for an error. Errors end up in logs, and a secret is easily given in the
+/// wrong place, so this hides what could be one. Of a long text, it shows the beginning.
+#[must_use]
+pub fn shown(text: &str) -> String {
+    shown_up_to(text, 80)
+}
+
+/// Like [`shown`], for a path, whose end matters.
+#[must_use]
+pub fn shown_path(path: &str) -> String {
+    shown_up_to(path, 400)
+}
+
+fn shown_up_to(text: &str, characters: usize) -> String {
+    if has_password(text) || has_random_part(text) {
+        return HIDDEN.to_owned();
+    }
+    let short: String = text.chars().take(characters).collect();
+    let dots = if short.len() < text.len() { "..." } else { "" };
+    format!("{short:?}{dots}")
+}
+
+/// Looks for `user:password@` and `password=`. A voter's `host:port@datacenter` is neither.
+fn has_password(text: &str) -> bool {
+    let before_at = text.rsplit_once('@').map_or("", |(before, _)| before);
+    let is_no_port = |(_, rest): (&str, &str)| rest.parse::<u16>().is_err();
+    let mut squeezed = text.replace([' ', '"', '\''], "");
+    squeezed.make_ascii_lowercase();
+    before_at.contains("://")
+        || before_at.rsplit_once(':').is_some_and(is_no_port)
+        || ["password=", "password:", "pwd=", "token=", "secret="]
+            .iter()
+            .any(|name| squeezed.contains(name))
+}
+
+/// Looks for a long word of letters and digits, as in hexadecimal, and for the mixed case of base64,
+/// whose `/` and `+` can split it into short words.
+fn has_random_part(text: &str) -> bool {
+    let count = |part: &str, is: fn(&u8) -> bool| part.bytes().filter(is).count();
+    let is_token = |word: &str| {
+        let digits = count(word, u8::is_ascii_digit);
+        let is_hexadecimal_key = word.len() == 64 && count(word, u8::is_ascii_hexdigit) == 64;
+        is_hexadecimal_key || (word.len() >= 16 && (2..word.len()).contains(&digits))
+    };
+    let is_base64 = |part: &str| {
+        let is_mixed =
+            count(part, u8::is_ascii_uppercase).min(count(part, u8::is_ascii_lowercase)) >= 8;
+        part.len() >= 32 && (is_mixed || (part.len() == 44 && part.ends_with('=')))
+    };
+    text.split(|each: char| !each.is_ascii_alphanumeric()).any(is_token)
+        || text
+            .split(|each: char| !each.is_ascii_alphanumeric() && !"+/-_=".contains(each))
+            .any(is_base64)
+}
+
 /// Returns a hint for a name that is not in `names`: the names that were probably meant, or all of
 /// them.
 pub fn suggestion(name: &str, names: &[&'static str]) -> String {
@@ -55,7 +121,7 @@ pub fn suggestion(name: &str, names: &[&'static str]) -> String {
 }
 
 /// Returns the names closest to a misspelled one, or nothing if more than two are equally close.
-pub fn closest(name: &str, names: &[&'static str]) -> Vec<&'static str> {
+fn closest(name: &str, names: &[&'static str]) -> Vec<&'static str> {
     let wanted = snake_case(name);
     let synonym =
         SYNONYMS.iter().find(|(_, others)| others.split(' ').any(|other| other == wanted));
@@ -67,7 +133,7 @@ pub fn closest(name: &str, names: &[&'static str]) -> Vec<&'static str> {
     let costs =
         names.iter().filter_map(|known| Some((distance(&wanted, &snake_case(known))?, *known)));
     let mut costs: Vec<_> = costs.collect();
-    costs.compact_sort();
+    costs.sort();
     let least = costs.first().map(|(cost, _)| *cost);
     let best = costs.iter().filter(|(cost, _)| Some(*cost) == least).map(|(_, name)| *name);
     let best: Vec<_> = best.collect();

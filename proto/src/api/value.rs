@@ -278,8 +278,7 @@ impl Setting for BTreeMap<String, String> {
         let Accepts::Tags(most) = *accepts else {
             return None;
         };
-        let items: Vec<_> =
-            text.split(',').flat_map(pairs).filter(|item| !item.is_empty()).collect();
+        let items: Vec<_> = tag_items(text).collect();
         let pair = |item: &&str| {
             let (key, value) = item.split_once('=')?;
             let value = trimmed(value);
@@ -301,6 +300,11 @@ impl Setting for BTreeMap<String, String> {
         };
         self.iter().map(pair).collect::<Vec<_>>().join(",")
     }
+}
+
+/// Splits the text of tags into its `key=value` items.
+pub(super) fn tag_items(text: &str) -> impl Iterator<Item = &str> {
+    text.split(',').flat_map(pairs).filter(|item| !item.is_empty())
 }
 
 /// Splits a text without commas into pairs. Line ends separate pairs, except within a quoted value.

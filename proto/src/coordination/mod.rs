@@ -4,6 +4,7 @@ pub(crate) mod announcements;
 pub(crate) mod arbiter;
 pub mod claims;
 pub mod election;
+pub(crate) mod functions;
 pub(crate) mod holds;
 pub(crate) mod job_leases;
 mod layer;

@@ -1,4 +1,4 @@
-//! How long each kind of hold lasts, and how long its work has to stop. `docs/reference/times.md`
+//! How long each kind of hold lasts, and how long its work has to stop. `docs/reference/guarantees.md`
 //! lists the results.
 //!
 //! The intervals at which one protocol polls or retries are in that protocol.
@@ -24,6 +24,12 @@ pub(crate) fn stopping_part_of(lease: Duration) -> Duration {
 /// Returns the part of a lease in which the application may work.
 pub(crate) fn working_part_of(lease: Duration) -> Duration {
     lease.saturating_sub(stopping_part_of(lease))
+}
+
+/// Returns the time that a function has to return after its progress timeout. It is as long as after the end of a
+/// permit.
+pub(crate) fn stall_patience_of(lease: Duration) -> Duration {
+    lease / 3
 }
 
 /// Returns the time after which a leader without an arbiter regards a permit as expired.

@@ -6,11 +6,10 @@ use super::Engine;
 use crate::api::event::GroupEvent;
 use crate::api::node::Node;
 use crate::ids::ConnectionId;
-use crate::messaging::groups::Group;
+use crate::messaging::groups::schedule_step;
 use crate::messaging::transport::{FrameSink, GroupRun};
 use crate::secure::Key;
 use crate::time::Time;
-use crate::timers::Timer;
 
 /// The inputs of an engine whose only outputs are [group actions](Engine::poll_group_action) and an earlier
 /// [deadline](Engine::next_deadline). An input that concerns another component arms a timer of it.
@@ -54,9 +53,7 @@ impl FramePath<'_> {
     pub fn frames_written(&mut self, token: u64) {
         self.engine.messaging.groups.written(ConnectionId(token));
         // Continuing a leave here could cause other outputs, so a timer does it.
-        if self.engine.messaging.groups.iter().any(Group::is_leaving) {
-            self.engine.membership.ctx.timers.arm_by(self.now, Timer::LeaveGroups);
-        }
+        schedule_step(&self.engine.messaging.groups, &mut self.engine.membership.ctx, self.now);
     }
 
     /// Does the same as [`Engine::handle_group_batch`].

@@ -7,7 +7,6 @@ use super::io::{MapIo, is_healthy, member};
 use super::peers::MapPeers;
 use crate::coordination::map_record::ListedCopy;
 use crate::limits::map::BACKUPS;
-use crate::support::compact_sort::CompactSort;
 use crate::support::paged::PagedMap;
 use crate::time::Time;
 
@@ -65,7 +64,7 @@ impl Backups {
             };
             // Any first backup is better than none, but the second one must be trusted.
             candidates.retain(|member| self.wanted.is_empty() || is_trusted(member.short_id));
-            candidates.compact_sort_by_key(|member| {
+            candidates.sort_by_key(|member| {
                 let has_own_machine = !machines.contains(&peers.machine_of(member.short_id));
                 let has_own_ip = !ips.contains(&member.address().ip());
                 // The youngest process for the first backup, and the oldest for the second.

@@ -1,15 +1,16 @@
 //! The open calls of this node. They are sent in order, and again in each new session.
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 use std::time::Duration;
 
+use super::bytes::Body;
 use super::change::{CallHead, CallOutcome, MapOperation};
 use super::io::{MapIo, MapReply};
 use crate::api::error::{Error, ErrorCode, Result};
 use crate::api::map::MapCounter;
 use crate::limits::map::{CALLS, CALLS_BYTES, ENTRY_BYTES, WINDOW_BYTES};
 use crate::time::Time;
-use crate::wire::fields::Sink;
 
 /// Minimum interval between two searches for calls that have timed out.
 const TIMEOUT_INTERVAL: Duration = Duration::from_millis(10);
@@ -17,7 +18,7 @@ const TIMEOUT_INTERVAL: Duration = Duration::from_millis(10);
 struct OpenCall {
     ticket: u64,
     deadline: Time,
-    operation: Vec<u8>,
+    operation: Arc<[u8]>,
     is_write: bool,
     /// Whether the caller wants no result, but a local copy that is as recent as this read.
     awaits_copy: bool,
@@ -26,13 +27,13 @@ struct OpenCall {
 }
 
 impl OpenCall {
-    const fn cost(&self) -> usize {
+    fn cost(&self) -> usize {
         self.operation.len() + ENTRY_BYTES
     }
 
     /// Converts the primary's outcome into the result of this call. `max_bytes` is for error
     /// messages.
-    fn reply(&self, outcome: CallOutcome, clock: Time, max_bytes: u64) -> Result<MapReply> {
+    fn reply(&self, outcome: CallOutcome<&[u8]>, clock: Time, max_bytes: u64) -> Result<MapReply> {
         let rejected =
             |code, why: &str| Err(Error::new(code, format!("{why}; nothing was changed")));
         let operation = MapOperation::decode(&self.operation).map(|(_, operation)| operation);
@@ -125,17 +126,16 @@ impl OpenCalls {
     }
 
     /// Encodes the next calls, as far as the window allows.
-    pub(super) fn take_unsent(&mut self, io: &MapIo<'_>, clock: Time) -> Vec<u8> {
-        let mut out = Vec::new();
+    pub(super) fn take_unsent(&mut self, io: &MapIo<'_>, clock: Time) -> Body {
+        let mut out = Body::default();
         let Some(&oldest_open) = self.open.keys().next() else { return out };
         for (&number, call) in self.open.range_mut(self.last_sent + 1..) {
             if self.cost_in_flight >= WINDOW_BYTES {
                 break;
             }
-            out.reserve(call.cost());
             let deadline = clock + call.deadline.since(io.now);
             CallHead { caller: io.ctx.short_id(), number, oldest_open, deadline }.encode(&mut out);
-            out.put_prefixed(&call.operation);
+            out.put_shared(&call.operation);
             (self.last_sent, call.was_sent) = (number, true);
             self.cost_in_flight += call.cost();
         }
@@ -160,7 +160,7 @@ impl OpenCalls {
         &mut self,
         io: &mut MapIo<'_>,
         number: u64,
-        outcome: CallOutcome,
+        outcome: CallOutcome<&[u8]>,
         clock: Time,
         max_bytes: u64,
     ) {

@@ -1,9 +1,13 @@
 //! The calls that the primary executes, and the changes that result. `packet.rs` has their fields.
 
+use std::ops::Deref;
+use std::sync::Arc;
 use std::time::Duration;
 
+use super::bytes::Body;
 use super::row::Row;
 use crate::limits::map::{KEY_BYTES, VALUE_BYTES};
+use crate::support::concat::concat;
 use crate::time::Time;
 use crate::wire::DecodeError;
 use crate::wire::fields::{Reader, Sink};
@@ -20,7 +24,7 @@ pub enum MapOperation<'a> {
 }
 
 impl<'a> MapOperation<'a> {
-    pub(super) fn encode(self, key: &[u8]) -> Vec<u8> {
+    pub(super) fn encode(self, key: &[u8]) -> Arc<[u8]> {
         let digits;
         let (kind, ttl, if_version, argument): (u8, _, _, &[u8]) = match self {
             Self::Get => (0, None, None, &[]),
@@ -32,13 +36,12 @@ impl<'a> MapOperation<'a> {
             }
             Self::Touch { ttl } => (4, ttl, None, &[]),
         };
-        let mut out = Vec::with_capacity(24 + key.len() + argument.len());
+        let mut out = Vec::with_capacity(24 + key.len());
         out.push(kind);
         out.put_prefixed(key);
         out.put_varint(ttl.map_or(0, |ttl| ttl.as_micros() as u64));
         out.put_varint(if_version.map_or(0, |version| version.saturating_add(1)));
-        out.put(argument);
-        out
+        concat([&out[..], argument])
     }
 
     /// Returns the key and the operation.
@@ -74,7 +77,7 @@ pub(super) struct CallHead {
 }
 
 impl CallHead {
-    pub(super) fn encode(self, out: &mut Vec<u8>) {
+    pub(super) fn encode(self, out: &mut Body) {
         out.put_u32(self.caller);
         out.put_varint(self.number);
         out.put_varint(self.oldest_open);
@@ -87,12 +90,12 @@ impl CallHead {
     }
 }
 
-/// The result of a call.
+/// The result of a call. `B` has the bytes of its [`Row`].
 #[derive(Clone, Debug)]
-pub(super) enum CallOutcome {
+pub(super) enum CallOutcome<B = Arc<[u8]>> {
     /// There is no entry, or the condition is not met.
     Nothing,
-    Entry(Row),
+    Entry(Row<B>),
     Written {
         version: u64,
     },
@@ -103,7 +106,7 @@ pub(super) enum CallOutcome {
 }
 
 impl CallOutcome {
-    pub(super) fn encode(&self, out: &mut Vec<u8>) {
+    pub(super) fn encode(&self, out: &mut Body) {
         match self {
             Self::Nothing => out.push(0),
             Self::Entry(row) => {
@@ -119,8 +122,10 @@ impl CallOutcome {
             Self::NotCounter => out.push(5),
         }
     }
+}
 
-    pub(super) fn decode(fields: &mut Reader<'_>) -> Result<Self, DecodeError> {
+impl<'a, B: Deref<Target = [u8]> + From<&'a [u8]>> CallOutcome<B> {
+    pub(super) fn decode(fields: &mut Reader<'a>) -> Result<Self, DecodeError> {
         Ok(match fields.u8()? {
             0 => Self::Nothing,
             1 => Self::Entry(Row::decode(fields)?),
@@ -141,7 +146,7 @@ pub(super) struct WriteResult {
 }
 
 impl WriteResult {
-    pub(super) fn encode(&self, out: &mut Vec<u8>) {
+    pub(super) fn encode(&self, out: &mut Body) {
         self.call.encode(out);
         self.outcome.encode(out);
     }
@@ -176,7 +181,7 @@ impl LoggedChange {
         size_of::<Self>() + returned + self.effect.as_ref().map_or(0, |effect| effect.row.cost())
     }
 
-    pub(super) fn encode(&self, out: &mut Vec<u8>) {
+    pub(super) fn encode(&self, out: &mut Body) {
         out.put_u64(self.epoch);
         match &self.effect {
             None => out.push(0),

@@ -4,6 +4,7 @@ use std::collections::VecDeque;
 use std::ops::Bound;
 use std::time::Duration;
 
+use super::bytes::Body;
 use super::change::CallOutcome;
 use super::io::MapIo;
 use super::packet::{FromPrimary, MapPacket, PrimaryReport, ToPrimary, item};
@@ -114,7 +115,7 @@ impl Feed {
             return;
         }
         loop {
-            let mut items = Vec::new();
+            let mut items = Body::default();
             self.is_behind = self.sent_bytes >= self.report.received_bytes + WINDOW_BYTES as u64;
             if !self.is_behind {
                 wants_ack |= self.put_changes(&mut items, replica) && due.is_required;
@@ -139,14 +140,14 @@ impl Feed {
                 (self.asked_round, self.asked_bytes) = (head.round, self.sent_bytes);
             }
             let head = FromPrimary { session: self.report.session, offset, wants_ack, ..head };
-            io.send_packet(to, &MapPacket::FromPrimary(head, &items));
+            io.send_packet(to, &MapPacket::FromPrimary(head, items));
             (self.sent_state, wants_ack, must_send) = (head.state, false, false);
         }
     }
 
     /// Adds the next changes and the commit. Begins a snapshot first if the log no longer has the
     /// next change. Returns whether it has added a change.
-    fn put_changes(&mut self, items: &mut Vec<u8>, replica: &Replica) -> bool {
+    fn put_changes(&mut self, items: &mut Body, replica: &Replica) -> bool {
         if !self.report.wants_copy {
             return false;
         }
@@ -175,7 +176,7 @@ impl Feed {
 
     /// Marks the end of the log once, when the member has been sent all of it. The member may then
     /// take over, which would lose committed changes if it had only a part.
-    fn put_log_end(&mut self, items: &mut Vec<u8>, replica: &Replica) {
+    fn put_log_end(&mut self, items: &mut Body, replica: &Replica) {
         let has_all = self.sent_version == replica.last_version() && self.snapshot.is_none();
         if has_all && !std::mem::replace(&mut self.has_sent_end, true) {
             items.push(item::LOG_END);
@@ -184,7 +185,7 @@ impl Feed {
 
     /// Adds the responses that are due, in order. They have their own share of a packet, so that
     /// the writes of other members cannot starve them.
-    fn put_responses(&mut self, items: &mut Vec<u8>, is_due: impl Fn(&PendingResponse) -> bool) {
+    fn put_responses(&mut self, items: &mut Body, is_due: impl Fn(&PendingResponse) -> bool) {
         let end = items.len() + PACKET_BYTES;
         while let Some(response) =
             self.responses.front().filter(|response| items.len() < end && is_due(response))
@@ -198,7 +199,7 @@ impl Feed {
 
     /// Adds the next part of the snapshot, as the table has it now. The member must have the whole log, so that no
     /// older change follows. Returns whether the snapshot has ended.
-    fn put_snapshot(&mut self, items: &mut Vec<u8>, replica: &Replica) -> bool {
+    fn put_snapshot(&mut self, items: &mut Body, replica: &Replica) -> bool {
         if self.sent_version < replica.last_version() {
             return false;
         }

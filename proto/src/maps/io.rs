@@ -4,7 +4,8 @@ use std::collections::VecDeque;
 use std::sync::Arc;
 use std::time::Duration;
 
-use super::packet::MapPacket;
+use super::bytes::Body;
+use super::packet::{MapPacket, Route};
 use super::table::Table;
 use crate::api::error::Result;
 use crate::api::map::{MapChanges, MapCounter, MapEntry};
@@ -61,13 +62,13 @@ pub(crate) enum RegisterAccess {
 
 #[derive(Default)]
 pub(crate) struct Outputs {
-    /// With the short id of the receiver.
-    pub(crate) packets: VecDeque<(u32, Vec<u8>)>,
+    /// The payloads of frames, each with the short id of its receiver.
+    pub(crate) packets: VecDeque<(u32, Arc<[u8]>)>,
     pub(crate) accesses: VecDeque<(MapId, ClaimKey, RegisterAccess)>,
     /// With the ticket of the call.
     pub(crate) results: VecDeque<(u64, Result<MapReply>)>,
     /// The packets of a primary's session with itself.
-    pub(super) local_packets: VecDeque<Vec<u8>>,
+    pub(super) local_packets: VecDeque<Arc<[u8]>>,
     /// For each member that a map does not reach directly, the one that forwards its packets.
     pub(super) relays: PagedMap<(MapId, u32), u32>,
     /// Outdated tables, which are freed in slices.
@@ -95,15 +96,14 @@ pub(super) struct MapIo<'a> {
 
 impl MapIo<'_> {
     /// Queues a packet for this node's own session, for the relay to `to`, or for `to` directly.
-    pub(super) fn send_packet(&mut self, to: u32, packet: &MapPacket<'_>) {
-        let bytes = packet.encode(self.map.0);
-        if to == self.ctx.short_id() {
-            self.out.local_packets.push_back(bytes);
+    pub(super) fn send_packet(&mut self, to: u32, packet: &MapPacket<Body>) {
+        let (from, map) = (self.ctx.short_id(), self.map.0);
+        if to == from {
+            self.out.local_packets.push_back(packet.encode(map, None));
         } else if let Some(&relay) = self.out.relays.get(&(self.map, to)) {
-            let relayed = MapPacket::Relayed { from: self.ctx.short_id(), to, packet: &bytes };
-            self.out.packets.push_back((relay, relayed.encode(self.map.0)));
+            self.out.packets.push_back((relay, packet.encode(map, Some(Route { from, to }))));
         } else {
-            self.out.packets.push_back((to, bytes));
+            self.out.packets.push_back((to, packet.encode(map, None)));
         }
     }
 

@@ -12,7 +12,6 @@ use crate::context::Context;
 use crate::coordination::Coordination;
 use crate::ids::PeerRef;
 use crate::messaging::groups::{Env, Group, Groups, map_frames};
-use crate::messaging::transport::Extension;
 use crate::time::Time;
 
 impl Maps {
@@ -32,9 +31,7 @@ impl Maps {
             self.set_members(ctx, now, members);
         }
         while let Some((from, frame)) = map_frames::inbox(groups).frames.pop_front() {
-            if let Some(Extension::Map(packet)) = Extension::decode(&frame) {
-                self.receive_packet(ctx, now, from, packet);
-            }
+            self.receive_frame(ctx, now, from, frame);
         }
         loop {
             while let Some((id, response)) = coordination.tasks.poll_map_response() {
@@ -55,10 +52,10 @@ impl Maps {
                 }
             });
         }
-        while let Some((to, packet)) = self.out.packets.pop_front() {
+        while let Some((to, frame)) = self.out.packets.pop_front() {
             if let Some(member) = ctx.members.by_short_id(to) {
                 let env = Env { ctx, now, work: &mut coordination.work };
-                map_frames::send(groups, env, PeerRef { group: self.group, member }, &packet);
+                map_frames::send(groups, env, PeerRef { group: self.group, member }, frame);
             }
         }
     }

@@ -4,6 +4,7 @@ use std::mem;
 use std::time::Duration;
 
 use super::arguments::{MapCall, check_key, check_operation, check_prefix};
+use super::bytes::FramePart;
 use super::io::{MapIo, MapReply, TICK, is_healthy};
 use super::packet::{Abilities, FromPrimary, MapPacket};
 use super::peers::MapPeers;
@@ -171,7 +172,7 @@ impl OpenMap {
         &mut self,
         io: &mut MapIo<'_>,
         from: u32,
-        packet: MapPacket<'_>,
+        packet: MapPacket<FramePart>,
     ) -> Result<(), DecodeError> {
         let epoch = self.register.record.epoch;
         let is_from_primary = self.register.record.primary() == Some(from);
@@ -201,7 +202,7 @@ impl OpenMap {
                         let is_unknown = self.peers.machine_of(from).is_none();
                         self.peers.send_status(io, from, record, is_unknown);
                     }
-                    primary.on_report(io, from, report, calls, replica)?;
+                    primary.on_report(io, from, report, &calls, replica)?;
                 } else if from != io.ctx.short_id() {
                     // One of the two has an old record. If it is this node, it asks for the new
                     // one.
@@ -214,7 +215,7 @@ impl OpenMap {
                     self.reset(io, what);
                 }
                 self.check_capacity(io, &head);
-                self.session.on_items(io, head, items)?;
+                self.session.on_items(io, head, &items)?;
                 if head.state.is_serving {
                     self.worked_at = io.now;
                 }
@@ -223,9 +224,7 @@ impl OpenMap {
                 self.session.on_unknown_session(io, session);
             }
             // An earlier primary gets no acknowledgement, so it can complete no call.
-            MapPacket::FromPrimary(..)
-            | MapPacket::UnknownSession(_)
-            | MapPacket::Relayed { .. } => {}
+            MapPacket::FromPrimary(..) | MapPacket::UnknownSession(_) | MapPacket::Relayed(..) => {}
         }
         Ok(())
     }

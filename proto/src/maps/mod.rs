@@ -4,6 +4,7 @@
 
 mod arguments;
 mod backups;
+mod bytes;
 mod calls;
 mod change;
 mod executor;
@@ -24,6 +25,8 @@ mod succession;
 mod table;
 mod watches;
 
+use std::sync::Arc;
+
 use crate::api::error::{Error, Result};
 use crate::api::fill::{Fill, FilledTable};
 use crate::api::map::{MapEntry, MapInfo, MapOptions};
@@ -31,10 +34,11 @@ use crate::context::Context;
 use crate::hash;
 use crate::ids::GroupId;
 use crate::limits::map::MAPS;
-use crate::support::compact_sort::CompactSort;
 use crate::support::paged::PagedMap;
 use crate::time::Time;
 use crate::timers::Timer;
+use crate::wire::MAP_FRAME;
+use bytes::FramePart;
 use io::{MapIo, Outputs};
 use map::OpenMap;
 use packet::MapPacket;
@@ -146,7 +150,7 @@ impl Maps {
     /// has the options that decide this, so other maps are omitted.
     pub(crate) fn fills(&self) -> impl Iterator<Item = Fill> {
         self.open.values().filter(|map| map.can_be_listed() && !map.options.evict).map(|map| Fill {
-            table: FilledTable::Map(std::sync::Arc::clone(&map.register.name)),
+            table: FilledTable::Map(Arc::clone(&map.register.name)),
             used: map.session.latest.bytes,
             limit: map.session.latest.max_bytes,
         })
@@ -192,7 +196,7 @@ impl Maps {
             .values()
             .map(|map| map.map_info(ctx, now, self.local.follows_outage))
             .collect();
-        infos.compact_sort_by(|one, other| one.name.cmp(&other.name));
+        infos.sort_by(|one, other| one.name.cmp(&other.name));
         infos
     }
 
@@ -203,15 +207,17 @@ impl Maps {
     /// Updates the maps after any change of a member. `members` has the short ids of those in the
     /// group.
     fn set_members(&mut self, ctx: &mut Context, now: Time, mut members: Vec<u32>) {
-        members.compact_sort();
+        members.sort();
         let met: Vec<_> =
             members.iter().copied().filter(|id| self.members.binary_search(id).is_err()).collect();
         self.members = members;
         self.with_each(ctx, now, |map, io| map.review_members(io, &met));
     }
 
-    fn receive_packet(&mut self, ctx: &mut Context, now: Time, from: u32, bytes: &[u8]) {
-        let handled = MapPacket::decode(bytes).and_then(|(id, packet)| {
+    fn receive_frame(&mut self, ctx: &mut Context, now: Time, from: u32, frame: Arc<[u8]>) {
+        let frame = FramePart::whole(frame);
+        let [MAP_FRAME, packet @ ..] = &*frame else { return };
+        let handled = MapPacket::decode(&frame.tail(packet.len())).and_then(|(id, packet)| {
             self.with_map(ctx, now, MapId(id), |map, io| map.route_packet(io, from, packet))
                 .unwrap_or(Ok(()))
         });
@@ -239,8 +245,8 @@ impl Maps {
         // A primary exchanges packets with its own session. Several turns let a local call complete
         // in one step, and their limit lets the engine handle other inputs.
         for turn in 1..=LOCAL_TURNS {
-            while let Some(packet) = self.out.local_packets.pop_front() {
-                self.receive_packet(ctx, now, ctx.short_id(), &packet);
+            while let Some(frame) = self.out.local_packets.pop_front() {
+                self.receive_frame(ctx, now, ctx.short_id(), frame);
             }
             for (id, map) in self.open.iter_mut().filter(|(_, map)| map.is_due) {
                 map.is_due = false;

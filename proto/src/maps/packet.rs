@@ -1,4 +1,4 @@
-//! The packets of a map. Each is a [frame of type 6](crate::messaging::transport::Extension): the checksum of the map's
+//! The packets of a map. Each is a [frame of type 6](MAP_FRAME): the checksum of the map's
 //! name as u64, a kind u8, and the fields below. Numbers without a type are varints.
 //!
 //! | kind | packet | fields |
@@ -18,10 +18,14 @@
 //! | result | head, outcome |
 //! | outcome | kind u8, and a row or a version for the kinds that have one |
 
+use std::sync::Arc;
+
+use super::bytes::{Body, FramePart};
 use crate::coordination::map_record::MapRecord;
+use crate::support::concat::concat;
 use crate::time::Time;
-use crate::wire::DecodeError;
 use crate::wire::fields::{Reader, Sink};
+use crate::wire::{DecodeError, MAP_FRAME};
 
 /// The kinds of items in a packet from the primary.
 pub(super) mod item {
@@ -100,12 +104,28 @@ pub(super) struct FromPrimary {
     pub(super) state: PrimaryReport,
 }
 
-pub(super) enum MapPacket<'a> {
+/// The origin and the receiver of a relayed packet.
+#[derive(Clone, Copy)]
+pub(super) struct Route {
+    pub(super) from: u32,
+    pub(super) to: u32,
+}
+
+impl Route {
+    fn encode(self, out: &mut Vec<u8>) {
+        out.push(5);
+        out.put_u32(self.from);
+        out.put_u32(self.to);
+    }
+}
+
+/// `B` is a [`Body`] in an outgoing packet, and a [`FramePart`] in a received one.
+pub(super) enum MapPacket<B> {
     Status { is_request: bool, abilities: Abilities, machine: u64, record: MapRecord },
-    ToPrimary(ToPrimary, &'a [u8]),
-    FromPrimary(FromPrimary, &'a [u8]),
+    ToPrimary(ToPrimary, B),
+    FromPrimary(FromPrimary, B),
     UnknownSession(u64),
-    Relayed { from: u32, to: u32, packet: &'a [u8] },
+    Relayed(Route, B),
 }
 
 fn put_fields(out: &mut Vec<u8>, kind: u8, numbers: &[u64], flags: &[bool]) {
@@ -122,16 +142,30 @@ fn take_numbers<const N: usize>(fields: &mut Reader<'_>) -> Result<[u64; N], Dec
     Ok(numbers)
 }
 
-impl<'a> MapPacket<'a> {
-    pub(super) fn encode(&self, map: u64) -> Vec<u8> {
-        let mut out = Vec::with_capacity(256);
-        out.put_u64(map);
+impl MapPacket<Body> {
+    /// Returns the payload of a frame. With a route, that wraps this packet for a relay.
+    pub(super) fn encode(&self, map: u64, route: Option<Route>) -> Arc<[u8]> {
+        let mut head = Vec::with_capacity(256);
+        head.push(MAP_FRAME);
+        if let Some(route) = route {
+            head.put_u64(map);
+            route.encode(&mut head);
+        }
+        head.put_u64(map);
+        let no_body = Body::default();
+        let body = self.encode_head(&mut head).unwrap_or(&no_body);
+        concat(std::iter::once(&head[..]).chain(body.parts()))
+    }
+
+    /// Writes the kind and the fields, and returns what follows them.
+    fn encode_head(&self, out: &mut Vec<u8>) -> Option<&Body> {
         match self {
             Self::Status { is_request, abilities, machine, record } => {
                 let flags = [*is_request, abilities.can_relay, abilities.has_final_log];
-                put_fields(&mut out, 1, &[], &flags);
+                put_fields(out, 1, &[], &flags);
                 out.put_u64(*machine);
-                record.encode(&mut out);
+                record.encode(out);
+                None
             }
             Self::ToPrimary(head, calls) => {
                 let numbers = [
@@ -150,8 +184,8 @@ impl<'a> MapPacket<'a> {
                     head.is_server,
                     head.has_resigned,
                 ];
-                put_fields(&mut out, 2, &numbers, &flags);
-                out.put(calls);
+                put_fields(out, 2, &numbers, &flags);
+                Some(calls)
             }
             Self::FromPrimary(head, items) => {
                 let FromPrimary {
@@ -167,7 +201,7 @@ impl<'a> MapPacket<'a> {
                 let numbers =
                     [session, offset, clock.0, round, entries, bytes, max_bytes, head.lease_end.0];
                 put_fields(
-                    &mut out,
+                    out,
                     3,
                     &numbers,
                     &[
@@ -179,25 +213,25 @@ impl<'a> MapPacket<'a> {
                         has_resigned,
                     ],
                 );
-                out.put(items);
+                Some(items)
             }
             Self::UnknownSession(session) => {
                 out.push(4);
                 out.put_varint(*session);
+                None
             }
-            Self::Relayed { from, to, packet } => {
-                out.push(5);
-                out.put_u32(*from);
-                out.put_u32(*to);
-                out.put(packet);
+            Self::Relayed(route, packet) => {
+                route.encode(out);
+                Some(packet)
             }
         }
-        out
     }
+}
 
+impl MapPacket<FramePart> {
     /// Returns the checksum of the map's name, and the packet.
-    pub(super) fn decode(bytes: &'a [u8]) -> Result<(u64, Self), DecodeError> {
-        let fields = &mut Reader::new(bytes);
+    pub(super) fn decode(part: &FramePart) -> Result<(u64, Self), DecodeError> {
+        let fields = &mut Reader::new(part);
         let map = fields.u64()?;
         let packet = match fields.u8()? {
             1 => {
@@ -224,7 +258,7 @@ impl<'a> MapPacket<'a> {
                     is_server,
                     has_resigned,
                 };
-                Self::ToPrimary(head, fields.rest())
+                Self::ToPrimary(head, part.tail(fields.rest().len()))
             }
             3 => {
                 let [session, offset, clock, round, entries, bytes, max_bytes, lease_end] =
@@ -253,10 +287,13 @@ impl<'a> MapPacket<'a> {
                     wants_ack,
                     state,
                 };
-                Self::FromPrimary(head, fields.rest())
+                Self::FromPrimary(head, part.tail(fields.rest().len()))
             }
             4 => Self::UnknownSession(fields.varint()?),
-            5 => Self::Relayed { from: fields.u32()?, to: fields.u32()?, packet: fields.rest() },
+            5 => {
+                let route = Route { from: fields.u32()?, to: fields.u32()? };
+                Self::Relayed(route, part.tail(fields.rest().len()))
+            }
             kind => return Err(DecodeError::UnknownKind(kind)),
         };
         Ok((map, packet))

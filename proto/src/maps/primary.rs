@@ -5,6 +5,7 @@ use std::mem;
 use std::time::Duration;
 
 use super::backups::{Backups, responds};
+use super::bytes::FramePart;
 use super::change::{CallHead, LoggedChange, MapOperation};
 use super::executor::{Executor, Uncommitted};
 use super::feed::{Due, Feed, Occasion, PATIENCE, PendingResponse};
@@ -32,7 +33,7 @@ const REGISTER_PATIENCE: Duration = Duration::from_secs(5);
 
 struct QueuedCall {
     head: CallHead,
-    operation: Box<[u8]>,
+    operation: FramePart,
 }
 
 #[derive(Default)]
@@ -177,7 +178,7 @@ impl Primary {
         io: &mut MapIo<'_>,
         from: u32,
         report: ToPrimary,
-        calls: &[u8],
+        calls: &FramePart,
         replica: &Replica,
     ) -> Result<(), DecodeError> {
         match self.feeds.get_mut(&from) {
@@ -222,7 +223,8 @@ impl Primary {
             // Each member has at most `CALLS` open calls. A call that is dropped here times out at its
             // caller.
             if clock < head.deadline && self.queue.len() < CALLS * self.feeds.len() {
-                self.queue.push_back(QueuedCall { head, operation: operation.into() });
+                let operation = calls.before_rest(operation.len(), fields.rest().len()).compacted();
+                self.queue.push_back(QueuedCall { head, operation });
             }
         }
         Ok(())

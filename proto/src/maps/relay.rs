@@ -3,11 +3,13 @@
 //! The member chooses the route, and the primary responds on the one that it used last. A change of the route can
 //! reorder packets, which a session detects as a gap.
 
+use super::bytes::{Body, FramePart};
 use super::io::{MapIo, TICK, is_healthy};
 use super::map::OpenMap;
 use super::packet::MapPacket;
 use super::succession::SILENCE;
 use crate::wire::DecodeError;
+use crate::wire::fields::Sink;
 
 impl OpenMap {
     /// Forwards a packet, or updates the route to its origin and handles it.
@@ -15,14 +17,17 @@ impl OpenMap {
         &mut self,
         io: &mut MapIo<'_>,
         sender: u32,
-        packet: MapPacket<'_>,
+        packet: MapPacket<FramePart>,
     ) -> Result<(), DecodeError> {
         let (from, packet) = match packet {
-            MapPacket::Relayed { to, .. } if to != io.ctx.short_id() => {
-                io.out.packets.push_back((to, packet.encode(io.map.0)));
+            MapPacket::Relayed(route, packet) if route.to != io.ctx.short_id() => {
+                let mut body = Body::default();
+                body.put(&packet);
+                let frame = MapPacket::Relayed(route, body).encode(io.map.0, None);
+                io.out.packets.push_back((route.to, frame));
                 return Ok(());
             }
-            MapPacket::Relayed { from, packet, .. } => (from, MapPacket::decode(packet)?.1),
+            MapPacket::Relayed(route, packet) => (route.from, MapPacket::decode(&packet)?.1),
             MapPacket::Status { .. }
             | MapPacket::ToPrimary(..)
             | MapPacket::FromPrimary(..)

@@ -2,37 +2,47 @@
 
 use std::borrow::Borrow;
 use std::cmp::Ordering;
+use std::ops::Deref;
 use std::sync::Arc;
 use std::time::Duration;
 
+use super::bytes::Body;
 use crate::api::map::MapEntry;
 use crate::limits::map::{ENTRY_BYTES, KEY_BYTES, VALUE_BYTES};
+use crate::support::concat::concat;
 use crate::time::Time;
 use crate::wire::DecodeError;
-use crate::wire::fields::{Reader, Sink};
+use crate::wire::fields::Reader;
 
 const HEAD_BYTES: usize = 18;
 
 /// Version u64, time of expiry u64, length of the key u16, key and value. Rows compare by their keys.
+///
+/// The row of a response is read only once, so its `B` is a slice of the packet.
 #[derive(Clone, Debug)]
-pub(super) struct Row(Arc<[u8]>);
+pub(super) struct Row<B = Arc<[u8]>>(B);
 
 impl Row {
     pub(super) fn new(key: &[u8], value: &[u8], version: u64, expires: Time) -> Self {
         let length = (key.len() as u16).to_le_bytes();
-        Self(
-            [&version.to_le_bytes()[..], &expires.0.to_le_bytes(), &length, key, value]
-                .concat()
-                .into(),
-        )
+        Self(concat([&version.to_le_bytes()[..], &expires.0.to_le_bytes(), &length, key, value]))
     }
 
-    pub(super) fn encode(&self, out: &mut Vec<u8>) {
-        out.put_prefixed(&self.0);
+    pub(super) fn encode(&self, out: &mut Body) {
+        out.put_shared(&self.0);
     }
+}
 
-    pub(super) fn decode(fields: &mut Reader<'_>) -> Result<Self, DecodeError> {
-        let row = Self(fields.shared(HEAD_BYTES + KEY_BYTES + VALUE_BYTES)?);
+impl<B: Deref<Target = [u8]>> Row<B> {
+    pub(super) fn decode<'a>(fields: &mut Reader<'a>) -> Result<Self, DecodeError>
+    where
+        B: From<&'a [u8]>,
+    {
+        let bytes = fields.prefixed()?;
+        if bytes.len() > HEAD_BYTES + KEY_BYTES + VALUE_BYTES {
+            return Err(DecodeError::Oversized);
+        }
+        let row = Self(bytes.into());
         let is_valid = (1..=KEY_BYTES).contains(&row.key().len());
         is_valid.then_some(row).ok_or(DecodeError::BadField("key"))
     }

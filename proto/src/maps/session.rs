@@ -1,5 +1,6 @@
 //! A member's side of its session with the primary: it sends calls and acknowledgements, and keeps the copy.
 
+use super::bytes::Body;
 use super::calls::OpenCalls;
 use super::change::{CallOutcome, LoggedChange, WriteResult};
 use super::io::MapIo;
@@ -140,12 +141,12 @@ impl Session {
         // packet.
         let calls = match self.map_clock(io.now) {
             Some(clock) => self.calls.take_unsent(io, clock),
-            None => Vec::new(),
+            None => Body::default(),
         };
         if mem::take(&mut self.owes_report) || !calls.is_empty() {
             // A copy with half a snapshot could not take over, so it acknowledges no change.
             self.report.matched = if self.is_loading() { 0 } else { self.position };
-            io.send_packet(primary, &MapPacket::ToPrimary(self.report, &calls));
+            io.send_packet(primary, &MapPacket::ToPrimary(self.report, calls));
             (self.report.index, self.report.first_epoch) = (self.report.index + 1, 0);
         }
     }
@@ -182,7 +183,7 @@ impl Session {
 
     /// Completes a call. One that waits for the local copy is postponed until the snapshot has
     /// ended.
-    fn on_response(&mut self, io: &mut MapIo<'_>, number: u64, outcome: CallOutcome) {
+    fn on_response(&mut self, io: &mut MapIo<'_>, number: u64, outcome: CallOutcome<&[u8]>) {
         if self.is_loading() && self.calls.awaits_copy(number) {
             // Calls that have timed out are dropped, so that the list stays bounded during a long snapshot.
             self.postponed.retain(|earlier| self.calls.awaits_copy(*earlier));

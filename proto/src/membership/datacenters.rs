@@ -45,6 +45,7 @@
 use std::cmp::Reverse;
 
 use super::Membership;
+use super::disputes::was_separated;
 use super::layers::Layers;
 use super::members::{Member, MemberId, Members, SELF, public_status};
 use super::probe::{Probe, ProbeKind};
@@ -445,15 +446,23 @@ impl Membership {
             return;
         }
         let probe_interval = self.probe_interval();
+        // A witness that was cut off from this node proves nothing about the datacenter. The report still
+        // spreads, so that a bridge can cancel it for that witness too.
+        let witnesses: WitnessSet = record
+            .witnesses
+            .iter()
+            .filter(|witness| !was_separated(&self.ctx.members, now, witness.short_id))
+            .map(|witness| (witness.short_id, witness.evidence))
+            .collect();
         let view = self.datacenters.view(record.number);
         // Version numbers wrap around, so a forged version cannot block later ones.
         let ahead = record.version.wrapping_sub(view.version);
         let is_news = match ahead {
             // The same version can only add witnesses. One up to half the range ahead is newer.
-            0 => view.is_silent() && view.witnesses.merge(&record.witnesses),
+            0 => view.is_silent() && view.witnesses.merge(&witnesses),
             1..0x8000_0000 => {
                 (view.version, view.changed) = (record.version, now);
-                view.witnesses = record.witnesses;
+                view.witnesses = witnesses;
                 view.lost &= view.is_silent();
                 true
             }

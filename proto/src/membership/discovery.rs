@@ -116,9 +116,14 @@ impl Membership {
         let is_chosen = members <= CONTACTING_MEMBERS
             || !addresses.iter().any(|at| self.is_explored(*at))
             || self.ctx.below(members) < CONTACTING_MEMBERS;
-        let due: Vec<_> =
-            addresses.iter().copied().filter(|at| is_chosen || !self.is_explored(*at)).collect();
-        self.contact(admission, now, &due);
+        let due = addresses.iter().copied().filter(|at| is_chosen || !self.is_explored(*at));
+        let (aliases, others): (Vec<_>, Vec<_>) =
+            due.partition(|at| self.healthy_at(*at).is_none() && self.knows_at(*at));
+        self.contact(admission, now, &others);
+        // A member is likely to respond there again, so tables travel only if a stranger does.
+        for address in aliases {
+            self.request_statement(admission, now, address);
+        }
         addresses.iter().any(|at| self.knows_at(*at))
     }
 

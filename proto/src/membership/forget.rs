@@ -13,7 +13,6 @@ use super::merge::{UpdateSource, instance_rank};
 use crate::api::error::{Result, invalid};
 use crate::api::node::Node;
 use crate::limits;
-use crate::support::compact_sort::CompactSort;
 use crate::support::invariant::Invariant;
 use crate::support::sorted::SortedMap;
 use crate::time::{Time, from_millis, short_millis};
@@ -98,7 +97,7 @@ impl Forgotten {
         let entries = self.entries.values();
         let mut valid: Vec<_> =
             entries.filter(|entry| entry.age(now) < limits::TOMBSTONE_AGE).collect();
-        valid.compact_sort_by_key(|entry| entry.age(now));
+        valid.sort_by_key(|entry| entry.age(now));
         valid.into_iter().take(limits::TOMBSTONES_EXCHANGED).map(move |entry| entry.record(now))
     }
 
@@ -179,7 +178,7 @@ impl Membership {
         let mut far: Vec<_> =
             far.map(|(_, member)| (member.datacenter, member.address())).collect();
         self.ctx.shuffle(&mut far);
-        far.compact_sort_by_key(|(datacenter, _)| *datacenter);
+        far.sort_by_key(|(datacenter, _)| *datacenter);
         let datacenters = far.chunk_by(|one, other| one.0 == other.0);
         datacenters
             .flat_map(|all| all.iter().take(RECEIVERS_PER_DATACENTER))

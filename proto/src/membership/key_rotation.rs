@@ -15,7 +15,6 @@ use crate::ids::Ticket;
 use crate::limits;
 use crate::output::Notice;
 use crate::secure::{KeyId, KeyRing};
-use crate::support::compact_sort::CompactSort;
 use crate::support::sorted::SortedMap;
 use crate::time::Time;
 use crate::timers::MembershipTimer;
@@ -247,7 +246,7 @@ impl RunningSurvey {
                 }
             })
             .collect();
-        report.compact_sort_by(|one, other| one.name.cmp(&other.name));
+        report.sort_by(|one, other| one.name.cmp(&other.name));
         report
     }
 

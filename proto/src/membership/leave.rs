@@ -12,7 +12,6 @@ use super::probe::{Addressee, Probe, ProbeKind};
 use crate::api::node::NodeStatus;
 use crate::membership::members::SELF;
 use crate::output::Notice;
-use crate::support::compact_sort::CompactSort;
 use crate::support::sorted::SortedMap;
 use crate::time::Time;
 use crate::timers::MembershipTimer;
@@ -109,7 +108,7 @@ impl Membership {
             .collect();
         // The sort is stable, so members of equal priority stay in random order.
         self.ctx.shuffle(&mut others);
-        others.compact_sort_by_key(|(priority, ..)| *priority);
+        others.sort_by_key(|(priority, ..)| *priority);
         for (_, id, short_id, address) in others.into_iter().take(most) {
             let timeout = self.timeout_of(Some(id)).min(MAX_PING_TIMEOUT);
             let to = Addressee { member: Some(id), short_id, address };

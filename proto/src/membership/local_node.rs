@@ -233,6 +233,9 @@ impl Membership {
             self.enqueue_update(now, SELF);
         } else {
             self.refute(now, record.incarnation);
+            // This node may have been cut off, which would also explain the silence of others.
+            self.repeat_last_pings(layers, now);
+            self.disputes.on_refutation(&self.ctx, now);
         }
         self.send_correction(layers, now, source, SELF);
     }

@@ -23,7 +23,6 @@ use crate::api::validity::Hint;
 use crate::ids::Ticket;
 use crate::limits;
 use crate::output::Notice;
-use crate::support::compact_sort::CompactSort;
 use crate::support::ordered::Ordered;
 use crate::time::{Time, from_millis};
 use crate::timers::MembershipTimer;
@@ -596,7 +595,7 @@ impl Membership {
         let mut relays: Vec<_> =
             others.map(|(_, member)| (rank(member), member.short_id, member.address())).collect();
         self.ctx.shuffle(&mut relays);
-        relays.compact_sort_by_key(|(rank, ..)| *rank);
+        relays.sort_by_key(|(rank, ..)| *rank);
         let from = self.ctx.short_id();
         let message =
             Message::PingReq { sequence, from, to: probe.short_id, target: probe.address };
@@ -644,6 +643,16 @@ impl Membership {
                 probe.begun = probe.begun + pause;
                 let probe = *probe;
                 self.ctx.timers.arm(due + pause, timer);
+                self.send_ping(layers, now, sequence, &probe);
+            }
+        }
+    }
+
+    /// Retransmits the PINGs of the failure detector's probes that only wait for their timeout.
+    pub(super) fn repeat_last_pings(&mut self, layers: &mut impl Layers, now: Time) {
+        let is_ending = |probe: &Probe| probe.kind.judges() && probe.repeats == 2;
+        for sequence in self.probing.waiting.keys_of(is_ending) {
+            if let Some(probe) = self.probing.waiting.get(sequence).copied() {
                 self.send_ping(layers, now, sequence, &probe);
             }
         }
@@ -1058,7 +1067,7 @@ impl Membership {
             }
             ProbeKind::Reconnect => {
                 if let Some(id) = probe.target {
-                    self.settle_by_silence(layers, now, id);
+                    self.settle_by_silence(layers, now, id, probe.sent);
                 }
             }
             ProbeKind::Indirect { .. } => {}

@@ -210,7 +210,13 @@ impl Membership {
                 // left.
                 Ok(Record::Member(member)) if member.status == Status::Left => left.push(member),
                 Ok(Record::Member(member)) => {
-                    self.apply_next_update(layers, now, &member, &mut source);
+                    let members = &self.ctx.members;
+                    let is_disputed =
+                        self.disputes.may_stem_from_cut(members, now, &member, speaker)
+                            && self.awaits_ping(&member);
+                    if !is_disputed {
+                        self.apply_next_update(layers, now, &member, &mut source);
+                    }
                 }
                 Ok(Record::Digest(digest)) => {
                     self.compare_digest(layers.admission(), now, speaker, digest);

@@ -329,6 +329,14 @@ impl Membership {
         }
     }
 
+    /// Counts the timeout of a suspicion from an earlier time.
+    pub(super) fn backdate_suspicion(&mut self, now: Time, id: MemberId, since: Time) {
+        let Some(mut suspicion) = self.open_suspicion(id) else { return };
+        suspicion.since = suspicion.since.min(since);
+        self.shorten_suspicion(now, id, &mut suspicion);
+        self.ctx.members.update_suspicion(id, |stored| *stored = suspicion);
+    }
+
     /// Notes that the host of a suspected member refused a TCP connection of this node. That
     /// process has ended and cannot confirm other suspicions, so in a small cluster their timeouts
     /// may become shorter.

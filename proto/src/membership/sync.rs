@@ -408,7 +408,8 @@ impl Membership {
         answer: Result<Vec<u8>, StreamFailure>,
     ) {
         let Some(to) = self.syncs.under_way.remove(&token) else { return };
-        self.syncs.statements.remove(&token);
+        let is_statement = self.syncs.statements.remove(&token);
+        self.note_exchange_end(to);
         // A refusal shows that no process runs there. Other failures can hide a sender.
         if matches!(answer, Err(StreamFailure::TimedOut | StreamFailure::Broken)) {
             self.departures.last_unreached = now;
@@ -434,6 +435,8 @@ impl Membership {
         if answer.is_none() && verdict != Some(true) {
             self.note_silence(layers, now, to);
         }
+        let stranger =
+            answer.as_ref().filter(|_| is_statement).and_then(|bytes| self.stranger_in(to, bytes));
         // The driver counts failures and contacts seeds again.
         if let Some(answer) = answer
             && let Some((speaker, flags)) = self.apply_response(layers, now, &answer)
@@ -444,8 +447,24 @@ impl Membership {
             self.drop_named_at(to); // the responding node may advertise another address
             self.note_alias(to, speaker);
         }
+        // It belongs to another part of the cluster. A load balancer at `to` may not lead to it again.
+        if let Some(member) = stranger.and_then(|speaker| self.ctx.members.with_short_id(speaker)) {
+            self.sync_up_to(layers.admission(), now, member.address(), limits::CONNECTING);
+        }
         // If this node leaves, the peer now lists it as alive, and must get the LEFT.
         self.announce_leaving(layers, now);
+    }
+
+    /// Returns the short id of the node that has responded at `to`, unless it is a healthy member or
+    /// advertises that address.
+    fn stranger_in(&self, to: SocketAddr, answer: &[u8]) -> Option<u32> {
+        let Message::SyncResponse { from, .. } = first_message(answer, self.ctx.cluster_tag)?
+        else {
+            return None;
+        };
+        let member = self.ctx.members.with_short_id(from);
+        (!member.is_some_and(|member| member.is_healthy() || member.address() == to))
+            .then_some(from)
     }
 
     /// Applies the table that a peer answered with. Returns the peer's short id and the flags of
@@ -558,13 +577,8 @@ impl Membership {
         // Only a whole table shows which side of a cut was the smaller one. All members can ask a
         // returning node for a statement, and its pings would make each of them refute.
         let is_table = flags & STATEMENT_ONLY == 0;
-        let disputed = if is_table { self.disputes.note(&self.ctx, record) } else { None };
-        match disputed {
-            // The accusation waits for the ping, unless the exit mark proves it first.
-            Some(id) if record.status.is_accusation() => self.exit_marks.recheck(id),
-            // The incarnation of a disputed ALIVE record is too low to revive the member, so it only
-            // brings newer tags.
-            Some(_) | None => self.apply_update(layers, now, record, source),
+        if !(is_table && self.awaits_ping(record)) {
+            self.apply_update(layers, now, record, source);
         }
     }
 

@@ -6,7 +6,7 @@ use zeroize::Zeroizing;
 
 use super::key::{KEY_BYTES, Key, KeyList, bad_key};
 use crate::api::error::Result;
-use crate::api::text::bare;
+use crate::api::text::{bare, decoded};
 
 type Bytes = Zeroizing<Vec<u8>>;
 
@@ -92,67 +92,30 @@ fn mistaken_length(text: &str, bytes: &[u8]) -> String {
 }
 
 impl KeyList {
-    /// Reads the content of a key file: text in UTF-8 or UTF-16, with comments in any encoding, or
-    /// one key of 32 raw bytes, as secret stores write it.
+    /// Reads the content of a key file: text, or one key of 32 raw bytes, as secret stores write it.
     ///
     /// # Errors
     /// `bad_key` with the position of the first invalid key, or with the reason why this is not a
     /// key file.
     pub fn read(bytes: &[u8]) -> Result<Self> {
-        if let Some(text) = utf16(bytes)? {
-            return Self::parse(&text);
-        }
-        let is_binary = bytes
-            .iter()
-            .any(|byte| byte.is_ascii_control() && !b"\t\r\n\x0c\x1a\x1b".contains(byte));
-        if !is_binary && let Ok(text) = std::str::from_utf8(bytes) {
-            return Self::parse(text);
-        }
-        // A passphrase in an old encoding may also have 32 bytes, but most of them are ASCII.
-        let is_random = is_binary || bytes.iter().filter(|byte| !byte.is_ascii()).count() >= 8;
+        let text = decoded(bytes);
+        let is_binary = text
+            .contains(|each: char| each.is_ascii_control() && !"\t\r\n\x0c\x1a\x1b".contains(each));
+        // A passphrase must not become a key. One in an old encoding may also have 32 bytes, but
+        // most of them are ASCII.
+        let is_random = is_binary
+            || text.contains(char::REPLACEMENT_CHARACTER)
+                && bytes.iter().filter(|byte| !byte.is_ascii()).count() >= 8;
         if is_random && let Ok(key) = <[u8; KEY_BYTES]>::try_from(bytes) {
             return Key::from_bytes(key).map(|key| Self(vec![key]));
         }
         if is_binary {
             return Err(bad_key(format!(
-                "its {} bytes are not text: a raw key has exactly {KEY_BYTES} bytes, and several \
-                 keys must be written in base64, one per line",
+                "its {} bytes are not text in UTF-8: a raw key has exactly {KEY_BYTES} bytes, and \
+                 several keys must be written in base64, one per line",
                 bytes.len()
             )));
         }
-        Self::parse(&ascii(bytes))
+        Self::parse(&text)
     }
-}
-
-/// Decodes text in an unknown encoding. Keys are ASCII, so all other bytes belong to comments.
-fn ascii(bytes: &[u8]) -> Zeroizing<String> {
-    let plain = |byte: &u8| if byte.is_ascii() { char::from(*byte) } else { '?' };
-    Zeroizing::new(bytes.iter().map(plain).collect())
-}
-
-/// Decodes UTF-16. Returns `None` for bytes with neither a byte-order mark nor a zero in every
-/// second place.
-fn utf16(bytes: &[u8]) -> Result<Option<Zeroizing<String>>> {
-    let (pairs, rest) = bytes.as_chunks::<2>();
-    let all_zero = |at: usize| !pairs.is_empty() && pairs.iter().all(|pair| pair[at] == 0);
-    let read = match pairs.first() {
-        Some([0xff, 0xfe]) => u16::from_le_bytes,
-        Some([0xfe, 0xff]) => u16::from_be_bytes,
-        _ if all_zero(1) => u16::from_le_bytes,
-        _ if all_zero(0) => u16::from_be_bytes,
-        _ => return Ok(None),
-    };
-    if bytes.len() == KEY_BYTES {
-        return Err(bad_key(
-            "its 32 bytes could be a raw key or text in UTF-16: write the key in base64",
-        ));
-    }
-    if !rest.is_empty() {
-        return Err(bad_key("it begins as text in UTF-16 but has an odd number of bytes"));
-    }
-    // With enough capacity, the text never moves and leaves no copy of a key in freed memory.
-    let mut text = Zeroizing::new(String::with_capacity(bytes.len() * 2));
-    let units = pairs.iter().map(|pair| read(*pair));
-    text.extend(char::decode_utf16(units).map(|unit| unit.unwrap_or(char::REPLACEMENT_CHARACTER)));
-    Ok(Some(text))
 }

@@ -1,7 +1,7 @@
 //! Collections and small rules that all layers use. They know nothing of a cluster.
 
 pub(crate) mod buffer_pool;
-pub(crate) mod compact_sort;
+pub(crate) mod concat;
 pub(crate) mod gossip_queue;
 pub(crate) mod invariant;
 pub(crate) mod ordered;

@@ -87,7 +87,8 @@ impl<K: Ord + Copy + Into<u64>, V> Ordered<K, V> {
         self.row.into_iter().map(|(_, value)| value)
     }
 
-    pub(crate) fn values(&self) -> impl Iterator<Item = &V> {
+    /// Iterates over the values, in the order of their keys.
+    pub fn values(&self) -> impl Iterator<Item = &V> {
         self.row.iter().map(|(_, value)| value)
     }
 

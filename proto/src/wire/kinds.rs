@@ -1,6 +1,9 @@
 //! Kind numbers and flags of the format. A number is never reused for another purpose;
 //! `docs/internals/wire.md` lists the reserved ones.
 
+/// The first byte of a group's frame that carries the packet of a map.
+pub(crate) const MAP_FRAME: u8 = 6;
+
 /// Message kinds.
 pub(crate) mod message {
     pub const PING: u8 = 1;

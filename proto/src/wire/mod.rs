@@ -30,6 +30,7 @@ pub use encode::{PacketWriter, broadcast_record_len, member_record_len, record_l
 pub use error::DecodeError;
 pub(crate) use frame::write_stream;
 pub use frame::{FrameReader, FrameStep, FrameWriter, SequenceEnd};
+pub(crate) use kinds::MAP_FRAME;
 pub(crate) use kinds::message as kind;
 pub use message::{Carrier, Header, KeyIds, Message};
 pub use record::{

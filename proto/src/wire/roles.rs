@@ -6,9 +6,9 @@
 //! | field | type | meaning |
 //! | --- | --- | --- |
 //! | name | varint length, text | |
-//! | flags | u8 | bit 0: shares state; 1: still lacks it; 2: has begun to work; 3: works exclusively; 4: only sends; 5: has a list; 6: has an origin instead |
+//! | flags | u8 | bit 0: shares state; 1: still lacks it; 2: has begun to work, or hangs if the weight is 0; 3: works exclusively; 4: only sends; 5: has a list; 6: has an origin instead; 7: is finishing its requests |
 //! | weight | u8 | 0 to 100 |
-//! | list | u32 | the digest of its keys, the origin of its state, or 0 |
+//! | list | u32 | the digest of its keys, the origin of its state, or 0. Without a digest, the high byte is 0, or 1 plus the weight of a member that shares no keys |
 
 use std::sync::Arc;
 
@@ -42,7 +42,10 @@ pub(crate) struct Role {
     pub(crate) origin: Option<u16>,
     /// The share of the work that the member takes, relative to others; 0 = none.
     pub(crate) weight: u8,
-    /// Whether the member has begun to work.
+    /// The weight for `owner` of a member that shares no keys at the moment, unless it is 1. It is separate,
+    /// because 0.6.0 takes a member with a `weight` for a worker.
+    pub(crate) reader_weight: Option<u8>,
+    /// Whether the member has begun to work. Without a weight, it [hangs](Self::hangs).
     pub(crate) has_begun: bool,
     /// Whether the member takes part in exclusive work.
     pub(crate) is_exclusive: bool,
@@ -50,6 +53,10 @@ pub(crate) struct Role {
     pub(crate) list: Option<u32>,
     /// Whether the member's program reads nothing.
     pub(crate) only_sends: bool,
+    /// Whether the member leaves when its open requests have ended, and takes no new ones.
+    pub(crate) is_finishing: bool,
+    /// Whether the member runs 0.6.0, which computes other scores for keys. That follows from the marks of its tag.
+    pub(crate) scores_by_key: bool,
 }
 
 impl Role {
@@ -68,6 +75,12 @@ impl Role {
     /// Returns whether the member takes part in the work, in either way.
     pub(crate) const fn shares_keys(self) -> bool {
         self.weight > 0 || self.is_exclusive
+    }
+
+    /// Returns whether the member must give up its keys because its application does not read. To 0.6.0,
+    /// such a member simply has no weight, so its workers take shared keys over too.
+    pub(crate) const fn hangs(self) -> bool {
+        self.weight == 0 && self.has_begun
     }
 
     /// Returns whether the member works on keys.
@@ -96,7 +109,8 @@ impl RoleRecord {
     pub(crate) fn encode(&self) -> Vec<u8> {
         let mut out = self.version.to_le_bytes().to_vec();
         for (name, role) in self.roles.iter() {
-            let &Role { state, origin, weight, has_begun, is_exclusive, list, only_sends } = role;
+            let &Role { state, origin, weight, has_begun, is_exclusive, list, only_sends, .. } =
+                role;
             let lacks_state = state == SharedState::Missing;
             let flags = [
                 role.shares_state(),
@@ -106,11 +120,14 @@ impl RoleRecord {
                 only_sends,
                 list.is_some(),
                 list.is_none() && origin.is_some(),
+                role.is_finishing,
             ];
             out.put_prefixed(name.as_bytes());
             out.put_flags(&flags);
             out.put(&[weight]);
-            out.put_u32(list.or(origin.map(u32::from)).unwrap_or(0));
+            // 0.6.0 ignores an origin that has a weight beside it, as if there had been no room for it.
+            let reader_weight = role.reader_weight.map_or(0, |weight| u32::from(weight) + 1);
+            out.put_u32(list.unwrap_or((reader_weight << 24) | origin.map_or(0, u32::from)));
         }
         out
     }
@@ -132,9 +149,13 @@ impl RoleRecord {
                 only_sends,
                 has_list,
                 has_origin,
+                is_finishing,
             ] = reader.flags()?;
             let (weight, list) = (reader.u8()?, reader.u32()?);
-            if weight > limits::GROUP_WEIGHT || roles.len() >= limits::GROUPS {
+            let reader_weight = ((list >> 24) as u8).checked_sub(1).filter(|_| !has_list);
+            if weight.max(reader_weight.unwrap_or(0)) > limits::GROUP_WEIGHT
+                || roles.len() >= limits::GROUPS
+            {
                 return Err(DecodeError::BadField("roles"));
             }
             let state = match (shares_state, lacks_state) {
@@ -142,11 +163,22 @@ impl RoleRecord {
                 (true, true) => SharedState::Missing,
                 (true, false) => SharedState::Present,
             };
-            let origin = u16::try_from(list).ok().filter(|_| has_origin);
+            let origin = has_origin.then_some(list as u16);
             let list = has_list.then_some(list);
             roles.insert(
                 name.into(),
-                Role { state, origin, weight, has_begun, is_exclusive, list, only_sends },
+                Role {
+                    state,
+                    origin,
+                    weight,
+                    reader_weight,
+                    has_begun,
+                    is_exclusive,
+                    list,
+                    only_sends,
+                    is_finishing,
+                    scores_by_key: false,
+                },
             );
         }
         Ok(Self { version, roles: Arc::new(roles) })
@@ -162,9 +194,12 @@ mod tests {
             state: [SharedState::None, SharedState::Missing, SharedState::Present][number % 3],
             origin: (number % 16 == 2).then_some(number as u16),
             weight: (number % 101) as u8,
+            reader_weight: (number & 8 == 0 && number % 5 == 2).then_some((number % 101) as u8),
+            scores_by_key: false,
             has_begun: number & 1 != 0,
             is_exclusive: number & 2 != 0,
             only_sends: number & 4 != 0,
+            is_finishing: number & 16 != 0,
             list: (number & 8 != 0).then_some(number as u32 - number as u32 % 16),
         };
         let roles = (0..count).map(|number| (format!("group-{number}").into(), role(number)));

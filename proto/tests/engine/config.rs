@@ -300,3 +300,67 @@ fn lists_are_accepted_as_text_or_as_values() {
     let key = key_named("prefer_datacenters");
     assert!(refused(key, "1,255").contains("from 0 to 254"));
 }
+
+#[test]
+fn leftovers_of_a_file_or_template_are_rejected_in_code_too() {
+    for (name, value, cause) in [
+        ("cluster_name", "shop # production", "a comment"),
+        ("cluster_name", "${cluster.name}", "expanded"),
+        ("cluster_name", "$cluster", "expanded"),
+        ("cluster_name", "shop$STAGE", "expanded"),
+        ("cluster_name", "{{ .Release.Name }}", "expanded"),
+        ("cluster_name", "\u{201c}shop\u{201d}", "typographic"),
+        ("cluster_name", "\"shop", "leftover"),
+        ("cluster_name", "shop\"", "leftover"),
+        ("cluster_name", "\\\"shop\\\"", "leftover"),
+        ("name", "%COMPUTERNAME%", "expanded"),
+        ("name", "$(POD_NAME)", "expanded"),
+        ("store_dir", "~/state", "its ~"),
+        ("initial_hosts", "file:$HOME/seeds", "expanded"),
+        ("arbiter", "$DATABASE_URL", "expanded"),
+        ("arbiter", "postgres://shop:${PASSWORD}@db/shop", "expanded"),
+    ] {
+        let error = config().set(name, value).unwrap_err();
+        assert!(error.message().starts_with(name) && error.message().contains(cause), "{error}");
+    }
+    let mistaken = config().cluster_name("${CLUSTER}");
+    assert!(mistaken.resolve().unwrap_err().message().contains("expanded"));
+    assert_eq!(mistaken.cluster_name("'${CLUSTER}'").resolve().unwrap().cluster_name, "${CLUSTER}");
+}
+
+#[test]
+fn names_paths_and_passwords_can_have_special_characters() {
+    for (name, value) in [
+        ("cluster_name", "shop #2"),
+        ("name", "[fe80::1%eth0]:9999"),
+        ("program", "Main$INNER # 7"),
+        ("tags", "query=a=1;b=${c} # d"),
+        ("state_dir", "/srv/Ada\u{2019}s files/caf%C3%A9%20x"),
+        ("state_dir", "\\\\host\\c$\\$Data"),
+        ("arbiter", "postgres://shop:$ECRET#1${a}@db/shop?search_path=$user,public"),
+        ("arbiter", "host=db password='a@ # $BCD' dbname='shop'"),
+    ] {
+        config().set(name, value).expect(value);
+    }
+}
+
+#[test]
+fn no_error_quotes_a_secret_or_a_long_input() {
+    let long = "x ".repeat(1 << 19);
+    for (value, secret) in [
+        ("AAECAwQFBgcICQoLDA0ODxAREhMUFRYXGBkaGxwdHh8=", "AAECAwQFBgcICQoL"),
+        ("000102030405060708090a0b0c0d0e0f101112131415161718191a1b1c1d1e1f", "0001020304"),
+        ("postgres://shop:hunter2@db/shop", "hunter2"),
+        ("shop:hunter2@db # live", "hunter2"),
+        ("User=shop;Password=hunter2", "hunter2"),
+        (&long, &long[..200]),
+    ] {
+        let errors = CONFIG_KEYS.iter().filter_map(|key| config().set(key.name, value).err());
+        for error in errors.chain(config().set(value, "1").err()) {
+            assert!(!error.message().contains(secret), "{error}");
+        }
+    }
+    let error =
+        config().set("keys_file", "AAECAwQFBgcICQoLDA0ODxAREhMUFRYXGBkaGxwdHh8=").unwrap_err();
+    assert!(error.message().contains("not a path"), "{error}");
+}

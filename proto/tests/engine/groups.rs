@@ -19,7 +19,7 @@ pub fn chat_at(address: &str) -> (Bench, u64) {
     let peer = alive("peer");
     let peer = MemberRecord { tags: Some(tags.into()), address: address.parse().unwrap(), ..peer };
     bench.hear(address, &Message::Gossip { from: ids().0 }, &[Record::Member(peer)]);
-    assert_eq!(bench.engine.group_members(group).len(), 2);
+    assert_eq!(bench.engine.group_members(bench.now, group).len(), 2);
     (bench, group)
 }
 
@@ -54,7 +54,7 @@ pub fn accept(bench: &mut Bench, token: u64, delivered: u64) {
 }
 
 pub fn frame(kind: GroupFrameKind, number: u64, payload: &[u8]) -> GroupFrame {
-    GroupFrame { kind, number, payload: payload.into() }
+    GroupFrame::new(kind, number, payload.into())
 }
 
 pub fn encoded(frames: &[GroupFrame]) -> Vec<u8> {

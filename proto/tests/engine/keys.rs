@@ -78,13 +78,11 @@ fn a_key_file_may_have_any_common_encoding() {
     let text = format!("# cl\u{e9}s du r\u{e9}seau\r\n{KEY}\r\n");
     let utf16 = |order: fn(u16) -> [u8; 2]| text.encode_utf16().flat_map(order).collect::<Vec<_>>();
     let latin = text.chars().map(|each| u8::try_from(each).unwrap()).collect();
-    let bare = KEY.encode_utf16().flat_map(u16::to_le_bytes).collect();
     for (form, file) in [
         ("UTF-8", text.clone().into_bytes()),
         ("UTF-8 with its mark", [b"\xef\xbb\xbf", text.as_bytes()].concat()),
         ("UTF-16, little endian", [vec![0xff, 0xfe], utf16(u16::to_le_bytes)].concat()),
         ("UTF-16, big endian", [vec![0xfe, 0xff], utf16(u16::to_be_bytes)].concat()),
-        ("UTF-16 without its mark", bare),
         ("Latin-1", latin),
         ("raw bytes", bytes()),
     ] {
@@ -94,14 +92,13 @@ fn a_key_file_may_have_any_common_encoding() {
 
 #[test]
 fn ambiguous_key_files_are_rejected() {
-    let mut marked = bytes();
-    marked[..2].copy_from_slice(&[0xff, 0xfe]);
+    let utf16 = |text: &str| text.encode_utf16().flat_map(u16::to_le_bytes).collect();
     let cases = [
-        (marked, "could be a raw key or text in UTF-16"),
+        (utf16("\u{feff}fifteen letters"), "15 bytes is not a key"),
+        (utf16(KEY), "its 88 bytes are not text in UTF-8"),
         ([bytes(), vec![0x00, b'\n']].concat(), "its 34 bytes are not text"),
         (b"12345678901234567890123456789012".to_vec(), "32 hexadecimal digits are 16 bytes"),
         (b"a passphrase of thirty-two bytes".to_vec(), "32 bytes is not a key"),
-        (b"\xff\xfe#".to_vec(), "odd number of bytes"),
     ];
     for (file, why) in cases {
         let message = read_file(&file).expect_err(why);

@@ -5,7 +5,6 @@ use crate::wire_support::{
 };
 use proptest::collection::vec;
 use proptest::prelude::*;
-use seafoam_proto::hash;
 use seafoam_proto::wire::{
     Carrier, FrameReader, FrameStep, FrameWriter, HEADER_BYTES, MAX_ELECTION_BYTES,
     MAX_FRAME_BYTES, MIN_PACKET_BYTES, MemberRecord, Message, Packet, PacketWriter, Record,
@@ -200,23 +199,6 @@ fn frames_and_packets_are_filled_to_the_last_byte() {
     let mut out = Vec::new();
     let writer = PacketWriter::new(&mut out, tag(), &message, 0);
     assert_eq!(writer.remaining(), MIN_PACKET_BYTES - fixed);
-}
-
-#[test]
-fn the_owner_depends_only_on_the_set_of_names() {
-    let names = ["a", "b", "c", "d", "e"];
-    for key in 0..100_u32 {
-        let key = key.to_le_bytes();
-        let owner = hash::owner(&key, names);
-        assert_eq!(hash::owner(&key, names.into_iter().rev()), owner);
-        let others = names.into_iter().filter(|name| Some(*name) != owner);
-        assert_ne!(hash::owner(&key, others.clone()), owner);
-        // The owner does not change if another member leaves.
-        for gone in others {
-            assert_eq!(hash::owner(&key, names.into_iter().filter(|name| *name != gone)), owner);
-        }
-    }
-    assert_eq!(hash::owner(b"key", []), None);
 }
 
 #[test]

@@ -88,7 +88,7 @@ fn hashes() -> Value {
     let names = ["10.0.0.7:9999", "10.0.0.8:9999", "anemone-1", "b"];
     let of_key = |key: &&[u8]| {
         let scores = names.map(|name| hash::score(key, name).to_string());
-        let owner = hash::owner(key, names);
+        let owner = names.into_iter().max_by_key(|name| hash::score(key, name));
         json!({ "key": hex(key), "names": names, "scores": scores, "owner": owner })
     };
     let clusters = ["reef", "", "Kelp forest", "ätoll"];

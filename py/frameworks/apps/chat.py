@@ -1,7 +1,5 @@
 """A chat on Django Channels, with a websocket consumer, a synchronous view and a worker."""
 
-from __future__ import annotations
-
 import os
 from typing import Any
 

@@ -1,7 +1,5 @@
 """A process that makes the calls of a channel layer that it reads from standard input."""
 
-from __future__ import annotations
-
 import asyncio
 import json
 import os

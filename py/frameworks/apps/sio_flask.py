@@ -1,7 +1,5 @@
 """A chat on Flask-SocketIO, as in docs/reference/python.md. As a script, it emits to a room."""
 
-from __future__ import annotations
-
 import os
 
 from flask import Flask

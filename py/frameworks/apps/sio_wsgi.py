@@ -1,7 +1,5 @@
 """A chat on python-socketio, for threads or greenlets."""
 
-from __future__ import annotations
-
 import os
 
 import socketio

@@ -1,7 +1,5 @@
 """A Django project that counts requests in the cache."""
 
-from __future__ import annotations
-
 import seafoam.django
 from django.conf import settings
 from django.core.asgi import get_asgi_application

@@ -1,7 +1,5 @@
 """`python -m seafoam`: print the version and check that two nodes here can communicate."""
 
-from __future__ import annotations
-
 import asyncio
 import os
 import sys
@@ -49,7 +47,7 @@ def main() -> int:
     print(f"seafoam {seafoam.__version__}")
     try:
         asyncio.run(asyncio.wait_for(check(), 3 * SECONDS))
-    except (seafoam.SeafoamError, asyncio.TimeoutError, RuntimeError) as error:
+    except (TimeoutError, seafoam.SeafoamError, RuntimeError) as error:
         print(f"self-check failed: {error}")
         return 1
     print("self-check passed")

@@ -1,7 +1,5 @@
 """Gives the jobs of APScheduler and their runs identities on which all processes agree."""
 
-from __future__ import annotations
-
 import hashlib
 import math
 import re
@@ -14,7 +12,7 @@ from apscheduler.triggers.cron import CronTrigger
 from apscheduler.triggers.date import DateTrigger
 from apscheduler.triggers.interval import IntervalTrigger
 
-Job = Any
+type Job = Any
 """APScheduler has no type annotations."""
 
 GENERATED_ID = re.compile(r"[0-9a-f]{12}4[0-9a-f]{19}")

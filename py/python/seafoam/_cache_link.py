@@ -1,22 +1,19 @@
 """Connects the invalidations of the core with the threads, event loops and exit of Python."""
 
-from __future__ import annotations
-
 import sys
 import threading
 from collections.abc import Callable, Mapping
 from contextlib import suppress
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
-from seafoam import _exit, _shared
+from seafoam import _exit, _shared, _uwsgi
 from seafoam._errors import SeafoamError
 from seafoam._forked import call_in_child
 from seafoam._log import records
+from seafoam._threads import Thread
+lazy from seafoam.blocking import Cluster
 
-if TYPE_CHECKING:
-    from seafoam.blocking import Cluster
-
-Apply = Callable[[str | None, str | None], None]
+type Apply = Callable[[str | None, str | None], None]
 """Takes a cache and a key, and removes the entry. None means all caches, or all keys."""
 
 
@@ -30,10 +27,13 @@ class CacheLink:
         self._has_sent = False
         self._is_confirming = False
         self._is_confirmed = False
-        self._thread = threading.Thread(target=self._run, name="seafoam-caches", daemon=True)
+        self._thread = Thread("seafoam-caches", self._run)
+        _uwsgi.when_threads_may_run(self._start)
+        _shared.before_leave(self._confirm_or_log)
+
+    def _start(self) -> None:
         self._thread.start()
         _exit.join_at_exit(self)
-        _shared.before_leave(self._confirm)
 
     @classmethod
     def open(cls, cache: str, config: Mapping[str, Any], apply: Apply) -> CacheLink:
@@ -50,7 +50,7 @@ class CacheLink:
         """Apply an invalidation here, and send it.
 
         The first call waits until the members have it. They then clear their caches if this process
-        dies, so later calls need not wait. An event loop never waits.
+        dies, so later calls need not wait. An event loop never waits. A wait that fails raises.
         """
         self._native.send(cache, key)
         self._has_sent = True
@@ -62,7 +62,7 @@ class CacheLink:
         elif not self._is_confirming and (asyncio := sys.modules.get("asyncio")):
             # `asyncio.run` waits for this executor, which covers a later `os._exit`.
             with suppress(RuntimeError):  # the loop is of another kind, or is shutting down
-                asyncio.get_running_loop().run_in_executor(None, self._confirm)
+                asyncio.get_running_loop().run_in_executor(None, self._confirm_or_log)
                 self._is_confirming = True
 
     def join(self) -> None:
@@ -72,11 +72,15 @@ class CacheLink:
     def _confirm(self) -> None:
         """Wait until the members have the invalidations, unless an earlier call has done so."""
         if self._has_sent and not self._is_confirmed:
-            try:
-                self._native.flush().wait()
-                self._is_confirmed = True
-            except SeafoamError as error:
-                records.warning("an invalidation may not have arrived: %s", error)
+            self._native.flush().wait()
+            self._is_confirmed = True
+
+    def _confirm_or_log(self) -> None:
+        """Like `_confirm`, where no caller could handle the error."""
+        try:
+            self._confirm()
+        except SeafoamError as error:
+            records.warning("an invalidation may not have arrived: %s", error)
 
     def _run(self) -> None:
         """Apply the invalidations of other processes until the link ends."""

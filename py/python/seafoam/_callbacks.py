@@ -1,21 +1,16 @@
 """Callbacks: the part that the asyncio and the blocking cluster share."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection, Iterator
 from enum import Enum, auto
 from operator import length_hint
 from time import monotonic
-from typing import TYPE_CHECKING, TypeVar
 
 from seafoam import _native
 from seafoam._log import ErrorLog, OwnLogger
 from seafoam._native import BroadcastEvent, ClosedEvent, Node, StatusEvent, Subscription
 from seafoam._words import EventKind, NodeStatus
-
-if TYPE_CHECKING:
-    from seafoam import Event
-    from seafoam._arguments import Kinds
+lazy from seafoam import Event
+lazy from seafoam._arguments import Kinds
 
 # Time that closing a cluster waits for callbacks that still have events to process.
 JOIN_SECONDS = 1.0
@@ -24,8 +19,6 @@ _CALLS_PER_TURN = 64
 TURN_SECONDS = 0.005
 # Interval at which a callback that waits for another one checks whether it has waited long enough.
 RETRY_SECONDS = 0.02
-
-F = TypeVar("F", bound=Callable[..., object])
 
 
 class Outcome(Enum):
@@ -290,7 +283,7 @@ class EarlyCallbacks:
                 self._install(handle, kinds, initial)
 
 
-def plain_function(call: F) -> F:
+def plain_function[F: Callable[..., object]](call: F) -> F:
     """Return `call`. Raise TypeError if it is not callable or is a coroutine function."""
     if not callable(call):
         raise TypeError(f"a callback is callable, not {type(call).__name__}")

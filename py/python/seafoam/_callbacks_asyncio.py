@@ -1,7 +1,5 @@
 """Gives callbacks their turns in an event loop."""
 
-from __future__ import annotations
-
 import asyncio
 from time import monotonic
 from weakref import WeakKeyDictionary, WeakSet

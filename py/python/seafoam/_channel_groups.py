@@ -1,7 +1,5 @@
 """The table of which channels belong to which groups of a channel layer."""
 
-from __future__ import annotations
-
 from time import monotonic
 from typing import NamedTuple
 

@@ -11,15 +11,12 @@ none. All processes store the group memberships of such a channel.
 A frame is a MessagePack array that begins with its kind. Later versions can append fields.
 """
 
-from __future__ import annotations
-
 import asyncio
 import hashlib
 import itertools
 import math
 import time
 from time import monotonic
-from typing import TYPE_CHECKING
 
 from msgpack import packb, unpackb
 
@@ -29,11 +26,9 @@ from seafoam._link import CONFIRM_SECONDS, PATIENCE_SECONDS, Link
 from seafoam._log import records
 from seafoam._loop import arrival_within
 from seafoam._mailbox import BURST, Mailbox, Waiter, wake
+from seafoam._native import Pending
 from seafoam._words import ErrorCode
-
-if TYPE_CHECKING:
-    from seafoam._native import Pending
-    from seafoam.blocking import Cluster, Group
+lazy from seafoam.blocking import Cluster, Group
 
 MAX_CHANNELS = 1_000_000
 """Number of channels with messages or readers in one process at which new channels are full."""
@@ -112,6 +107,9 @@ class Router(Link):
 
     async def send(self, channel: str, body: bytes, seconds: float, capacity: int) -> bool:
         """Send a message to a channel. Return False if the channel is full."""
+        # Only a server can keep a message until the reader of a normal channel is found.
+        if (token_in(channel) != self.token) if "!" in channel else not self.is_server:
+            await self.require_cluster()
         woken: list[Waiter] = []
         with self._lock:
             nodes = self._route(channel)

@@ -1,24 +1,22 @@
 """The cluster for asyncio."""
 
-from __future__ import annotations
-
 import asyncio
 import time
 import weakref
 from collections.abc import Callable, Coroutine, Iterable, Sequence
 from contextlib import nullcontext
 from datetime import datetime
-from functools import cached_property, partial
+from functools import cached_property
 from types import TracebackType
-from typing import TYPE_CHECKING, Any, Literal, Protocol, TypeVar, overload
+from typing import TYPE_CHECKING, Any, Literal, Protocol, Self, Unpack, overload
 
 from seafoam import _callbacks, _exit, _runs_asyncio
 from seafoam._arguments import Kinds, Payload
 from seafoam._callbacks import CallbackHandle, EarlyCallbacks
 from seafoam._callbacks_asyncio import LoopCallback
 from seafoam._cancellation import shielded
-from seafoam._duration import Duration, to_seconds
-from seafoam._errors import SeafoamError
+from seafoam._duration import Duration, Forever, to_remember, to_seconds
+from seafoam._errors import SeafoamError, has_succeeded
 from seafoam._events import Events
 from seafoam._forked import left_to_parent
 from seafoam._group_asyncio import Group
@@ -30,28 +28,20 @@ from seafoam._log import ErrorLog, OwnLogger, records
 from seafoam._loop import result, running_hub
 from seafoam._map_asyncio import Map
 from seafoam._native import Joined, NativeMap, NativeRunner, Node, Receipt, list_tasks
-from seafoam._options import LiveSetters
+from seafoam._options import LiveSetters, Options
 from seafoam._runs import Overlap, timestamp
 from seafoam._runs_asyncio import Worker
 from seafoam._words import NodeStatus
-
-if TYPE_CHECKING:
-    from typing_extensions import Self, Unpack
-
-    from seafoam import Event
-    from seafoam._options import Options
-    from seafoam._task_records import TaskRecord
-    from seafoam.blocking import Cluster as BlockingCluster
+lazy from seafoam import Event
+lazy from seafoam._task_records import TaskRecord, task_record
+lazy from seafoam.blocking import Cluster as BlockingCluster
 
 # Interval at which closing checks whether all callbacks have ended.
 _POLL_SECONDS = 0.001
 
-C = TypeVar("C", bound="Cluster")
-C_co = TypeVar("C_co", bound="Cluster", covariant=True)
 
-
-class _StartNew(Protocol[C_co]):
-    def __call__(self, **config: Unpack[Options]) -> Coroutine[Any, Any, C_co]:
+class _StartNew[C: Cluster](Protocol):
+    def __call__(self, **config: Unpack[Options]) -> Coroutine[Any, Any, C]:
         """Create a cluster with this configuration and start it."""
 
 
@@ -59,10 +49,12 @@ class _Start:
     """`await Cluster.start(**config)` creates and starts one, `await cluster.start()` starts it."""
 
     @overload
-    def __get__(self, instance: None, owner: type[C]) -> _StartNew[C]: ...
+    def __get__[C: Cluster](self, instance: None, owner: type[C]) -> _StartNew[C]: ...
     @overload
-    def __get__(self, instance: C, owner: type[C]) -> Callable[[], Coroutine[Any, Any, C]]: ...
-    def __get__(self, instance: C | None, owner: type[C]) -> object:
+    def __get__[C: Cluster](
+        self, instance: C, owner: type[C]
+    ) -> Callable[[], Coroutine[Any, Any, C]]: ...
+    def __get__[C: Cluster](self, instance: C | None, owner: type[C]) -> object:
         if instance is not None:
 
             async def start() -> C:
@@ -95,7 +87,7 @@ class _Start:
         return start_new
 
 
-async def _start(cluster: C) -> C:
+async def _start[C: Cluster](cluster: C) -> C:
     _exit.prepare()
     cluster._follow_log()
     with cluster._early or nullcontext():
@@ -135,8 +127,6 @@ class Cluster(OwnLogger, LiveSetters):
     @cached_property
     def blocking(self) -> BlockingCluster:
         """This cluster with the calls for threads. Raises `closed` before the start."""
-        from seafoam.blocking import Cluster as BlockingCluster
-
         return self._other_form(BlockingCluster)
 
     async def __aenter__(self) -> Self:
@@ -151,14 +141,20 @@ class Cluster(OwnLogger, LiveSetters):
         error: BaseException | None,
         trace: TracebackType | None,
     ) -> None:
-        """Leave and close the cluster."""
+        """Leave and close the cluster.
+
+        Raises `timeout` if messages were not delivered, unless `leave` has reported that or the
+        block has raised.
+        """
         with left_to_parent(), shielded():
             try:
                 await self.leave()
-            except SeafoamError as error:
-                records.debug("leaving before close: %s", error)
+            except SeafoamError as failure:
+                records.debug("leaving before close: %s", failure)
             finally:
                 await self.close()
+            if has_succeeded(error):
+                self._check_delivery()
 
     async def ready(
         self,
@@ -169,11 +165,13 @@ class Cluster(OwnLogger, LiveSetters):
     ) -> None:
         """Wait until the cluster has `min_members` healthy members, including this node.
 
-        With `valid`, the call also waits until this node has a quorum (see `is_valid`).
+        With `valid`, the call also waits until this node has a quorum (see `is_valid`). With a
+        number below 2, it waits until this node has found the other members, or knows that there
+        are none.
 
         Before it returns, the call waits up to 1 s for the other members to learn of this node.
         After it has returned, this node receives every broadcast, or a LaggedEvent reports that
-        some are missing.
+        some are missing. After `leave`, the call fails with `closed`.
 
         `timeout` is in seconds; None waits without a limit.
 
@@ -194,31 +192,32 @@ class Cluster(OwnLogger, LiveSetters):
         the leader of the cluster or of a job), and takes away the keys of work that groups have
         assigned to it. Its leadership, jobs and exclusive keys move to other nodes when the
         application has stopped that work. The call waits for the work, and for running tasks and
-        locks, for up to `work_timeout_millis`. Its own timeout begins only after this wait. The
-        exception is a timeout of 0: the call then does not wait for the work, and the node
-        continues to leave in the background.
+        locks, for up to `work_timeout_millis`, and then as long again for open requests. Its own
+        timeout begins only after these waits. The exception is a timeout of 0: the call then does
+        not wait for the work, and the node continues to leave in the background.
 
-        If work has not stopped by then, the node logs a warning. It keeps the lead, job, task or
-        lock of that work, and stays a member, until the work has ended or the process exits.
-        Exclusive keys move anyway.
+        Work has stopped only when its tenure, run or lock is given back, so do that before you make
+        this call. If work has not stopped in time, the node logs a warning. It keeps the lead, job,
+        exclusive keys, task or lock of that work, and stays a member, until the work has ended or
+        the process exits.
 
-        Groups and locks remain usable while the node waits for the work. There is one exception: if
-        the work runs a group's `serve` and has never checked whether its tenure has ended, the node
-        leaves that group first.
+        Groups and locks remain usable while the node waits for the work.
 
         The node delivers its queued broadcasts and messages until the timeout expires, and logs a
-        warning about any that remain. The call completes when enough members have acknowledged that
-        this node leaves, or if no other member is reachable. It is safe to make this call more than
-        once. Read-only calls work until `close`.
+        warning about any that remain. That includes those that wait for its first search for
+        members. The call completes when enough members have acknowledged that this node leaves, or
+        if no other member is reachable. It is safe to make this call more than once. Read-only
+        calls work until `close`.
 
         `timeout` is in seconds; None waits without a limit.
 
         Raises `timeout` if too few members acknowledged the announcement in time; `timeout` if some
-        members of a group have not received all of this node's messages. After a timeout, the node
-        has left nevertheless.
+        members of a group have not received all of this node's messages; `timeout` if messages
+        still wait because the node has not found its cluster; `timeout` if it has cut off a request
+        whose caller still waited. After a timeout, the node has left nevertheless.
         """
         timeout = to_seconds("timeout", timeout)
-        self._work.before_leave()
+        self._work.before_wait()
         await result(self._leave(timeout))
 
     async def close(self) -> None:
@@ -226,12 +225,13 @@ class Cluster(OwnLogger, LiveSetters):
 
         Without an earlier `leave`, the other members report the node as DEAD. If a leave is still
         in progress, the node takes up to 500 ms more to announce it to the members. Broadcasts that
-        were sent after the leave are delivered within the same 500 ms.
+        were sent after the leave, and releases of locks that nobody has waited for, are delivered
+        within the same 500 ms.
 
-        The call does not wait for the application's work to stop. A node whose lead, job, task or
-        lock is still in use keeps renewing it in the background, and leaves when that work has
-        ended. Until then it keeps its port and `state_dir`, but never keeps the process from
-        exiting.
+        The call does not wait for the application's work to stop. A node whose lead, job, exclusive
+        key, task or lock is still in use keeps renewing it in the background, and leaves when that
+        work has ended. Until then it keeps its port and `state_dir`, but never keeps the process
+        from exiting.
 
         Closing takes much less than a second, or up to 2 s if the disk of `state_dir` does not
         respond. Calls that are still waiting, and all later calls, fail with `closed`.
@@ -295,6 +295,7 @@ class Cluster(OwnLogger, LiveSetters):
         Raises `not_leader`; `timeout` if the work has not stopped in time, so that the lead moves
         only later.
         """
+        self._work.before_wait(only_lead=True)
         await result(self._resign())
 
     async def transfer_leadership(self, node: Node | str) -> None:
@@ -309,6 +310,7 @@ class Cluster(OwnLogger, LiveSetters):
         not eligible to lead; `timeout` if the other node did not become the leader within 3 s.
         After a timeout, this node no longer leads either, and a new election follows.
         """
+        self._work.before_wait(only_lead=True)
         await result(self._transfer_leadership(node))
 
     async def send(self, node: Node | str, bytes: Payload) -> None:
@@ -346,7 +348,8 @@ class Cluster(OwnLogger, LiveSetters):
         """Send a short payload to every other healthy member, and return its label.
 
         The label identifies the broadcast. It has the form `ip:port:index`, and is unique until
-        this node restarts. The call does not wait for the network.
+        this node restarts. The call does not wait for the network. A new node queues the broadcast
+        until it has found its cluster.
 
         Each member receives the broadcast at most once, as a BroadcastEvent. Members that join
         later do not receive it. Broadcasts can arrive out of order; the index in the event shows
@@ -373,19 +376,23 @@ class Cluster(OwnLogger, LiveSetters):
         The call waits until every member has confirmed the broadcast, has died or has left, or
         until the timeout. The call considers only the members that are healthy when it begins. The
         node retransmits the payload directly to members that have not confirmed it. A missing
-        confirmation is not an error, and the member may have received the broadcast nevertheless.
+        confirmation is not an error, and the member may have received the broadcast nevertheless. A
+        new node first waits until it has found its cluster.
 
         `timeout` is in seconds; None waits without a limit.
 
-        Raises `payload_too_large` if the payload exceeds `max_broadcast_bytes`; `busy` if the queue
-        is full, or if 64 broadcasts are already waiting for their receipts. On failure, nothing was
-        sent.
+        Raises `timeout` if the node has not found its cluster in time; `payload_too_large` if the
+        payload exceeds `max_broadcast_bytes`; `busy` if the queue is full, or if 64 broadcasts are
+        already waiting for their receipts. On failure, nothing was sent, unless the error says that
+        the broadcast is still queued.
         """
         timeout = to_seconds("timeout", timeout)
         receipt: Receipt = await result(self._broadcast_with_receipt(bytes, timeout))
         return receipt
 
-    def group(self, name: str, shares_state: bool = False, *, reads: bool = True) -> Group:
+    def group(
+        self, name: str, shares_state: bool = False, *, reads: bool = True, weight: int = 1
+    ) -> Group:
         """Join a group, whose members exchange ordered messages and requests.
 
         The name has 1 to 64 characters, which can be letters, digits and `._:/@-`. A node can be in
@@ -394,7 +401,8 @@ class Cluster(OwnLogger, LiveSetters):
         With `shares_state`, this application exchanges its state with other members when it joins,
         after a network partition, and once a minute; for that, it must reply to each StateEvent. If
         `reads` is false, the application only sends: the other members send it nothing and do not
-        wait for it, and it is never chosen as the owner of a key.
+        wait for it, and it is never chosen as the owner of a key. This node owns keys in proportion
+        to `weight`, from 0 to 100 (see `Group.set_weight`).
 
         Note: With `shares_state`, `Group.serve` replies, and needs the functions `state` and
         `merge`.
@@ -403,7 +411,8 @@ class Cluster(OwnLogger, LiveSetters):
         `not_valid` if the node runs in a container and needs the setting `arbiter` there;
         `conflict` if this node is already in the group; `busy` if this node is in too many groups.
         """
-        return Group(name, self._group(name, shares_state, reads), self._work, ErrorLog(self))
+        native = self._group(name, shares_state, reads, weight)
+        return Group(name, native, self._work, ErrorLog(self))
 
     def map(
         self,
@@ -452,19 +461,25 @@ class Cluster(OwnLogger, LiveSetters):
         if the name of the job is not accepted, `busy` if 1024 calls are waiting or this node has
         too many jobs, and `closed`.
         """
-        block = Leadership(self, resign, job)
-        self._work.add(block)
-        return block
+        return Leadership(self, resign, job)
 
     async def claim(
-        self, name: str, *, remember: Duration | None = None, timeout: Duration | None = 30.0
+        self,
+        name: str,
+        *,
+        remember: Duration | Forever | None = None,
+        timeout: Duration | None = 30.0,
     ) -> bool:
         """Claim a name, which only the first caller in the cluster wins.
 
         The name has 1 to 1024 bytes. The result is true for the winner. It is false for all other
-        callers for as long as the cluster remembers the claim, by default 35 days. If this call
-        wins, `remember` sets how long the claim is remembered, from 1 s to 3650 days. Two calls in
-        one process count as two callers, so at most one of them wins.
+        callers for as long as the cluster remembers the claim. Two calls in one process count as
+        two callers, so at most one of them wins.
+
+        If this call wins, `remember` sets how long the claim is remembered: 1 s to 3650 days, or
+        forever. It has no default. Choose forever if the work must never run again. Choose a time
+        if you keep claiming new names, such as one for each order, because each remembered claim
+        takes space in the store.
 
         A store or a majority of the voters decides which caller wins, and remembers that across
         restarts.
@@ -474,14 +489,15 @@ class Cluster(OwnLogger, LiveSetters):
 
         `timeout` is in seconds; None waits without a limit.
 
-        Raises `timeout`; `invalid_config` for a name or a time that is not accepted, or if
-        `cluster_name` is required; `busy` if too many claims are remembered or undecided;
+        Note: Forever is `remember="forever"`.
+
+        Raises `timeout`; `invalid_config` for a name or a time that is missing or not accepted, or
+        if `cluster_name` is required; `busy` if too many claims are remembered or undecided;
         `not_valid` if no store or voters can decide and remember; the message names the setting
         that is missing. In these cases the call has not won, and can be retried.
         """
-        remember = to_seconds("remember", remember)
         timeout = to_seconds("timeout", timeout)
-        won: bool = await result(self._claim(name, remember, timeout))
+        won: bool = await result(self._claim(name, to_remember(remember), timeout))
         return won
 
     async def run_task(
@@ -525,7 +541,7 @@ class Cluster(OwnLogger, LiveSetters):
         """
         options = (to_seconds("grace", grace), retries, overlap, to_seconds("lease", lease))
         runner = NativeRunner.task(self, name, timestamp(scheduled), options)
-        return await _runs_asyncio.drive(runner, partial(_runs_asyncio.call_while_held, function))
+        return await _runs_asyncio.drive(self._work, runner, function)
 
     async def tasks(self) -> list[TaskRecord]:
         """Return what the cluster has recorded about its tasks, sorted by name.
@@ -533,8 +549,6 @@ class Cluster(OwnLogger, LiveSetters):
         Raises `timeout` if the arbiter or too many voters do not respond; `busy` if too many such
         calls are waiting.
         """
-        from seafoam._task_records import task_record  # dataclasses is slow to import
-
         return [task_record(fields) for fields in await result(list_tasks(self))]
 
     def lock(
@@ -572,7 +586,7 @@ class Cluster(OwnLogger, LiveSetters):
             to_seconds("lease", lease),
         )
         wait = to_seconds("timeout", timeout)
-        return Locking(lambda: NativeRunner.waiting_lock(self, name, times, wait))
+        return Locking(self._work, lambda: NativeRunner.waiting_lock(self, name, times, wait))
 
     async def try_lock(
         self,
@@ -585,17 +599,18 @@ class Cluster(OwnLogger, LiveSetters):
     ) -> Lock:
         """Acquire a lock if it is free, without waiting for its holder.
 
-        If the lock is held, the result names the member that holds it. The name of a lock has 1 to
-        1024 bytes. While a lock is held, no other call can acquire it, not even a call in the same
-        process. The lock has a lease, which the node renews until the lock is released. If the
-        process dies, the lease expires.
+        The name of a lock has 1 to 1024 bytes. While a lock is held, no other call can acquire it,
+        not even a call in the same process. The lock has a lease, which the node renews until the
+        lock is released. If the process dies, the lease expires. If the lock was lost before its
+        release, the release fails with `not_leader`.
 
         If you set a minimum hold time, the lock stays held for that long, even if it is released or
         its process exits. If you set a maximum hold time, the lock has no lease: it stays held even
         if its process exits, and expires after that time.
 
-        Note: The result is true if the lock was acquired. `at_least` and `at_most` are the hold
-        times in seconds.
+        Note: The result is true if the lock was acquired. Its `with` block is entered in either
+        case, so the block must test it with `if lock:`, and otherwise ends with RuntimeError.
+        `at_least` and `at_most` are the hold times in seconds.
 
         Raises `timeout` if the cluster could not decide in time (by default 5 s) whether this call
         gets the lock; `invalid_config` for an argument that is not accepted, or if `cluster_name`
@@ -608,7 +623,8 @@ class Cluster(OwnLogger, LiveSetters):
             to_seconds("at_most", at_most),
             to_seconds("lease", lease),
         )
-        return await acquire(NativeRunner.lock(self, name, times, to_seconds("timeout", timeout)))
+        runner = NativeRunner.lock(self, name, times, to_seconds("timeout", timeout))
+        return await acquire(self._work, runner)
 
     def run_as_leader(
         self,
@@ -639,7 +655,8 @@ class Cluster(OwnLogger, LiveSetters):
         argument that is not accepted.
         """
         progress_timeout = to_seconds("progress_timeout", progress_timeout)
-        return Worker(NativeRunner.leader(self, job, progress_timeout), function)
+        runner = NativeRunner.leader(self, job, progress_timeout)
+        return Worker(self._work, runner, function, "lead" if job is None else "job")
 
     def events(
         self, kinds: Kinds | None = None, capacity: int | None = None, initial: bool = False

@@ -1,7 +1,5 @@
 """Exceptions: a class for all errors, and subclasses that are also built-in exceptions."""
 
-from __future__ import annotations
-
 from seafoam._words import ErrorCode
 
 
@@ -84,3 +82,8 @@ def failure(code: ErrorCode, message: str) -> SeafoamError:
     error = EXCEPTIONS[code](message)
     error.code = code
     return error
+
+
+def has_succeeded(error: BaseException | None) -> bool:
+    """Return whether a block has ended without an exception, or with `sys.exit(0)`."""
+    return error is None or (isinstance(error, SystemExit) and error.code in (None, 0))

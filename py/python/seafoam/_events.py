@@ -1,21 +1,17 @@
 """Subscriptions for asyncio."""
 
-from __future__ import annotations
-
 import asyncio
 import weakref
 from collections.abc import AsyncGenerator, AsyncIterator, Coroutine, Iterator
 from time import monotonic
 from types import TracebackType
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 from seafoam._loop import Arrival, LoopHub, running_hub
 from seafoam._native import NativeGroup, Subscription
+lazy from seafoam import Event
 
-if TYPE_CHECKING:
-    from seafoam import Event
-
-_SLICE_SECONDS = 0.001
+SLICE_SECONDS = 0.001
 """Seconds for which small batches follow each other before other tasks run."""
 
 
@@ -35,10 +31,8 @@ class Reader:
         "_token",
         "ended",
         "group",
-        "iterates",
         "ready",
         "subscription",
-        "task",
     )
 
     def __init__(self, subscription: Subscription) -> None:
@@ -47,10 +41,6 @@ class Reader:
         """Keeps the node in the group of these events, if the application has no reference."""
         self.ready: Iterator[Event] = iter(())
         self.ended = False
-        self.task: weakref.ref[asyncio.Task[Any]] | None = None
-        """The task that has last waited for events."""
-        self.iterates = False
-        """Whether that task uses `async for`. Otherwise it may fetch one event for another task."""
         self._busy_since: float | None = None
         """When the reader got its first batch since it last yielded to the event loop."""
         self._arrived: Arrival | None = None
@@ -63,22 +53,20 @@ class Reader:
         if self._hub is not None:
             self._hub.discard(self._token)
 
-    async def fill(self, *, iterates: bool = True, served: NativeGroup | None = None) -> bool:
+    async def fill(self, *, served: NativeGroup | None = None) -> bool:
         """Wait until events are ready. Return False after the last event.
 
         `served` is the group whose dispatcher makes the batches, which are small.
         """
         # This runs for each single message, with cold caches, so it avoids calls.
         loop = self._serving_loop
-        # `serve` always reads in the same task, so its loop and task are looked up only once.
+        # `serve` always reads in the same task, so its loop is looked up only once.
         if loop is None or served is None:
             loop, self._serving_loop = asyncio.get_running_loop(), None
-            task = asyncio.current_task(loop)
-            self.task, self.iterates = None if task is None else weakref.ref(task), iterates
         if (
             self._busy_since is not None
             and self.subscription.has_events()
-            and monotonic() >= self._busy_since + (0.0 if served is None else _SLICE_SECONDS)
+            and monotonic() >= self._busy_since + (0.0 if served is None else SLICE_SECONDS)
         ):
             # Reading events that have already arrived does not suspend the task. Without this
             # pause, a busy subscription would block all other tasks of the loop.
@@ -104,7 +92,7 @@ class Reader:
                         "another task waits for these events: open a subscription for each reader"
                     )
                 if loop is not self._serving_loop:
-                    self._listen(running_hub(loop))
+                    self._listen(running_hub())
                     self._serving_loop = None if served is None else loop
                 self._arrived = Arrival(loop=loop)
                 try:
@@ -206,11 +194,11 @@ async def _next(reader: Reader) -> Event:
         event = next(reader.ready, None)
         if event is not None:
             return event
-        if not await reader.fill(iterates=False):
+        if not await reader.fill():
             raise StopAsyncIteration
 
 
-async def _single(reader: Reader) -> AsyncGenerator[Event, None]:
+async def _single(reader: Reader) -> AsyncGenerator[Event]:
     while True:
         for event in reader.ready:
             yield event
@@ -218,7 +206,7 @@ async def _single(reader: Reader) -> AsyncGenerator[Event, None]:
             return
 
 
-async def _batches(reader: Reader) -> AsyncGenerator[list[Event], None]:
+async def _batches(reader: Reader) -> AsyncGenerator[list[Event]]:
     while True:
         events = list(reader.ready)
         if events:

@@ -1,8 +1,5 @@
 """Closes all clusters before the interpreter ends."""
 
-from __future__ import annotations
-
-import _thread
 import atexit
 import select
 import weakref
@@ -11,6 +8,7 @@ from typing import Protocol
 
 from seafoam import _log, _native, _uwsgi
 from seafoam._forked import call_in_child
+from seafoam._threads import has_greenlets
 
 
 class Joinable(Protocol):
@@ -27,7 +25,8 @@ _registered = False
 def prepare() -> None:
     """Prepare the process for a start: forward the log, and close all clusters at exit.
 
-    Raises RuntimeError if the patches of gevent or eventlet are incomplete.
+    Raises RuntimeError if the patches of gevent or eventlet are incomplete, or if uWSGI will fork
+    without notifying this interpreter.
     """
     global _registered
     _check_greenlets()
@@ -37,11 +36,6 @@ def prepare() -> None:
         _registered = True
         # Not at import: earlier handlers may wait for a thread that reads until the cluster closes.
         atexit.register(_close_at_exit)
-
-
-def has_greenlets() -> bool:
-    """Return whether gevent or eventlet has replaced threads by greenlets."""
-    return not isinstance(_thread.start_new_thread, BuiltinFunctionType)
 
 
 def _check_greenlets() -> None:

@@ -1,14 +1,19 @@
 """Support for programs that fork."""
 
-from __future__ import annotations
-
 import os
 import sys
+import traceback
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 
 from seafoam._errors import SeafoamError
 from seafoam._words import ErrorCode
+
+_EXECUTING = {
+    ("subprocess", "_execute_child"),
+    ("gevent.subprocess", "_execute_child"),
+    ("os", "_spawnvef"),
+}
 
 _calls: list[Callable[[], object]] = []
 _pid = os.getpid()
@@ -27,6 +32,25 @@ def catch_up() -> None:
     if _pid != os.getpid():
         for call in _calls:
             call()
+
+
+def will_execute() -> bool:
+    """Return, in a fork handler, whether the child only exists to execute another program.
+
+    Python tells its handlers nothing about a fork. These functions of `subprocess`, of gevent's
+    copy of it and of `os` never return in their child.
+    """
+    return _is_called_by(_EXECUTING)
+
+
+def is_preloading() -> bool:
+    """Return whether the master of gunicorn is importing the application, for `--preload`."""
+    return _is_called_by({("gunicorn.arbiter", "setup")})
+
+
+def _is_called_by(functions: set[tuple[str, str]]) -> bool:
+    callers = (frame for frame, _ in traceback.walk_stack(None))
+    return any((it.f_globals.get("__name__"), it.f_code.co_name) in functions for it in callers)
 
 
 def _note_process() -> None:

@@ -1,19 +1,15 @@
 """Groups: the part that the forms for asyncio and for threads share."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
-from typing import TYPE_CHECKING
+from contextlib import closing
+from functools import partial
 
 from seafoam._arguments import Payload
 from seafoam._log import ErrorLog
-from seafoam._native import Node
+from seafoam._native import NativeGroup, Node, Pending
+from seafoam._work import Hold, RunningWork, Work, entered
 
-if TYPE_CHECKING:
-    from seafoam._native import NativeGroup, Pending
-    from seafoam._work import RunningWork
-
-Receivers = Iterable[Node | str] | Node | str
+type Receivers = Iterable[Node | str] | Node | str
 
 
 class GroupCalls:
@@ -25,13 +21,19 @@ class GroupCalls:
         self.name = name
         """Name of the group."""
         self._native = native
-        self._work = work
+        self._work = work or RunningWork()
         self._log = log or ErrorLog()
-        if work is not None:
-            work.add(self)
+        self._serving: Work | None = None
 
-    def _skip_if_idle(self) -> None:
-        """End the wait for the work on exclusive keys, if no reader can confirm its end."""
+    def _begin_serving(self) -> closing[Work]:
+        """Begin the work of `serve`. If a handler leaves, the node keeps the keys for its work."""
+        waits = partial(self._native.leave_unconfirmed, has_stopped=False)
+        self._serving = Work(self._work, Hold("keys", lambda: True, waits))
+        return closing(self._serving)
+
+    def _is_in_handler(self) -> bool:
+        """Return whether `serve` runs the caller, which therefore must not wait for its end."""
+        return self._serving in entered()
 
     def members(self) -> list[Node]:
         """Return the members of the group, including this node, sorted by name."""
@@ -65,13 +67,46 @@ class GroupCalls:
         self._native.refuse(id, reason)
 
     def owner(self, key: Payload) -> Node | None:
-        """Return the group's member that owns a key, skipping those that do not read events.
+        """Return the group's member that owns a key.
 
-        The owner is chosen as in `Cluster.owner`.
+        Each member owns keys in proportion to its weight (see `set_weight`). If members share keys,
+        the owner is the worker that `share` chooses, even if this node shares nothing. A key that
+        no worker lists also gets one of the workers. Otherwise the owner is one of the members that
+        read. The time of a lookup does not grow with the group.
 
-        Returns None if the group has no member that reads messages.
+        Returns None if no member reads with a weight above 0, if all workers hang, or if this node
+        waits for its name or has failed to find its cluster.
+
+        Raises `conflict` if a member of the group shares keys exclusively.
         """
         return self._native.owner(key)
+
+    def owners(self, key: Payload, count: int, *, nearest_first: bool = False) -> list[Node]:
+        """Return the first `count` owners of a key, spread over datacenters.
+
+        The first is the member that `owner` returns. Each further one is from a datacenter that has
+        the fewest so far. The list is shorter if there are not enough members, and empty if the key
+        has no owner.
+
+        With `nearest_first`, the same members are sorted for reading a copy: this node, then its
+        datacenter, then the others. Suspected members come last.
+
+        Raises `conflict` if a member of the group shares keys exclusively.
+        """
+        return self._native.owners(key, count, nearest_first)
+
+    def set_weight(self, weight: int) -> None:
+        """Change the weight of this node in the group.
+
+        The weight is a number from 0 to 100, and is 1 by default. The node gets keys in proportion
+        to it, from `owner`, `owners`, `share` and `share_exclusively` alike. With 0, it still sends
+        and receives, but owns nothing, as a gateway or a worker that drains. Only keys that this
+        node gains or loses move.
+
+        Raises `invalid_config` for a weight above 100; `conflict` if this node has joined the group
+        only to send.
+        """
+        self._native.set_weight(weight)
 
     def post(
         self, bytes: Payload, *, to: Receivers | None = None, subject: str | None = None
@@ -130,15 +165,18 @@ class GroupCalls:
         """
         self._native.count_failure()
 
-    def share(self, keys: Iterable[str], weight: int = 1) -> None:
+    def share(self, keys: Iterable[str], weight: int | None = None) -> None:
         """Divide keys of work among the members that list them.
 
         A WorkEvent reports the keys that this application gains and loses. Each member gets a
-        number of keys in proportion to its weight (1 to 100). The application gets its first keys
-        after one second, which gives the node time to find the other members. When a member joins
-        or leaves, the only keys that move are those that this member gains or loses. During a
-        network partition, both sides work on all keys, so the work must do no harm if it is done
-        twice.
+        number of keys in proportion to its weight. A weight that you pass has the effect of
+        `set_weight`. The application gets its first keys after one second, which gives the node
+        time to find the other members. When a member joins or leaves, the only keys that move are
+        those that this member gains or loses. During a network partition, both sides work on all
+        keys, so the work must do no harm if it is done twice.
+
+        An application that reads no events of the group for `work_timeout_millis` loses its keys,
+        and gets them back when it reads again.
 
         Each call replaces the list of keys from the previous call. With an empty list, this
         application gives up all its keys.
@@ -148,7 +186,7 @@ class GroupCalls:
         """
         self._native.share(list(keys), weight)
 
-    def share_exclusively(self, keys: Iterable[str], weight: int = 1) -> None:
+    def share_exclusively(self, keys: Iterable[str], weight: int | None = None) -> None:
         """Divide keys so that at most one member works on each, even in a partition.
 
         The leader of the cluster assigns the keys, so this call needs an arbiter or voters, unless
@@ -202,9 +240,10 @@ class GroupCalls:
         """Leave the group, without waiting.
 
         The other members stop sending to this node. Messages that they have already sent still
-        arrive, and the group's stream of events ends a fraction of a second later. The application
-        has up to 10 s more to respond to the requests that it has received. `Cluster.leave` waits
-        until all of these steps are complete. It is safe to leave a group more than once.
+        arrive, and the group's stream of events ends when the members have confirmed that. The
+        application can respond to each request that it has received until that request's timeout,
+        for up to `work_timeout_millis`. `Cluster.leave` waits until all of these steps are
+        complete. It is safe to leave a group more than once.
 
         Note: `serve` returns when it has handled the last events and answered the requests.
         """

@@ -1,30 +1,26 @@
 """Groups for asyncio."""
 
-from __future__ import annotations
-
 import builtins
-from collections.abc import AsyncIterator, Awaitable, Callable
+from collections.abc import AsyncIterable, AsyncIterator, Awaitable, Callable, Iterator
 from functools import cached_property
 from types import TracebackType
-from typing import TYPE_CHECKING
+from typing import Self
 
 from seafoam._arguments import Payload
 from seafoam._duration import Duration, to_seconds
-from seafoam._events import Events
+from seafoam._events import Events, Reader
 from seafoam._group import GroupCalls, Receivers
 from seafoam._group_blocking import Group as BlockingGroup
 from seafoam._handlers import Handlers
-from seafoam._loop import current_task, result
-from seafoam._native import AnswerEvent, Node, PresenceEntry, Receipt
+from seafoam._loop import result
+from seafoam._native import AnswerEvent, NativeGroup, Node, PresenceEntry, Receipt
+from seafoam._parts_asyncio import Parts
 from seafoam._serve import Server
+lazy from seafoam import Event
+lazy from seafoam._log import ErrorLog
+lazy from seafoam._work import RunningWork
 
-if TYPE_CHECKING:
-    from typing_extensions import Self
-
-    from seafoam import Event
-    from seafoam._log import ErrorLog
-    from seafoam._native import NativeGroup
-    from seafoam._work import RunningWork
+type Response = Payload | AsyncIterable[Payload] | Iterator[Payload]
 
 
 class Group(GroupCalls):
@@ -53,25 +49,6 @@ class Group(GroupCalls):
         self._events._reader.group = native
         self._server: Server | None = None
 
-    def _skip_if_idle(self) -> None:
-        # With `has_stopped`, exclusive keys move immediately, otherwise when the permit expires.
-        reader, native = self._events._reader, self._native
-        if self._server is not None:
-            if self._server.task is current_task():
-                # A handler leaves. Work that it has started may still run.
-                native.leave_unconfirmed(has_stopped=False)
-        elif reader.task is not None:
-            task, caller = reader.task(), current_task()
-            if task is not None and task is caller:
-                # The reading task leaves, so it cannot read the event that it must confirm.
-                native.leave_unconfirmed(has_stopped=True)
-            elif task is None or task.done():
-                # A task that only fetched one event may have passed it to one that still works.
-                native.leave_unconfirmed(has_stopped=reader.iterates)
-            elif reader.iterates and caller is not None and caller.get_loop() is task.get_loop():
-                # The reading task can still confirm, unless it ends first.
-                task.add_done_callback(lambda _: native.leave_unconfirmed(has_stopped=True))
-
     @cached_property
     def blocking(self) -> BlockingGroup:
         """This group with the calls for threads. Read or serve only one of the two forms."""
@@ -91,8 +68,7 @@ class Group(GroupCalls):
     ) -> None:
         """Leave the group, and wait until `serve` has ended."""
         self.leave()
-        self._skip_if_idle()
-        if self._server is not None:
+        if self._server is not None and not self._is_in_handler():
             await self._server.join()
 
     def __aiter__(self) -> AsyncIterator[Event]:
@@ -107,7 +83,8 @@ class Group(GroupCalls):
         """Wait until the group has `min_members` members, including this node.
 
         If the group shares state and has other members, the call also waits until this application
-        has merged the state of one of those members.
+        has merged the state of one of those members. With a number below 2, it waits until this
+        node has found its cluster.
 
         Before it returns, the call waits up to 1 s for the other members to learn that this node is
         in the group. After it has returned, this node receives every message, or a LaggedEvent
@@ -142,10 +119,13 @@ class Group(GroupCalls):
         lists such a member as missing, and the message stays queued for that member. With
         `timeout`, the call instead waits up to that long for every member.
 
+        The messages and requests of a new node wait, in order, until it has found its cluster.
+
         Note: `timeout` is in seconds. An abandoned call does not stop the message.
 
-        Raises `payload_too_large`; `busy` if the send queue for a member is full (64 MiB). Nothing
-        was sent in these cases.
+        Raises `timeout` if the call waits for that until its timeout, or for 30 s if it has none;
+        `payload_too_large`; `busy` if the send queue for a member is full (64 MiB). Nothing was
+        sent in these cases.
         """
         timeout = to_seconds("timeout", timeout)
         receipt: Receipt = await result(self._native.publish(bytes, timeout, to, subject))
@@ -190,6 +170,28 @@ class Group(GroupCalls):
         timeout = to_seconds("timeout", timeout)
         answer: builtins.bytes = await result(self._native.request(node, bytes, timeout))
         return answer
+
+    def stream(self, node: Node | str, bytes: Payload, timeout: Duration | None = None) -> Parts:
+        """Send a request to one member, and yield the parts of its response.
+
+        The parts arrive in order, while the member's handler is still running. That handler waits
+        while 1 MiB is unread. If it sends no parts, its response is the only one, unless that is
+        empty. The timeout covers the whole stream.
+
+        A stream ends without an error only if it is complete. Otherwise the error follows the parts
+        that have arrived.
+
+        The argument `node` is a name, an address or a Node. `timeout` is in seconds; None waits
+        without a limit.
+
+        Note: A handler that sends parts returns a generator. Leaving the loop cancels the request.
+
+        Raises `not_available` if the member runs seafoam 0.6.0; those of `request`.
+        """
+        timeout = to_seconds("timeout", timeout)
+        reader = Reader(self._native.stream(node, bytes, timeout))
+        reader.group = self._native
+        return Parts(reader)
 
     async def ask(
         self, bytes: Payload, timeout: Duration | None = 5.0
@@ -278,14 +280,14 @@ class Group(GroupCalls):
         self,
         *,
         message: Callable[[Node, bytes], object] | None = None,
-        request: Callable[[Node, bytes], Payload | Awaitable[Payload]] | None = None,
+        request: Callable[[Node, bytes], Response | Awaitable[Response]] | None = None,
         state: Callable[[], Payload | Awaitable[Payload]] | None = None,
         merge: Callable[[Node, bytes], object] | None = None,
         work: Callable[[list[str], list[str]], object] | None = None,
         member: Callable[[Node, bool], object] | None = None,
         lagged: Callable[[int], object] | None = None,
         subject_message: Callable[[Node, str, bytes], object] | None = None,
-        subject_request: Callable[[Node, str, bytes], Payload | Awaitable[Payload]] | None = None,
+        subject_request: Callable[[Node, str, bytes], Response | Awaitable[Response]] | None = None,
         presence: Callable[[PresenceEntry, bool], object] | None = None,
         stop_on_error: bool = False,
     ) -> None:
@@ -300,6 +302,9 @@ class Group(GroupCalls):
         `subject_message(sender, subject, bytes)` and `subject_request(sender, subject, bytes)` get
         what was sent to a subject, and `presence(entry, joined)` the changes of watched entries.
 
+        A request handler can be a generator, whose parts the caller reads with `stream`. Its task
+        is cancelled when the caller cancels the request, or when the request's timeout has passed.
+
         The functions run one after the other. Only requests do not wait for each other, and for
         other functions no longer than 20 ms.
 
@@ -308,8 +313,10 @@ class Group(GroupCalls):
         `serve`.
 
         The process leaves the group when `serve` ends. If `serve` is cancelled, it leaves first,
-        handles what still arrives, finishes all answers and then raises CancelledError, after 10 s
-        at most. A second cancellation ends it at once.
+        handles what still arrives, finishes all answers and then raises CancelledError. As after
+        `leave`, open requests have `work_timeout_millis`, and `work` has no limit to stop the work
+        on exclusive keys. A second cancellation ends it at once, and such keys then stay with this
+        process until it exits.
 
         Raises `closed` if the cluster closes itself, for example because its name is taken.
         """
@@ -327,8 +334,9 @@ class Group(GroupCalls):
             stop_on_error,
             self._log,
         )
-        server = self._server = Server(self._native, self._events._reader, handlers)
-        await server.run()
+        with self._begin_serving():
+            server = self._server = Server(self._native, self._events._reader, handlers)
+            await server.run()
 
 
 Group.__module__ = "seafoam"

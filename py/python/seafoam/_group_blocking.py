@@ -1,29 +1,25 @@
 """Groups for threads."""
 
-from __future__ import annotations
-
 import builtins
-import threading
 from collections.abc import Callable, Iterator
 from functools import cached_property
 from types import TracebackType
-from typing import TYPE_CHECKING
+from typing import Self
 
 from seafoam._arguments import Payload
 from seafoam._duration import Duration, to_seconds
 from seafoam._group import GroupCalls, Receivers
 from seafoam._handlers import Handlers
-from seafoam._native import AnswerEvent, Node, PresenceEntry, Receipt
+from seafoam._native import AnswerEvent, Events, NativeGroup, Node, PresenceEntry, Receipt
+from seafoam._parts_blocking import Parts
+from seafoam._request import Request
 from seafoam._serve_threads import Server
+lazy from seafoam import Event
+lazy from seafoam._group_asyncio import Group as AsyncGroup
+lazy from seafoam._log import ErrorLog
+lazy from seafoam._work import RunningWork
 
-if TYPE_CHECKING:
-    from typing_extensions import Self
-
-    from seafoam import Event
-    from seafoam._group_asyncio import Group as AsyncGroup
-    from seafoam._log import ErrorLog
-    from seafoam._native import Events, NativeGroup
-    from seafoam._work import RunningWork
+type Response = Payload | Iterator[Payload]
 
 
 class Group(GroupCalls):
@@ -49,26 +45,10 @@ class Group(GroupCalls):
         """Create a group. Programs call `Cluster.group` instead."""
         super().__init__(name, native, work, log)
         self._server: Server | None = None
-        self._reader: threading.Thread | None = None
-
-    def _skip_if_idle(self) -> None:
-        reader = self._reader
-        if self._server is not None:
-            if self._server.thread is threading.current_thread():
-                # Work that a function has started may still run.
-                self._native.leave_unconfirmed(has_stopped=False)
-        elif reader is not None and not self._native.is_read_elsewhere():
-            # The library knows only the threads of the system. Another greenlet on this one can
-            # still read and confirm.
-            is_other_greenlet = reader is not threading.current_thread() and reader.is_alive()
-            if not is_other_greenlet:
-                self._native.leave_unconfirmed(has_stopped=True)
 
     @cached_property
     def asyncio(self) -> AsyncGroup:
         """This group with the calls for asyncio. Read or serve only one of the two forms."""
-        from seafoam._group_asyncio import Group as AsyncGroup
-
         other = AsyncGroup(self.name, self._native, self._work, self._log)
         other.blocking = self
         return other
@@ -80,8 +60,27 @@ class Group(GroupCalls):
     def events(self, timeout: Duration | None = None) -> Events:
         """Return what arrives. An iteration raises `timeout` if no event comes for that long."""
         timeout = to_seconds("timeout", timeout)
-        self._reader = threading.current_thread()
         return self._native.events_blocking(timeout)
+
+    def stream(self, node: Node | str, bytes: Payload, timeout: Duration | None = None) -> Parts:
+        """Send a request to one member, and yield the parts of its response.
+
+        The parts arrive in order, while the member's handler is still running. That handler waits
+        while 1 MiB is unread. If it sends no parts, its response is the only one, unless that is
+        empty. The timeout covers the whole stream.
+
+        A stream ends without an error only if it is complete. Otherwise the error follows the parts
+        that have arrived.
+
+        The argument `node` is a name, an address or a Node. `timeout` is in seconds; None waits
+        without a limit.
+
+        Note: A handler that sends parts returns a generator. Leaving the loop cancels the request.
+
+        Raises `not_available` if the member runs seafoam 0.6.0; those of `request`.
+        """
+        timeout = to_seconds("timeout", timeout)
+        return Parts(self._native.stream_blocking(node, bytes, timeout), self._native)
 
     def ask(self, bytes: Payload, timeout: Duration | None = 5.0) -> Iterator[AnswerEvent]:
         """Send a request to all other members, and yield their responses.
@@ -106,15 +105,16 @@ class Group(GroupCalls):
         self,
         *,
         message: Callable[[Node, bytes], object] | None = None,
-        request: Callable[[Node, bytes], Payload] | None = None,
+        request: Callable[[Node, bytes], Response] | None = None,
         state: Callable[[], Payload] | None = None,
         merge: Callable[[Node, bytes], object] | None = None,
         work: Callable[[list[str], list[str]], object] | None = None,
         member: Callable[[Node, bool], object] | None = None,
         lagged: Callable[[int], object] | None = None,
         subject_message: Callable[[Node, str, bytes], object] | None = None,
-        subject_request: Callable[[Node, str, bytes], Payload] | None = None,
+        subject_request: Callable[[Node, str, bytes], Response] | None = None,
         presence: Callable[[PresenceEntry, bool], object] | None = None,
+        any_request: Callable[[Request], Response] | None = None,
         stop_on_error: bool = False,
     ) -> None:
         """Call these functions for what arrives, one after the other, until the group ends.
@@ -127,6 +127,11 @@ class Group(GroupCalls):
         `subject_message(sender, subject, bytes)` and `subject_request(sender, subject, bytes)` get
         what was sent to a subject, and `presence(entry, joined)` the changes of watched entries.
 
+        A request handler can be a generator, whose parts the caller reads with `stream`. If the
+        caller gives up, the generator is closed at its next `yield`. Nothing interrupts a thread,
+        so use `any_request(request)` for long work, and check `request.wait_cancelled`. That
+        handler gets the requests for which there is no other one, with or without a subject.
+
         While a function runs for longer than 20 ms, other threads answer requests.
 
         An exception costs only the event: it is logged and counted. That of `request` is also the
@@ -136,6 +141,7 @@ class Group(GroupCalls):
         The process leaves the group when `serve` ends. To end it, call `leave` on another thread or
         in a signal handler: `serve` handles what still arrives, and finishes all answers. Ctrl-C
         does the same, and `serve` raises KeyboardInterrupt then. A second Ctrl-C ends it at once.
+        Exclusive keys whose removal Ctrl-C has interrupted stay with this process until it exits.
 
         Raises `closed` if the cluster closes itself, for example because its name is taken.
         """
@@ -152,9 +158,11 @@ class Group(GroupCalls):
             presence,
             stop_on_error,
             self._log,
+            any_request and (lambda event: any_request(Request(self._native, event))),
         )
-        server = self._server = Server(self._native, self.events(), handlers)
-        server.run()
+        with self._begin_serving():
+            server = self._server = Server(self._native, self.events(), handlers)
+            server.run()
 
     # Methods as for asyncio: generated by `make bless`.
     def __enter__(self) -> Self:
@@ -169,15 +177,15 @@ class Group(GroupCalls):
     ) -> None:
         """Leave the group, and wait until `serve` has ended."""
         self.leave()
-        self._skip_if_idle()
-        if self._server is not None:
+        if self._server is not None and not self._is_in_handler():
             self._server.join()
 
     def ready(self, min_members: int | None = None, timeout: Duration | None = 30.0) -> None:
         """Wait until the group has `min_members` members, including this node.
 
         If the group shares state and has other members, the call also waits until this application
-        has merged the state of one of those members.
+        has merged the state of one of those members. With a number below 2, it waits until this
+        node has found its cluster.
 
         Before it returns, the call waits up to 1 s for the other members to learn that this node is
         in the group. After it has returned, this node receives every message, or a LaggedEvent
@@ -212,10 +220,13 @@ class Group(GroupCalls):
         lists such a member as missing, and the message stays queued for that member. With
         `timeout`, the call instead waits up to that long for every member.
 
+        The messages and requests of a new node wait, in order, until it has found its cluster.
+
         Note: `timeout` is in seconds. An abandoned call does not stop the message.
 
-        Raises `payload_too_large`; `busy` if the send queue for a member is full (64 MiB). Nothing
-        was sent in these cases.
+        Raises `timeout` if the call waits for that until its timeout, or for 30 s if it has none;
+        `payload_too_large`; `busy` if the send queue for a member is full (64 MiB). Nothing was
+        sent in these cases.
         """
         timeout = to_seconds("timeout", timeout)
         receipt: Receipt = self._native.publish(bytes, timeout, to, subject).wait()

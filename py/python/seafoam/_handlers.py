@@ -1,15 +1,14 @@
 """The functions that `Group.serve` calls, and what happens if one of them fails."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Generator
-from typing import TYPE_CHECKING, Any, NamedTuple
+from typing import Any, NamedTuple
 
 from seafoam._errors import failure
 from seafoam._native import (
     ClosedEvent,
     LaggedEvent,
     MemberEvent,
+    NativeGroup,
     PresenceEvent,
     RequestEvent,
     StateEvent,
@@ -17,17 +16,12 @@ from seafoam._native import (
     WorkEvent,
 )
 from seafoam._words import ErrorCode
+lazy from seafoam import Event
+lazy from seafoam._log import ErrorLog
 
-if TYPE_CHECKING:
-    from seafoam import Event
-    from seafoam._log import ErrorLog
-    from seafoam._native import NativeGroup
-
-Request = RequestEvent | SubjectRequestEvent
+type AnyRequestEvent = RequestEvent | SubjectRequestEvent
+REQUEST_EVENTS = (RequestEvent, SubjectRequestEvent)
 UNHANDLED = object()
-
-END_SECONDS = 10.0
-"""Maximum time that the end of a `with` block waits for `serve`."""
 
 
 class Handlers(NamedTuple):
@@ -45,18 +39,33 @@ class Handlers(NamedTuple):
     presence: Callable[..., object] | None
     stop_on_error: bool
     log: ErrorLog
+    any_request: Callable[[AnyRequestEvent], Any] | None = None
 
-    def call(self, request: Request) -> Any:  # noqa: ANN401 - a payload or an awaitable
+    def call(self, request: AnyRequestEvent) -> Any:  # noqa: ANN401 - whatever a handler returns
         """Return the result of the handler for a request, or `UNHANDLED` if there is no handler."""
         if type(request) is RequestEvent:
             if self.request is not None:
                 return self.request(request.sender, request.bytes)
         elif self.subject_request is not None:
             return self.subject_request(request.sender, request.subject, request.bytes)
-        return UNHANDLED
+        return UNHANDLED if self.any_request is None else self.any_request(request)
+
+    def after_failure(self) -> Handlers:
+        """Return what still runs after `stop_on_error`: work must stop before its keys move."""
+        kept = ("work", "state", "merge", "log")
+        dropped: dict[str, Any] = {name: None for name in self._fields if name not in kept}
+        return self._replace(**dropped)._replace(stop_on_error=False)
 
 
-def steps(group: NativeGroup, handlers: Handlers, event: Event) -> Generator[Any, Any, None]:
+def decline_if_cancelled(group: NativeGroup, request: AnyRequestEvent) -> bool:
+    """End a request that was cancelled while it waited in a batch. Return whether it was."""
+    is_cancelled = group.is_cancelled(request.id)
+    if is_cancelled:
+        group.decline(request.id, "it has stopped serving")
+    return is_cancelled
+
+
+def steps(group: NativeGroup, handlers: Handlers, event: Event) -> Generator[Any, Any]:
     """Call the handlers for an event other than a message or request, and respond if needed.
 
     The generator yields each handler's return value. The caller sends it back, after awaiting it if
@@ -83,12 +92,10 @@ def steps(group: NativeGroup, handlers: Handlers, event: Event) -> Generator[Any
 
 
 def fail(group: NativeGroup, handlers: Handlers, event: Event, error: BaseException) -> None:
-    """Report the exception of a handler that runs in order, and raise it if it ends `serve`."""
+    """Report the exception of a handler that runs in order."""
     if isinstance(event, ClosedEvent):
         raise error  # from `steps`, not from a handler: the cluster has closed itself
     report(group, handlers.log, event, error)
-    if handlers.stop_on_error:
-        raise error
 
 
 def report(group: NativeGroup, log: ErrorLog, event: Event, error: BaseException) -> None:
@@ -97,4 +104,5 @@ def report(group: NativeGroup, log: ErrorLog, event: Event, error: BaseException
     origin = "" if node is None else node.name
     reason = f"{type(error).__name__}: {error}"
     line = group.fail(str(event.kind), origin, getattr(event, "id", 0), reason)
-    log.write(error, "%s", line)
+    if line:  # otherwise the request was cancelled, and its handler has stopped for that reason
+        log.write(error, "%s", line)

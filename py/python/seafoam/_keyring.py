@@ -1,11 +1,8 @@
 """The keys that encrypt the traffic of a cluster."""
 
-from __future__ import annotations
+from typing import NamedTuple
 
-from typing import TYPE_CHECKING, NamedTuple, TypeAlias
-
-if TYPE_CHECKING:
-    from seafoam._native import NativeKeyring
+from seafoam._native import NativeKeyring
 
 
 class KeyInfo(NamedTuple):
@@ -29,8 +26,8 @@ class MemberKeys(NamedTuple):
 
 
 # Aliases, because keyrings have a method named `list`.
-Keys: TypeAlias = list[KeyInfo]
-Members: TypeAlias = list[MemberKeys]
+type Keys = list[KeyInfo]
+type Members = list[MemberKeys]
 
 
 class KeyringCalls:

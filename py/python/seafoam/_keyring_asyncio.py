@@ -1,7 +1,5 @@
 """The keyring for asyncio."""
 
-from __future__ import annotations
-
 from seafoam._duration import Duration, to_seconds
 from seafoam._keyring import KeyringCalls, MemberKeys, Members
 from seafoam._loop import result

@@ -1,7 +1,5 @@
 """The keyring for threads."""
 
-from __future__ import annotations
-
 from seafoam._duration import Duration, to_seconds
 from seafoam._keyring import KeyringCalls, MemberKeys, Members
 

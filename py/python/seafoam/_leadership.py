@@ -1,20 +1,16 @@
 """Leadership for asyncio: a block that runs while this node leads."""
 
-from __future__ import annotations
-
 from contextlib import suppress
 from types import TracebackType
-from typing import TYPE_CHECKING
 
 from seafoam._cancellation import shielded
 from seafoam._errors import LeadershipLost, SeafoamTimeoutError
 from seafoam._forked import left_to_parent
 from seafoam._loop import result
-from seafoam._loss_watch import LossWatch
+from seafoam._stop import BlockStop
 from seafoam._tenure import Standing, role_of
-
-if TYPE_CHECKING:
-    from seafoam._native import ClusterBase, Pending
+from seafoam._work import note_end
+lazy from seafoam._log import OwnLogger
 
 
 class Tenure(Standing):
@@ -23,6 +19,7 @@ class Tenure(Standing):
     async def wait_lost(self) -> None:
         """Wait until this tenure ends, for any reason. Return at once if it has ended."""
         await result(self._role._deposed(self.term))
+        note_end(self._rank)
 
     async def resign(self) -> None:
         """Give up the lead if this tenure has not ended. Later tenures are not affected.
@@ -39,12 +36,12 @@ class Leadership:
     It can be entered again after the block has ended.
     """
 
-    def __init__(self, cluster: ClusterBase, resign: bool, job: str | None = None) -> None:
+    def __init__(self, cluster: OwnLogger, resign: bool, job: str | None = None) -> None:
         """Store the arguments. Nothing happens before the block is entered."""
         self._cluster = cluster
         self._resign = resign
         self._job = job
-        self._block: _OpenBlock | None = None
+        self._block: tuple[Tenure, BlockStop] | None = None
 
     async def __aenter__(self) -> Tenure:
         """Wait until this node leads, and return the tenure."""
@@ -57,7 +54,10 @@ class Leadership:
             with suppress(SeafoamTimeoutError):
                 lease = await result(role._elected(0))
         tenure = Tenure(role, lease, self._job)
-        self._block = _OpenBlock(tenure, role._deposed(tenure.term))
+        loss = f"the lead of term {tenure.term} was lost"
+        stop = BlockStop(self._cluster._work, tenure._hold(self._cluster), loss)
+        stop.watch(stop.caller, role._deposed(tenure.term))
+        self._block = tenure, stop
         return tenure
 
     async def __aexit__(
@@ -70,30 +70,17 @@ class Leadership:
         block, self._block = self._block, None
         if block is None:
             return
-        was_lost = block.leave(error)
+        tenure, stop = block
+        was_lost = stop.leave(error)
         # A job that was lost moves sooner if the node reports that its work has stopped.
         resigns = self._job is not None if was_lost else self._resign
         if resigns:
             with left_to_parent(), shielded():
-                await block.tenure.resign()
+                await tenure.resign()
         else:
-            block.tenure._role._work_returned(block.tenure.term)
+            tenure._role._work_returned(tenure.term)
         if was_lost:
-            raise LeadershipLost(block.tenure.term) from error
-
-    def _skip_if_idle(self) -> None:
-        block = self._block
-        # The block itself calls `leave` while it handles its loss, so `leave` must not wait for it.
-        if block is not None and block.is_cleaning_up_here():
-            block.tenure._role._work_returned(block.tenure.term)
-
-
-class _OpenBlock(LossWatch):
-    """The tenure of a block that was entered."""
-
-    def __init__(self, tenure: Tenure, pending: Pending) -> None:
-        super().__init__(pending, f"the lead of term {tenure.term} was lost")
-        self.tenure = tenure
+            raise LeadershipLost(tenure.term) from error
 
 
 Tenure.__module__ = Leadership.__module__ = "seafoam"

@@ -1,7 +1,5 @@
 """The lifespan protocol of ASGI, for the shared cluster."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Awaitable, Callable
 from concurrent.futures import ThreadPoolExecutor

@@ -1,16 +1,14 @@
 """The membership of a framework integration in a group of the shared cluster."""
 
-from __future__ import annotations
-
 import asyncio
 import threading
 import time
 from abc import ABC, abstractmethod
 from collections.abc import Iterator, Mapping
-from contextlib import contextmanager
-from typing import TYPE_CHECKING, Any, TypeVar
+from contextlib import contextmanager, suppress
+from typing import Any, Self
 
-from seafoam import _exit, _shared
+from seafoam import _exit, _shared, _uwsgi
 from seafoam._errors import SeafoamError, SeafoamTimeoutError
 from seafoam._forked import call_in_child
 from seafoam._handlers import report
@@ -25,11 +23,10 @@ from seafoam._native import (
     SubjectMessageEvent,
 )
 from seafoam._rooms import Rooms
+from seafoam._threads import Thread
 from seafoam._words import ErrorCode
 from seafoam.blocking import Cluster, Group
-
-if TYPE_CHECKING:
-    from seafoam import Event, Receipt
+lazy from seafoam import Event, Receipt
 
 PATIENCE_SECONDS = 0.05
 """Maximum time that a call waits for another process, which may be stopped or dead."""
@@ -51,10 +48,8 @@ _GREETING_SECONDS = 0.2
 
 _POLL_SECONDS = 0.001
 _UNDELIVERABLE = (ErrorCode.BUSY, ErrorCode.CONFLICT)
-"""The send queue is full, or the node waits for its name."""
+"""The send queue is full, or the node has lost its name after it had joined."""
 _TICK_SECONDS = 0.5
-
-L = TypeVar("L", bound="Link")
 
 
 class Link(ABC):
@@ -65,36 +60,38 @@ class Link(ABC):
 
     def __init__(self, cluster: Cluster, group: Group, reads: bool) -> None:
         self.group = group
+        group._native.queue_during_name_wait()
         self.rooms = Rooms(self.group._native)
         self.node = cluster.local_node().name
         self.is_ready = False
-        """Whether the others were found. False again after the cluster has ended or forked."""
+        """Whether the wait for the others is over. False again after the cluster's end or fork."""
         self.is_server = False
         """Whether this process has clients or readers. It then stays, and need not wait to send."""
         self._cluster = cluster
+        self._has_cluster = False
         self._reads = reads
         self._lock = threading.RLock()
         self._unawaited: dict[str, float] = {}
         """The members whose confirmation no call waits for, and until when."""
         self._unrouted_until = 0.0
         """Until when calls that wait name their receivers, so that they can skip a silent one."""
-        name = f"seafoam-{group.name}"
-        self._thread = threading.Thread(target=self._run, name=name, daemon=True)
+        self._thread = Thread(f"seafoam-{group.name}", self._run)
 
     @classmethod
     def open(
-        cls: type[L],
+        cls,
         name: str,
         config: Mapping[str, Any],
         reads: bool = True,
         *,
         all_rooms: bool = False,
-    ) -> L:
+    ) -> Self:
         """Return the link with this name. Start the cluster and join the group if necessary.
 
         Without `reads`, the others send nothing to this process, unless another caller reads.
         Once a caller has passed `all_rooms`, the process gets the messages of every room.
         """
+        _uwsgi.check_thread()  # before the group is joined
         cluster = _shared.shared(**config)
         with _locks.setdefault(None, threading.Lock()):
             link = _links.get(name)
@@ -127,9 +124,24 @@ class Link(ABC):
     async def ready(self) -> None:
         """Wait until the other members know this one, or it is clear that there are none."""
         with self._starting():
-            await self.group.asyncio.ready(timeout=_START_SECONDS)
-            for seconds in self._greeting_delays():
-                await asyncio.sleep(seconds)
+            await self._meet_members(_START_SECONDS)
+
+    async def require_cluster(self) -> None:
+        """Raise `timeout` if the node has not found its cluster yet, or waits for its name."""
+        if not self._has_cluster:
+            await self._meet_members(CONFIRM_SECONDS)
+        if not self._has_cluster:
+            # A node that waits for its name is ready too. Only a message shows the difference.
+            with self._lock:
+                greeting = self._greeting()
+            await self.group.asyncio.publish(greeting, CONFIRM_SECONDS)
+            self._has_cluster = True
+
+    async def _meet_members(self, timeout: float) -> None:
+        await self.group.asyncio.ready(timeout=timeout)
+        for seconds in self._greeting_delays():
+            await asyncio.sleep(seconds)
+        self._has_cluster = self._has_cluster or bool(self.others())
 
     def ready_blocking(self) -> None:
         """Like `ready`, for threads."""
@@ -140,11 +152,12 @@ class Link(ABC):
 
     @contextmanager
     def _starting(self) -> Iterator[None]:
-        """Mark the link as ready after the block. A timeout is only logged."""
-        try:
+        """Mark the link as ready after the block, even if the node has not found its cluster.
+
+        The node keeps searching. Until then it queues what is posted, and a `publish` fails.
+        """
+        with suppress(SeafoamTimeoutError):
             yield
-        except SeafoamTimeoutError as error:
-            records.warning("group %s starts without the others: %s", self.group.name, error)
         with self._lock:
             self.is_ready = not self._cluster.is_closed()
 
@@ -237,11 +250,15 @@ class Link(ABC):
 
     @contextmanager
     def _dropping_undeliverable(self) -> Iterator[None]:
-        """Log a message that cannot be sent now, instead of failing."""
+        """Log a message that cannot be sent now, instead of failing.
+
+        A process that only sends fails without its name, because it has no local clients to serve.
+        """
         try:
             yield
         except SeafoamError as error:
-            if error.code not in _UNDELIVERABLE:
+            is_useless = error.code is ErrorCode.CONFLICT and not self.is_server
+            if is_useless or error.code not in _UNDELIVERABLE:
                 raise
             records.warning("group %s: a message was dropped: %s", self.group.name, error)
 

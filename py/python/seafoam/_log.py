@@ -5,27 +5,24 @@ with the first cluster, or with the first call of `log` or `set_logger`. Each cl
 of its own has another thread.
 """
 
-from __future__ import annotations
-
 import logging
 import threading
 import weakref
 from collections.abc import Callable
 from functools import cached_property, partial
-from typing import TYPE_CHECKING, Any, TypeAlias, TypeVar
+from typing import Any
 
-from seafoam import _native
+from seafoam import _native, _uwsgi
 from seafoam._forked import call_in_child
 from seafoam._native import ClusterBase
+from seafoam._threads import Thread, as_application
 from seafoam._words import LogLevel
 from seafoam._work import RunningWork
 
-Logger = Callable[[LogLevel, str], object]
-if TYPE_CHECKING:
-    ClusterLogger: TypeAlias = logging.Logger | logging.LoggerAdapter[Any]
+type Logger = Callable[[LogLevel, str], object]
+type ClusterLogger = logging.Logger | logging.LoggerAdapter[Any]
 # Level, text, and the names of the cluster and of the node.
-_Line: TypeAlias = tuple[LogLevel, str, str, str]
-F = TypeVar("F", bound="OwnLogger")
+type _Line = tuple[LogLevel, str, str, str]
 
 _LEVELS = {
     LogLevel.ALL: 1,
@@ -69,9 +66,7 @@ class _Pump:
             if self._thread is not None:
                 return
             reader = self._reader = self._read()
-            thread = self._thread = threading.Thread(
-                target=self._run, args=(reader,), name="seafoam-log", daemon=True
-            )
+            thread = self._thread = Thread("seafoam-log", partial(self._run, reader))
         # Start the thread without the lock. Under gevent, other greenlets run meanwhile and can
         # call this method.
         try:
@@ -97,11 +92,15 @@ class _Pump:
 
     def _run(self, reader: _native.LogReader) -> None:
         while lines := reader.drain():
-            for line in lines:
-                try:
-                    self._write(line)
-                except BaseException:  # noqa: BLE001 - the logger can raise anything
-                    records.exception("the logger failed on a line; it stays installed")
+            self._write_all(lines)
+
+    @as_application
+    def _write_all(self, lines: list[_Line]) -> None:
+        for line in lines:
+            try:
+                self._write(line)
+            except BaseException:  # noqa: BLE001 - the logger can raise anything
+                records.exception("the logger failed on a line; it stays installed")
 
 
 _target: Logger | None = None
@@ -129,7 +128,7 @@ _pumps: weakref.WeakSet[_Pump] = weakref.WeakSet()
 
 def start() -> None:
     """Start to forward log lines. Further calls do nothing."""
-    _pump.start()
+    _uwsgi.when_threads_may_run(_pump.start)
 
 
 def stop() -> None:
@@ -146,7 +145,7 @@ class OwnLogger(ClusterBase):
     _original: OwnLogger | None = None
     """The object that has started the cluster, if this is its other form."""
 
-    def _other_form(self, form: type[F]) -> F:
+    def _other_form[F: OwnLogger](self, form: type[F]) -> F:
         """Return an object of the other cluster class for this cluster."""
         if isinstance(self._original, form):
             return self._original
@@ -157,7 +156,7 @@ class OwnLogger(ClusterBase):
 
     @cached_property
     def _work(self) -> RunningWork:
-        """The blocks and groups of both forms."""
+        """The work of both forms."""
         return RunningWork() if self._original is None else self._original._work
 
     def set_logger(self, logger: ClusterLogger | None) -> None:
@@ -181,6 +180,9 @@ class OwnLogger(ClusterBase):
 
     def _follow_log(self) -> None:
         """Start to forward the log of this cluster, if it has a logger of its own."""
+        _uwsgi.when_threads_may_run(self._replace_pump)
+
+    def _replace_pump(self) -> None:
         if self._own_pump is not None:
             self._own_pump.release()
             self._own_pump = None
@@ -201,6 +203,7 @@ class ErrorLog:
         self._owner = None if owner is None else weakref.ref(owner)
         self._last_logger: ClusterLogger | None = None if owner is None else owner._own_logger()
 
+    @as_application
     def write(self, error: BaseException, text: str, *arguments: object) -> None:
         """Log an exception. Use the logger `seafoam` if the cluster has none, or that one fails."""
         owner = None if self._owner is None else self._owner()

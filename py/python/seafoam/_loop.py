@@ -4,11 +4,8 @@ The engine marks a token as ready and makes the descriptor readable. The loop th
 function that belongs to the token. Threads of the engine never enter the interpreter.
 """
 
-from __future__ import annotations
-
 import asyncio
 import sys
-import threading
 import weakref
 from collections.abc import Callable
 from contextvars import Context
@@ -18,6 +15,7 @@ from weakref import WeakKeyDictionary
 
 from seafoam import _exit
 from seafoam._native import Pending, WakeHub
+from seafoam._threads import Thread
 
 _add_done_callback = asyncio.Future.add_done_callback  # cheaper than `super()`
 
@@ -109,7 +107,7 @@ class _Relay:
         self._hub = weakref.ref(hub)
         self._loop = weakref.ref(loop)
         self._ended = False
-        self._thread = threading.Thread(target=self._run, name="seafoam-loop", daemon=True)
+        self._thread = Thread("seafoam-loop", self._run)
         # A loop does not report that it was closed, but it is deleted soon afterwards.
         weakref.finalize(loop, self._native.ring, 0).atexit = False
 
@@ -139,9 +137,9 @@ class _Relay:
 _hubs: WeakKeyDictionary[asyncio.AbstractEventLoop, LoopHub] = WeakKeyDictionary()
 
 
-def running_hub(loop: asyncio.AbstractEventLoop | None = None) -> LoopHub:
-    """Return the hub of the running loop. Before Python 3.12, finding that is a system call."""
-    loop = loop or asyncio.get_running_loop()
+def running_hub() -> LoopHub:
+    """Return the hub of the running loop."""
+    loop = asyncio.get_running_loop()
     hub = _hubs.get(loop)
     if hub is None:
         hub = _hubs[loop] = LoopHub(loop)
@@ -172,7 +170,7 @@ async def arrival_within(pending: Pending, seconds: float | None) -> tuple[Any] 
 async def _arrival(pending: Pending, seconds: float | None = None) -> None:
     """Wait until the result has arrived or `seconds` have passed, without taking it."""
     loop = asyncio.get_running_loop()
-    hub, arrived = running_hub(loop), Arrival(loop=loop)
+    hub, arrived = running_hub(), Arrival(loop=loop)
     token = hub.add(arrived.arrive)
     timer = None if seconds is None else loop.call_later(seconds, arrived.arrive)
     try:
@@ -182,11 +180,3 @@ async def _arrival(pending: Pending, seconds: float | None = None) -> None:
         hub.discard(token)
         if timer is not None:
             timer.cancel()
-
-
-def current_task() -> asyncio.Task[Any] | None:
-    """Return the running task, or None if there is no task or no loop."""
-    try:
-        return asyncio.current_task()
-    except RuntimeError:
-        return None

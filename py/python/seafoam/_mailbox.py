@@ -1,7 +1,5 @@
 """Queues that a thread fills, and that tasks of any event loop or other threads read."""
 
-from __future__ import annotations
-
 import asyncio
 import math
 import threading
@@ -21,7 +19,7 @@ BURST = 100_000
 IDLE_SECONDS = 1.0
 """Time after its last call at which a reader no longer counts as reading."""
 
-Waiter = asyncio.Future[None] | threading.Event
+type Waiter = asyncio.Future[None] | threading.Event
 
 
 class Mailbox:

@@ -1,7 +1,5 @@
 """What the shared maps for asyncio and for threads have in common."""
 
-from __future__ import annotations
-
 from collections import deque
 
 from seafoam._native import MapEntry, MapEvent, NativeMap, Pending

@@ -1,10 +1,7 @@
 """Shared maps for asyncio."""
 
-from __future__ import annotations
-
 import asyncio
 from functools import cached_property
-from typing import TYPE_CHECKING
 
 from seafoam._arguments import Payload
 from seafoam._duration import Duration, to_seconds
@@ -13,9 +10,7 @@ from seafoam._loop import arrival_within, result
 from seafoam._map import MapCalls, WatchPosition
 from seafoam._native import MapCounter, MapEntry, MapEvent, NativeMap
 from seafoam._words import ErrorCode
-
-if TYPE_CHECKING:
-    from seafoam._map_blocking import Map as BlockingMap
+lazy from seafoam._map_blocking import Map as BlockingMap
 
 
 class Map(MapCalls):
@@ -27,8 +22,6 @@ class Map(MapCalls):
     @cached_property
     def blocking(self) -> BlockingMap:
         """This map with the calls for threads."""
-        from seafoam._map_blocking import Map as BlockingMap
-
         return BlockingMap(self._native)
 
     async def ready(self, timeout: Duration | None = 30.0) -> None:

@@ -1,9 +1,6 @@
 """Shared maps for threads."""
 
-from __future__ import annotations
-
 from functools import cached_property
-from typing import TYPE_CHECKING
 
 from seafoam._arguments import Payload
 from seafoam._duration import Duration, to_seconds
@@ -11,9 +8,7 @@ from seafoam._errors import SeafoamError, SeafoamTimeoutError
 from seafoam._map import MapCalls, WatchPosition
 from seafoam._native import MapCounter, MapEntry, MapEvent, NativeMap
 from seafoam._words import ErrorCode
-
-if TYPE_CHECKING:
-    from seafoam._map_asyncio import Map as AsyncMap
+lazy from seafoam._map_asyncio import Map as AsyncMap
 
 
 class Map(MapCalls):
@@ -25,8 +20,6 @@ class Map(MapCalls):
     @cached_property
     def asyncio(self) -> AsyncMap:
         """This map with the calls for asyncio."""
-        from seafoam._map_asyncio import Map as AsyncMap
-
         return AsyncMap(self._native)
 
     def watch(self, prefix: str = "", timeout: Duration | None = None) -> MapWatch:

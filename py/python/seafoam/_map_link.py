@@ -1,13 +1,11 @@
 """The map of a framework integration, in the cluster that the process shares."""
 
-from __future__ import annotations
-
 import asyncio
 import hashlib
 import random
 import time
 from collections.abc import Callable, Generator, Mapping, Sequence
-from typing import Any, TypeAlias, TypeVar, cast
+from typing import Any, cast
 
 from seafoam import _shared
 from seafoam._errors import SeafoamError, SeafoamTimeoutError
@@ -17,9 +15,7 @@ from seafoam._native import MapEntry, NativeMap, Pending
 from seafoam._words import ErrorCode
 from seafoam.blocking import Cluster, Map
 
-T = TypeVar("T")
-
-Steps: TypeAlias = Generator[Pending | float, Any, T]
+type Steps[T] = Generator[Pending | float, Any, T]
 """An operation for threads and asyncio. It yields calls for their results, or times to sleep."""
 
 _MAP_OPTIONS = ("max_bytes", "evict", "copy", "lease", "timeout")
@@ -89,7 +85,7 @@ class MapLink:
 
     def get_all(self, keys: Sequence[str]) -> Steps[list[MapEntry | None]]:
         """Return the entry of each key."""
-        return self._call_for_each(self.native.get, keys)
+        return self._call_for_each(self.native.get_each, keys)
 
     def set_all(self, values: Mapping[str, bytes], ttl: float | None) -> Steps[list[int]]:
         """Store each value, and return the versions."""
@@ -98,13 +94,14 @@ class MapLink:
         longest = max(map(len, values.values()), default=0)
         concurrency = min(_CONCURRENT_CALLS, 1 + _CONCURRENT_BYTES // (longest + 1))
         return self._call_for_each(
-            lambda key: native.set(key, values[key], ttl, None), list(values), concurrency
+            lambda keys: native.set_each([(key, values[key]) for key in keys], ttl),
+            list(values),
+            concurrency,
         )
 
     def delete_all(self, keys: Sequence[str]) -> Steps[list[MapEntry | None]]:
         """Remove and return the entry of each key."""
-        native = self.native
-        return self._call_for_each(lambda key: native.delete(key, None), keys)
+        return self._call_for_each(self.native.delete_each, keys)
 
     def clear(self) -> Steps[int]:
         """Remove all entries that were written before this call, and return their number."""
@@ -148,18 +145,18 @@ class MapLink:
 
     def _call_for_each(
         self,
-        call: Callable[[str], Pending],
+        start_calls: Callable[[Sequence[str]], list[Pending]],
         keys: Sequence[str],
         concurrency: int = _CONCURRENT_CALLS,
     ) -> Steps[list[Any]]:
-        """Make the call for each key, in concurrent batches, and return the results.
+        """Make a call for each key, in concurrent batches, and return the results.
 
         A key whose value is oversized loses its old value. That error is raised after all calls.
         """
         results, oversized = [], None
         for start in range(0, len(keys), concurrency):
             batch = keys[start : start + concurrency]
-            for key, pending in [(key, call(key)) for key in batch]:
+            for key, pending in zip(batch, start_calls(batch), strict=True):
                 try:
                     results.append((yield pending))
                 except SeafoamError as error:
@@ -174,7 +171,7 @@ class MapLink:
         return results
 
 
-def run_blocking(steps: Steps[T]) -> T:
+def run_blocking[T](steps: Steps[T]) -> T:
     """Run an operation on this thread."""
     outcome = None
     try:
@@ -193,7 +190,7 @@ def run_blocking(steps: Steps[T]) -> T:
         return cast("T", end.value)
 
 
-async def run_async(steps: Steps[T]) -> T:
+async def run_async[T](steps: Steps[T]) -> T:
     """Run an operation on the event loop."""
     try:
         step = next(steps)

@@ -3,13 +3,11 @@
 # fmt: off
 import builtins
 from collections.abc import Iterable, Mapping, Sequence
-from typing import Any, ClassVar, Final, Literal, final, type_check_only
-
-from typing_extensions import Self, disjoint_base
+from typing import Any, ClassVar, Final, Literal, Self, disjoint_base, final, type_check_only
 
 from seafoam import Event
 from seafoam._arguments import Kinds, Payload
-from seafoam._duration import Duration
+from seafoam._duration import Duration, Remember
 from seafoam._locks import HoldTimes
 from seafoam._words import NodeStatus, NodeRank, EventKind, LinkDirection, ErrorCode, LogLevel, ValidityState, ValidityBasis, TermQuality, LeaderScope, Profile, Hint, JoinReason, MapEventKind
 
@@ -61,6 +59,8 @@ class ClusterBase:
         ...
     def _leave(self, timeout: float | None) -> Pending:
         ...
+    def _check_delivery(self) -> None:
+        r"""Raises if the last leave has not delivered messages, and no earlier call has reported that."""
     def _close(self) -> Pending | None:
         r"""Returns None if the cluster is not running. If a start is in progress, the cluster closes
         when the start completes.
@@ -75,17 +75,19 @@ class ClusterBase:
         ...
     def _step_down(self, term: int) -> Pending:
         ...
+    def _work_waits(self, job: str | None, term: int) -> None:
+        ...
     def _work_returned(self, term: int) -> None:
         ...
     def _job(self, name: str) -> NativeJob:
         ...
-    def _claim(self, name: str, remember: float | None, timeout: float | None) -> Pending:
+    def _claim(self, name: str, remember: Remember, timeout: float | None) -> Pending:
         ...
     def _keyring(self) -> NativeKeyring:
         ...
     def _caches(self, first: str) -> NativeCaches:
         ...
-    def _group(self, name: str, shares_state: bool, reads: bool) -> NativeGroup:
+    def _group(self, name: str, shares_state: bool, reads: bool, weight: int) -> NativeGroup:
         ...
     def _group_with_all_subjects(self, name: str) -> NativeGroup:
         ...
@@ -233,7 +235,8 @@ class ClusterBase:
         r"""Send a short payload to every other healthy member, and return its label.
 
         The label identifies the broadcast. It has the form `ip:port:index`, and is unique until
-        this node restarts. The call does not wait for the network.
+        this node restarts. The call does not wait for the network. A new node queues the broadcast
+        until it has found its cluster.
 
         Each member receives the broadcast at most once, as a BroadcastEvent. Members that join
         later do not receive it. Broadcasts can arrive out of order; the index in the event shows
@@ -326,7 +329,8 @@ class ClusterBase:
         Nodes that see the same members get the same owner, in every language. Only members that
         have all of the given tags are considered.
 
-        Returns None if there is no such member.
+        Returns None if there is no such member, or if this node has left, waits for its name, or
+        has failed to find its cluster.
         """
     def owners(
         self,
@@ -335,8 +339,9 @@ class ClusterBase:
         tags: Mapping[str, str | int] | None = None) -> list[Node]:
         r"""Return the first `count` owners of a key, in order of preference.
 
-        The list is shorter if there are not enough members. Its first entry is the member that
-        `owner` returns, and the tags select members in the same way as in that call.
+        The list is shorter if there are not enough members, and empty if this node has left, waits
+        for its name, or has failed to find its cluster. Its first entry is the member that `owner`
+        returns, and the tags select members in the same way as in that call.
         """
     def get(self, key: str) -> str:
         r"""Return the current value of a configuration key.
@@ -757,6 +762,16 @@ class NativeGroup:
         ...
     def reject(self, id: int, reason: str | None) -> None:
         ...
+    def decline(self, id: int, reason: str) -> None:
+        ...
+    def part(self, id: int, part: Payload) -> bool:
+        ...
+    def room(self, id: int) -> Pending:
+        ...
+    def is_cancelled(self, id: int) -> bool:
+        ...
+    def cancellation(self, id: int) -> Pending:
+        ...
     def warn_of_lag(self, missed: int) -> None:
         ...
     def set_yielding(self, is_yielding: bool) -> None:
@@ -773,6 +788,10 @@ class NativeGroup:
         ...
     def owner(self, key: Payload) -> Node | None:
         ...
+    def owners(self, key: Payload, count: int, nearest_first: bool) -> list[Node]:
+        ...
+    def set_weight(self, weight: int) -> None:
+        ...
     def publish(
         self,
         bytes: Payload,
@@ -785,6 +804,10 @@ class NativeGroup:
     def send(self, node: Node | str, bytes: Payload, timeout: float | None) -> Pending:
         ...
     def request(self, node: Node | str, bytes: Payload, timeout: float | None) -> Pending:
+        ...
+    def stream(self, node: Node | str, bytes: Payload, timeout: float | None) -> Subscription:
+        ...
+    def stream_blocking(self, node: Node | str, bytes: Payload, timeout: float | None) -> Events:
         ...
     def request_subject(self, subject: str, bytes: Payload, timeout: float | None) -> Pending:
         ...
@@ -815,19 +838,19 @@ class NativeGroup:
         ...
     def count_failure(self) -> None:
         ...
-    def share(self, keys: Sequence[str], weight: int) -> None:
+    def share(self, keys: Sequence[str], weight: int | None) -> None:
         ...
-    def share_exclusively(self, keys: Sequence[str], weight: int) -> None:
+    def share_exclusively(self, keys: Sequence[str], weight: int | None) -> None:
         ...
     def token(self, key: str) -> int | None:
         ...
     def fence(self, key: str) -> int | None:
         ...
+    def queue_during_name_wait(self) -> None:
+        ...
     def leave(self) -> None:
         ...
     def leave_unconfirmed(self, has_stopped: bool) -> None:
-        ...
-    def is_read_elsewhere(self) -> bool:
         ...
 
 @final
@@ -1021,6 +1044,12 @@ class NativeMap:
     def add(self, key: str, amount: int, ttl: float | None) -> Pending:
         ...
     def scan(self, prefix: str) -> Pending:
+        ...
+    def get_each(self, keys: Sequence[str]) -> list[Pending]:
+        ...
+    def set_each(self, entries: Sequence[tuple[str, bytes]], ttl: float | None) -> list[Pending]:
+        ...
+    def delete_each(self, keys: Sequence[str]) -> list[Pending]:
         ...
     def serve_as_cache(self) -> None:
         ...
@@ -1297,6 +1326,15 @@ def node_of_fields(fields: dict[str, Any]) -> Node:
 def record_of_fields(name: str, fields: dict[str, Any]) -> Any:
     r"""Creates an event or another value from the name of its class and its pickled fields."""
 
+@final
+class SignalMask:
+    r"""The signals that a thread blocks."""
+    @staticmethod
+    def block() -> SignalMask:
+        r"""Blocks signals on this thread, and returns its previous mask."""
+    def restore(self) -> None:
+        r"""Makes this the mask of the current thread."""
+
 def close_all() -> None:
     r"""Closes every cluster of this process within one second, without announcing that the nodes leave.
     Their last wills remain in force.
@@ -1359,11 +1397,11 @@ class NativeRun:
         ...
     def can_complete(self) -> bool:
         ...
+    def work_timeout(self) -> float:
+        r"""Returns `work_timeout_millis` in seconds. It is infinite if work has no limit."""
     def retries_after_panic(self) -> bool:
         ...
-    def begin_blocking(self) -> bool:
-        r"""Makes the node keep the run for a function that nothing can interrupt. Returns false if it is not held."""
-    def end_blocking(self) -> None:
+    def note_waiting(self) -> None:
         ...
     def progress(self) -> None:
         ...
@@ -1432,7 +1470,7 @@ class SimCluster:
         ...
     def resign_job(self, node: str, job: str) -> None:
         ...
-    def claim(self, node: str, name: str, remember: float | None, timeout: float) -> SimTicket:
+    def claim(self, node: str, name: str, remember: Remember, timeout: float) -> SimTicket:
         ...
     def claimed(self, ticket: SimTicket) -> bool | None:
         ...
@@ -1511,7 +1549,8 @@ class SimGroup:
         node: str,
         name: str,
         shares_state: bool,
-        reads: bool) -> Self:
+        reads: bool,
+        weight: int) -> Self:
         ...
     def members(self) -> list[Node]:
         ...
@@ -1547,6 +1586,10 @@ class SimGroup:
         ...
     def owner(self, key: Payload) -> Node | None:
         ...
+    def owners(self, key: Payload, count: int, nearest_first: bool) -> list[Node]:
+        ...
+    def set_weight(self, weight: int) -> None:
+        ...
     def ask(self, to: str | None, bytes: Payload, timeout: float) -> SimTicket:
         ...
     def answers(self, ticket: SimTicket) -> list[Any]:
@@ -1555,9 +1598,9 @@ class SimGroup:
         ...
     def refuse(self, id: int, reason: str) -> None:
         ...
-    def share(self, keys: Sequence[str], weight: int) -> None:
+    def share(self, keys: Sequence[str], weight: int | None) -> None:
         ...
-    def share_exclusively(self, keys: Sequence[str], weight: int) -> None:
+    def share_exclusively(self, keys: Sequence[str], weight: int | None) -> None:
         ...
     def fence(self, key: str) -> int | None:
         ...
@@ -1680,4 +1723,4 @@ def vocabularies() -> list[str]:
 def install(members: Sequence[dict[int, Any]], exceptions: dict[int, Any]) -> None:
     r"""Stores the members of the enumerations, and the exceptions. Only the first call has an effect."""
 
-__all__ = ['VERSION', 'PING_NO_DATA', 'PING_TIMED_OUT', 'DATACENTER_NONE', 'NativeCaches', 'ClusterBase', 'ConfigKey', 'config_keys', 'StatusEvent', 'BroadcastEvent', 'MessageEvent', 'LeaderEvent', 'ValidityEvent', 'NodeEvent', 'ConflictEvent', 'LinkEvent', 'MergedEvent', 'DatacenterEvent', 'LaggedEvent', 'ClosedEvent', 'MemberEvent', 'RequestEvent', 'AnswerEvent', 'StateEvent', 'WorkEvent', 'SubjectMessageEvent', 'SubjectRequestEvent', 'PresenceEvent', 'PresenceEntry', 'NativeGroup', 'NativeJob', 'NativeKeyring', 'local_ip', 'generate_key', 'now_millis', 'LogReader', 'log', 'log_level', 'set_log_level', 'MapEntry', 'MapCounter', 'MapEvent', 'MapInfo', 'NativeMap', 'Node', 'Validity', 'Lease', 'Why', 'Receipt', 'JoinFailure', 'Joined', 'Pending', 'node_of_fields', 'record_of_fields', 'close_all', 'NativeRunner', 'NativeRun', 'SimCluster', 'SimTicket', 'SimGroup', 'SimHold', 'Subscription', 'Events', 'list_tasks', 'WakeHub', 'vocabularies', 'install']
+__all__ = ['VERSION', 'PING_NO_DATA', 'PING_TIMED_OUT', 'DATACENTER_NONE', 'NativeCaches', 'ClusterBase', 'ConfigKey', 'config_keys', 'StatusEvent', 'BroadcastEvent', 'MessageEvent', 'LeaderEvent', 'ValidityEvent', 'NodeEvent', 'ConflictEvent', 'LinkEvent', 'MergedEvent', 'DatacenterEvent', 'LaggedEvent', 'ClosedEvent', 'MemberEvent', 'RequestEvent', 'AnswerEvent', 'StateEvent', 'WorkEvent', 'SubjectMessageEvent', 'SubjectRequestEvent', 'PresenceEvent', 'PresenceEntry', 'NativeGroup', 'NativeJob', 'NativeKeyring', 'local_ip', 'generate_key', 'now_millis', 'LogReader', 'log', 'log_level', 'set_log_level', 'MapEntry', 'MapCounter', 'MapEvent', 'MapInfo', 'NativeMap', 'Node', 'Validity', 'Lease', 'Why', 'Receipt', 'JoinFailure', 'Joined', 'Pending', 'node_of_fields', 'record_of_fields', 'SignalMask', 'close_all', 'NativeRunner', 'NativeRun', 'SimCluster', 'SimTicket', 'SimGroup', 'SimHold', 'Subscription', 'Events', 'list_tasks', 'WakeHub', 'vocabularies', 'install']

@@ -1,7 +1,5 @@
 """The three strategies of the package `limits` on a map, for both of its storage classes."""
 
-from __future__ import annotations
-
 import struct
 import time
 

@@ -13,7 +13,8 @@ from seafoam import _native
 _KEPT = ("_word", "_words", "_errors")
 
 
-def _keep_first_modules() -> None:
+def keep_first_modules() -> None:
+    """Put the modules of the first import in place. Call it before any of them is imported."""
     # A native class is the same object in every import, unlike the native module.
     kept = getattr(_native.ConfigKey, "_first_modules", {})
     for name in _KEPT:
@@ -21,6 +22,3 @@ def _keep_first_modules() -> None:
         sys.modules[path] = kept[name] = kept.get(name) or import_module(path)
         setattr(sys.modules["seafoam"], name, kept[name])
     _native.ConfigKey._first_modules = kept  # type: ignore[attr-defined]
-
-
-_keep_first_modules()

@@ -1,19 +1,14 @@
 """The subscriptions by which an integration receives the messages of its own rooms, or of all."""
 
-from __future__ import annotations
-
 import threading
 from contextlib import suppress
 from time import monotonic
-from typing import TYPE_CHECKING
 from zlib import crc32
 
 from seafoam._errors import SeafoamError, failure
 from seafoam._loop import arrival_within
+from seafoam._native import NativeGroup, Pending
 from seafoam._words import ErrorCode
-
-if TYPE_CHECKING:
-    from seafoam._native import NativeGroup, Pending
 
 JOIN_SECONDS = 0.5
 """Maximum time that a join waits until all processes have its subscription."""

@@ -1,22 +1,19 @@
 """Scheduled tasks and the functions of leaders: the part that both forms share."""
 
-from __future__ import annotations
-
 import traceback
 from collections.abc import Iterator
 from contextlib import contextmanager
 from datetime import datetime
 from types import CoroutineType
-from typing import TYPE_CHECKING, Literal
+from typing import Literal
 
 from seafoam._errors import SeafoamError, failure
 from seafoam._log import records
+from seafoam._native import NativeRun
 from seafoam._words import ErrorCode
+from seafoam._work import next_rank, report_held
 
-if TYPE_CHECKING:
-    from seafoam._native import NativeRun
-
-Overlap = Literal["wait", "skip", "allow"]
+type Overlap = Literal["wait", "skip", "allow"]
 
 
 def timestamp(scheduled: datetime | float | None) -> float | None:
@@ -66,7 +63,7 @@ class BaseRun:
 
     def __init__(self, native: NativeRun) -> None:
         """Create a run. Applications get runs from `run_task` and `run_as_leader`."""
-        self._native = native
+        self._native, self._rank = native, next_rank()
 
     @property
     def token(self) -> int:
@@ -79,8 +76,11 @@ class BaseRun:
         return self._native.attempt()
 
     def held(self) -> bool:
-        """Return whether this run still excludes all others. Each call reads the clock."""
-        return self._native.is_held()
+        """Return whether this run still excludes all others. Each call reads the clock.
+
+        It is also false if the caller is inside another hold that has told it to stop.
+        """
+        return report_held(self._rank, self._native.is_held)
 
     def progress(self) -> None:
         """Report progress, which restarts the `progress_timeout` of `run_as_leader`."""

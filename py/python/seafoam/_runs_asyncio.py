@@ -1,26 +1,20 @@
 """Scheduled tasks and the functions of leaders, for asyncio."""
 
-from __future__ import annotations
-
 import asyncio
 import inspect
 from collections.abc import Awaitable, Callable
+from contextlib import closing, nullcontext
 from functools import partial
-from typing import TYPE_CHECKING, ParamSpec, TypeVar
+from typing import Self
 
-from seafoam._cancellation import is_postponed, shielded, wait_despite_cancellation, withdraw
+from seafoam._cancellation import shielded, wait_despite_cancellation
 from seafoam._errors import LeadershipLost
 from seafoam._loop import result
+from seafoam._native import NativeRun, NativeRunner
 from seafoam._runs import BaseRun, describe, reject_coroutine, reporting_end
+from seafoam._stop import Step, Stop, raise_due_stops
 from seafoam._threads_asyncio import Threads
-
-if TYPE_CHECKING:
-    from typing_extensions import Self
-
-    from seafoam._native import NativeRun, NativeRunner
-
-_P = ParamSpec("_P")
-_T = TypeVar("_T")
+from seafoam._work import Hold, Kind, RunningWork, continue_in, note_end
 
 
 class Run(BaseRun):
@@ -33,22 +27,15 @@ class Run(BaseRun):
         self._has_completed = False
         """Whether the function has returned without having seen a cancellation."""
 
-    def held(self) -> bool:
-        """Return whether this run still excludes all others. Each call reads the clock.
-
-        The function of a cancelled `to_thread` gets false too.
-        """
-        return self._threads.is_held()
-
-    async def to_thread(
-        self, function: Callable[_P, _T], /, *args: _P.args, **kwargs: _P.kwargs
-    ) -> _T:
+    async def to_thread[**P, T](
+        self, function: Callable[P, T], /, *args: P.args, **kwargs: P.kwargs
+    ) -> T:
         """Call a blocking function as `asyncio.to_thread` does, and end the run only after it.
 
         A thread cannot be interrupted, so a cancellation and the end of the run wait for the
         function, and the run outlasts `leave`. The lease can still expire: a long function should
         check `held()`. A task that is told to stop still gets the result of a function that has
-        completed. The cancellation then arrives at the next `to_thread`, or after 1 s.
+        completed, and then has `work_timeout_millis` to finish without a further `to_thread`.
 
         Raises LeadershipLost, without calling the function, if the run is not held.
         """
@@ -58,48 +45,39 @@ class Run(BaseRun):
     async def wait_lost(self) -> None:
         """Wait until this run is no longer held, for any reason."""
         await result(self._native.lost())
+        note_end(self._rank)
 
 
-Function = Callable[[Run], Awaitable[object]]
+type Function = Callable[[Run], Awaitable[object]]
 
 
-async def call_while_held(function: Function, run: Run) -> None:
+async def _call_while_held(function: Function, run: Run, stop: Stop) -> None:
     """Await the function in a task of its own. Raise LeadershipLost if a loss cancels it."""
     awaitable: object = function(run)
     if not inspect.isawaitable(awaitable):
         return
     work = asyncio.ensure_future(awaitable)
-    lost = asyncio.create_task(result(run._native.watch()))
-
-    def cancel_again() -> None:
-        withdraw(work)
-        work.cancel()
-
-    cancellation = None
-    try:
-        await asyncio.wait([work, lost], return_when=asyncio.FIRST_COMPLETED)
-    except asyncio.CancelledError as error:
-        cancellation = error
-    run._threads.keep_results_for(work, None)
-    is_told_to_stop = work.cancel()  # false if the work has ended already
-    lost.cancel()
-    # The run must not end before its work has stopped. A second cancellation of the caller
-    # interrupts the function's cleanup, as it would if the caller awaited the function itself.
-    cancellation = await wait_despite_cancellation([work, lost], cancellation, cancel_again)
-    cancellation = await wait_despite_cancellation(run._threads.running, cancellation)
-    if not work.cancelled() and work.exception() is None:
-        # A function that returns after it has seen a cancellation may have stopped early. If the
-        # application cancels all tasks, that can happen before `work.cancel` above.
-        if (is_told_to_stop or cancellation is not None) and not is_postponed(work):
-            run._native.note_stop()
-        elif not inspect.iscoroutine(work.result()):
-            run._has_completed = True
-    if cancellation is not None:
-        if not work.cancelled() and (failure := work.exception()) is not None:
+    continue_in(work)
+    stop.watch(work, run._native.watch())
+    async with Step(stop.request_with_outer()):
+        # The run must not end before its work has stopped. A second cancellation of the caller
+        # interrupts the function's cleanup, as it would if the caller awaited the function itself.
+        cancellation = await wait_despite_cancellation([work], stop.request, stop.insist)
+        cancellation = await wait_despite_cancellation(run._threads.running) or cancellation
+        failure = None if work.cancelled() else work.exception()
+        if not work.cancelled() and failure is None:
+            # A function that returns after it has seen a cancellation may have stopped early. If
+            # the application cancels all tasks, that can happen before the stop is requested.
+            if stop.was_seen() or (cancellation is not None and not stop.was_held_back):
+                run._native.note_stop()
+            elif not inspect.iscoroutine(work.result()):
+                run._has_completed = True
+        if cancellation is not None:
             raise cancellation from failure
-        raise cancellation
-    if is_told_to_stop and work.cancelled():
-        raise LeadershipLost(run.token)
+    if stop.was_delivered:
+        await raise_due_stops()  # the holds around the call have no result to keep
+        if work.cancelled():
+            raise LeadershipLost(run.token)
     try:
         reject_coroutine(work.result())
     except asyncio.CancelledError as error:  # it must not look like a cancellation of the caller
@@ -111,36 +89,45 @@ _ENDS_THE_TASK = (asyncio.CancelledError, GeneratorExit, KeyboardInterrupt, Syst
 
 
 async def _run_all(
-    runner: NativeRunner, function: Function, failures: type[BaseException]
+    owner: RunningWork, runner: NativeRunner, function: Function, kind: Kind
 ) -> tuple[bool, BaseException | None]:
     """Await the function for each run. Return whether there was one, and the error of the last.
 
-    An exception outside of `failures` fails its run too, but no further run follows.
+    For a task, an exception that is no `Exception` fails its run too, but no further run follows.
     """
+    is_job = kind != "task"
+    failures = BaseException if is_job else Exception
     has_run, failure = False, None
-    try:
-        while await result(runner.ready()):
-            if (native := runner.start()) is None:
-                continue  # the offer has expired meanwhile
-            run, has_run, failure = Run(native), True, None
-            try:
-                await function(run)
-            except _ENDS_THE_TASK:
-                # The work is done, so the caller's cancellation must not record a failure.
-                if run._has_completed:
-                    runner.end(None)
-                raise
-            except failures as error:
-                failure = error
-            await result(runner.end(describe(failure)))
-    finally:
-        runner.close()
+    with closing(runner):
+        is_ready = await result(runner.ready())
+        while is_ready:
+            is_done = False
+            if (native := runner.start()) is not None:  # otherwise the offer has expired meanwhile
+                run, has_run, failure = Run(native), True, None
+                try:
+                    with closing(Stop(owner, Hold.of_run(kind, native))) as stop:
+                        await _call_while_held(function, run, stop)
+                except _ENDS_THE_TASK:
+                    # The work is done, so the caller's cancellation must not record a failure.
+                    if run._has_completed:
+                        runner.end(None)
+                    raise
+                except failures as error:
+                    # The loss of a job is no failure. While that lasts, the error is about another.
+                    is_lost = is_job and isinstance(error, LeadershipLost) and not native.is_held()
+                    failure = None if is_lost else error
+                is_done = run._has_completed and native.can_complete()
+                async with Step():
+                    await result(runner.end(describe(failure)))
+            # A stop of the caller must not take the result of a task that is done.
+            async with Step() if is_done else nullcontext():
+                is_ready = await result(runner.ready())
     return has_run, failure
 
 
-async def drive(runner: NativeRunner, function: Function) -> bool:
+async def drive(owner: RunningWork, runner: NativeRunner, function: Function) -> bool:
     """Await the function for each run. Return whether there was one, or raise its last error."""
-    has_run, failure = await _run_all(runner, function, Exception)
+    has_run, failure = await _run_all(owner, runner, function, "task")
     if failure is not None:
         raise failure
     return has_run
@@ -153,25 +140,19 @@ _workers = set[asyncio.Task[None]]()
 class Worker:
     """The result of `run_as_leader`. `async with` stops it at the end of the block."""
 
-    def __init__(self, runner: NativeRunner, function: Function) -> None:
+    def __init__(
+        self, owner: RunningWork, runner: NativeRunner, function: Function, kind: Kind
+    ) -> None:
         """Start the task. Applications get a worker from `run_as_leader`."""
         self._runner = runner
-        self._task = asyncio.get_running_loop().create_task(self._work(function))
+
+        async def work() -> None:
+            with reporting_end():
+                await _run_all(owner, runner, function, kind)
+
+        self._task = asyncio.get_running_loop().create_task(work())
         _workers.add(self._task)
         self._task.add_done_callback(_workers.discard)
-
-    async def _work(self, function: Function) -> None:
-        async def call(run: Run) -> None:
-            try:
-                await call_while_held(function, run)
-            except LeadershipLost:
-                # The loss of this tenure is no failure. While it lasts, the exception is about
-                # another one.
-                if run.held():
-                    raise
-
-        with reporting_end():
-            await _run_all(self._runner, call, BaseException)
 
     async def stop(self) -> None:
         """Cancel the function, wait until it has stopped, and give up the lead."""

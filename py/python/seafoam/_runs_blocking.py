@@ -1,19 +1,16 @@
 """Scheduled tasks and the functions of leaders, for threads."""
 
-from __future__ import annotations
-
 import sys
-import threading
 from collections.abc import Callable
-from typing import TYPE_CHECKING
+from contextlib import closing
+from typing import Self
 
 from seafoam._duration import Duration, to_seconds
+from seafoam._forked import is_preloading
+from seafoam._native import NativeRunner
 from seafoam._runs import BaseRun, describe, reject_coroutine, reporting_end
-
-if TYPE_CHECKING:
-    from typing_extensions import Self
-
-    from seafoam._native import NativeRunner
+from seafoam._threads import Thread, as_application, has_greenlets
+from seafoam._work import Hold, Kind, RunningWork, Work, entered, wait_for_stop
 
 
 class Run(BaseRun):
@@ -24,12 +21,12 @@ class Run(BaseRun):
     """
 
     def wait_lost(self, timeout: Duration | None = None) -> bool:
-        """Wait until this run is no longer held. Return false if it still is after `timeout`."""
+        """Wait until `held()` is false. Return false if it is still true after `timeout`."""
         timeout = to_seconds("timeout", timeout)
-        return self._native.lost().wait_for(timeout) is not None
+        return wait_for_stop(self._rank, self._native.lost(), timeout)
 
 
-Function = Callable[[Run], object]
+type Function = Callable[[Run], object]
 
 
 def plain(function: Function) -> Function:
@@ -66,12 +63,26 @@ def _run_all(
     return has_run, failure
 
 
-def drive(runner: NativeRunner, function: Function) -> bool:
+def drive(owner: RunningWork, runner: NativeRunner, function: Function) -> bool:
     """Call the function for each run. Return whether there was one, or raise its last error."""
-    has_run, failure = _run_all(runner, function, lambda error: isinstance(error, Exception))
+
+    def call(run: Run) -> object:
+        with closing(Work(owner, Hold.of_run("task", run._native))):
+            return function(run)
+
+    has_run, failure = _run_all(runner, call, lambda error: isinstance(error, Exception))
     if failure is not None:
         raise failure
     return has_run
+
+
+def check_process() -> None:
+    """Raise RuntimeError if this process could keep a job without ever running its function."""
+    if has_greenlets() and is_preloading():
+        raise RuntimeError(
+            "the function of run_as_leader would be a greenlet in gunicorn's master, which does "
+            "not run greenlets: call it in the hook post_worker_init, or remove --preload"
+        )
 
 
 def _is_failure_of_job(error: BaseException) -> bool:
@@ -87,22 +98,29 @@ def _is_failure_of_job(error: BaseException) -> bool:
 class Worker:
     """The result of `run_as_leader`. `with` stops it at the end of the block."""
 
-    def __init__(self, runner: NativeRunner, function: Function) -> None:
+    def __init__(
+        self, owner: RunningWork, runner: NativeRunner, function: Function, kind: Kind
+    ) -> None:
         """Start the thread. Applications get a worker from `run_as_leader`."""
         self._runner = runner
-        self._thread = threading.Thread(
-            target=self._work, args=[function], name="seafoam-leads", daemon=True
-        )
-        self._thread.start()
+        self._work: Work | None = None
 
-    def _work(self, function: Function) -> None:
-        with reporting_end():
-            _run_all(self._runner, function, _is_failure_of_job)
+        def call(run: Run) -> object:
+            self._work = Work(owner, Hold.of_run(kind, run._native))
+            with closing(self._work):
+                return function(run)
+
+        def work() -> None:
+            with reporting_end():
+                _run_all(runner, as_application(call), _is_failure_of_job)
+
+        self._thread = Thread("seafoam-leads", work)
+        self._thread.start()
 
     def stop(self) -> None:
         """End the run for the function, wait until that has returned, and give up the lead."""
         self._runner.stop()
-        if self._thread is not threading.current_thread():
+        if self._work not in entered():
             self.wait()
 
     def wait(self) -> None:

@@ -1,21 +1,23 @@
 """`Group.serve` for asyncio: the two loops of the core's dispatcher."""
 
-from __future__ import annotations
-
 import asyncio
 import inspect
-from collections.abc import Awaitable
 from contextvars import copy_context
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
-from seafoam._cancellation import count_cancellations
 from seafoam._events import Reader
-from seafoam._handlers import END_SECONDS, UNHANDLED, Handlers, Request, fail, report, steps
-from seafoam._native import MessageEvent, RequestEvent, SubjectMessageEvent, SubjectRequestEvent
-
-if TYPE_CHECKING:
-    from seafoam import Event
-    from seafoam._native import NativeGroup
+from seafoam._handlers import REQUEST_EVENTS, Handlers, fail, steps
+from seafoam._native import (
+    MessageEvent,
+    NativeGroup,
+    RequestEvent,
+    SubjectMessageEvent,
+    SubjectRequestEvent,
+    WorkEvent,
+)
+from seafoam._responder import Responder
+from seafoam._work import continue_here
+lazy from seafoam import Event
 
 
 class Server:
@@ -25,7 +27,9 @@ class Server:
         """Begin to serve."""
         self._group, self._handlers = group, handlers
         self._overdue = Reader(group.serve())
-        self._responses: dict[asyncio.Task[None], Awaitable[Any]] = {}
+        self._responder = Responder(group, handlers.log)
+        self._failure: BaseException | None = None
+        self._is_joined = False
         self._finished = asyncio.get_running_loop().create_future()
         self.task = asyncio.create_task(self._handle_all(reader))
         self.task.add_done_callback(
@@ -36,31 +40,36 @@ class Server:
         """Serve until the group ends. A cancellation leaves the group, and serving ends with it."""
         try:
             await self._serve_overdue()
-            await self.task
+            if self.task.done() or not self._is_joined:
+                await self.task
         except asyncio.CancelledError:
             self._group.cancel()
             await self._serve_overdue()
             raise
         finally:
             self._finished.set_result(None)
-            for task in (self.task, *self._responses):
-                task.cancel()
+            self.task.cancel()
+            self._responder.cancel_all()
 
     async def join(self) -> None:
-        """Wait until `run` has ended, unless a handler calls this."""
-        is_handler = asyncio.current_task() in (self.task, *self._responses)
-        if not is_handler and self.task.get_loop() is asyncio.get_running_loop():
-            await asyncio.wait([self._finished], timeout=END_SECONDS)
+        """End `run` as a cancellation does, and wait for that."""
+        if self.task.get_loop() is asyncio.get_running_loop():
+            self._is_joined = True
+            self._group.cancel()
+            await asyncio.wait([self._finished])
 
     async def _serve_overdue(self) -> None:
-        """Start the requests that slow handlers would delay, until the dispatcher has finished."""
+        """Handle what slow handlers must not delay, until the dispatcher has finished."""
         while await self._overdue.fill():
             for event in self._overdue.ready:
-                if isinstance(event, Request):
-                    copy_context().run(self._start, event)
+                if isinstance(event, REQUEST_EVENTS):
+                    copy_context().run(self._responder.start, event, self._handlers)
+                elif isinstance(event, WorkEvent):  # here, the notice to stop a handler
+                    self._responder.cancel(event.id)
 
     async def _handle_all(self, reader: Reader) -> None:
         """Call the handlers for the events of the group, in order."""
+        continue_here()
         message, has_events = self._handlers.message, True
         subject_message = self._handlers.subject_message
         while has_events:
@@ -76,14 +85,21 @@ class Server:
                             if returned is not None and inspect.isawaitable(returned):
                                 await returned
                     elif type(event) is RequestEvent or type(event) is SubjectRequestEvent:
-                        copy_context().run(self._start, event)
+                        copy_context().run(self._responder.start, event, self._handlers)
                     else:
                         await self._handle(event)
                 except (Exception, asyncio.CancelledError) as error:
-                    if isinstance(error, asyncio.CancelledError) and self._is_cancelled():
+                    # Otherwise only what a handler awaited was cancelled.
+                    if isinstance(error, asyncio.CancelledError) and self.task.cancelling():
                         raise
                     fail(self._group, self._handlers, event, error)
+                    if self._handlers.stop_on_error:
+                        self._failure, self._handlers = error, self._handlers.after_failure()
+                        message = subject_message = None
+                        self._group.leave()
             has_events = await reader.fill(served=self._group)
+        if self._failure is not None:
+            raise self._failure
 
     async def _handle(self, event: Event) -> None:
         """Run the `steps` of an event, and await the results of coroutine handlers."""
@@ -95,37 +111,3 @@ class Server:
             except StopIteration:
                 return
             done = await returned if inspect.isawaitable(returned) else returned
-
-    def _is_cancelled(self) -> bool:
-        """Return whether the task was cancelled, and not only what a handler awaited."""
-        # Python 3.10 cannot tell who cancelled the task.
-        return self._finished.done() or count_cancellations(self.task) > 0
-
-    def _start(self, request: Request) -> None:
-        """Call the handler of a request. Only an awaitable needs a task and a turn of the loop."""
-        try:
-            returned = self._handlers.call(request)
-            if returned is UNHANDLED:
-                self._group.reject(request.id, None)
-            elif isinstance(returned, (bytes, str)) or not inspect.isawaitable(returned):
-                self._group.respond(request.id, returned)
-            else:
-                task = asyncio.create_task(self._respond(request, returned))
-                self._responses[task] = returned
-                task.add_done_callback(self._forget)
-        except (Exception, asyncio.CancelledError) as error:  # noqa: BLE001 - from a handler
-            report(self._group, self._handlers.log, request, error)
-
-    async def _respond(self, request: Request, response: Awaitable[Any]) -> None:
-        try:
-            self._group.respond(request.id, await response)
-        except asyncio.CancelledError:
-            self._group.reject(request.id, "the function was cancelled")
-            raise
-        except Exception as error:  # noqa: BLE001 - a handler can raise anything
-            report(self._group, self._handlers.log, request, error)
-
-    def _forget(self, task: asyncio.Task[None]) -> None:
-        response = self._responses.pop(task)
-        if task.cancelled() and inspect.iscoroutine(response):
-            response.close()  # it may not have started, which Python would warn of

@@ -1,18 +1,37 @@
 """`Group.serve` for threads: the two loops of the core's dispatcher."""
 
-from __future__ import annotations
-
+import os
 import threading
+from collections.abc import Iterator
 from contextlib import suppress
-from typing import TYPE_CHECKING
-from weakref import WeakSet
+from contextvars import copy_context
+from functools import partial
 
-from seafoam._handlers import END_SECONDS, UNHANDLED, Handlers, Request, fail, report, steps
-from seafoam._native import MessageEvent, RequestEvent, SubjectMessageEvent, SubjectRequestEvent
+from seafoam._handlers import (
+    REQUEST_EVENTS,
+    UNHANDLED,
+    AnyRequestEvent,
+    Handlers,
+    decline_if_cancelled,
+    fail,
+    report,
+    steps,
+)
+from seafoam._native import (
+    Events,
+    MessageEvent,
+    NativeGroup,
+    RequestEvent,
+    SubjectMessageEvent,
+    SubjectRequestEvent,
+)
+from seafoam._threads import Thread, as_application
+from seafoam._work import continue_here
+lazy from seafoam import Event
+lazy from seafoam._arguments import Payload
 
-if TYPE_CHECKING:
-    from seafoam import Event
-    from seafoam._native import Events, NativeGroup
+_IDLE_READERS = 64
+"""Maximum number of threads that wait for overdue requests."""
 
 
 class Server:
@@ -21,21 +40,24 @@ class Server:
     def __init__(self, group: NativeGroup, events: Events, handlers: Handlers) -> None:
         """Prepare to serve. `run` does it."""
         self._group, self._events, self._handlers = group, events, handlers
-        self.thread = threading.current_thread()
-        self._responders = WeakSet[threading.Thread]()
+        self._context, self._pid = copy_context(), os.getpid()
+        self._failure: Exception | None = None
+        self._turn = threading.Lock()
+        """Lets one thread read, so that a request wakes only the thread that handles it."""
+        self._idle_lock = threading.Lock()
+        self._idle_readers = 1
         self._finished = threading.Event()
         self._is_finished = False
         """Whether `_finished` is set. This flag is cheap enough to read after each event."""
 
     def run(self) -> None:
         """Serve until the group ends. After Ctrl-C, leave the group and serve to its end."""
-        overdue = self._group.serve_blocking()
         has_failed = True
         try:
-            threading.Thread(
-                target=self._serve_overdue, name="seafoam-serve", args=(overdue,), daemon=True
-            ).start()
+            self._start_reader(self._group.serve_blocking())
             self._handle_all()
+            if self._failure is not None:
+                raise self._failure
             has_failed = False
         except KeyboardInterrupt:
             self._group.cancel()
@@ -43,13 +65,15 @@ class Server:
             raise
         finally:
             self._group.end(has_failed)
+            if has_failed:
+                self._finished.set()  # there may be no reader that would do it
         self._finished.wait()
 
     def join(self) -> None:
-        """Wait until `run` has ended, unless a handler calls this."""
-        current = threading.current_thread()
-        if current is not self.thread and current not in self._responders:
-            self._finished.wait(END_SECONDS)
+        """End `run` as a cancellation does, and wait for that."""
+        if os.getpid() == self._pid:  # a forked child has no `run`
+            self._group.cancel()
+            self._finished.wait()
 
     def _handle_all(self) -> None:
         message, subject_message = self._handlers.message, self._handlers.subject_message
@@ -67,6 +91,10 @@ class Server:
                     self._handle(event)
             except Exception as error:  # noqa: BLE001 - a handler can raise anything
                 fail(self._group, self._handlers, event, error)
+                if self._handlers.stop_on_error:
+                    self._failure, self._handlers = error, self._handlers.after_failure()
+                    message = subject_message = None
+                    self._group.leave()
             if self._is_finished:
                 return
 
@@ -77,27 +105,65 @@ class Server:
             while True:
                 returned = calls.send(returned)
 
+    def _start_reader(self, overdue: Events) -> None:
+        """Start a thread for overdue requests. The caller must have counted it as idle."""
+        Thread("seafoam-serve", partial(self._serve_overdue, overdue)).start()
+
     def _serve_overdue(self, overdue: Events) -> None:
-        """Start a thread for each request that slow handlers would delay, until serving ends."""
-        for event in overdue:
-            if isinstance(event, Request):
-                thread = threading.Thread(
-                    target=self._respond, name="seafoam-answer", args=(event,)
-                )
-                self._responders.add(thread)
-                try:
-                    thread.start()  # a daemon, as this thread is
-                except RuntimeError as error:
-                    report(self._group, self._handlers.log, event, error)
+        """Respond to requests that slow handlers would delay. Another thread reads meanwhile."""
+        while (event := self._read(overdue)) is not None:
+            if isinstance(event, REQUEST_EVENTS) and self._replace_reader(overdue, event):
+                context = self._context.copy()
+                context.run(continue_here)
+                context.run(as_application(self._respond), event)
+                with self._idle_lock:
+                    if self._idle_readers >= _IDLE_READERS:
+                        return
+                    self._idle_readers += 1
         self._is_finished = True
         self._finished.set()
 
-    def _respond(self, request: Request, caught: type[BaseException] = BaseException) -> None:
+    def _read(self, overdue: Events) -> Event | None:
+        with self._turn:
+            return next(overdue, None)
+
+    def _replace_reader(self, overdue: Events, request: AnyRequestEvent) -> bool:
+        """Ensure that another thread reads. If that fails, decline the request and return false."""
+        with self._idle_lock:
+            if self._idle_readers > 1:
+                self._idle_readers -= 1
+                return True
+        try:
+            self._start_reader(overdue)  # it takes the place of this thread in the count
+        except RuntimeError as error:
+            self._group.decline(request.id, "it cannot start a thread")
+            self._handlers.log.write(error, "%s", "a request was declined for lack of a thread")
+            return False
+        return True
+
+    def _respond(
+        self, request: AnyRequestEvent, caught: type[BaseException] = BaseException
+    ) -> None:
         """Respond to a request. On a thread of its own, even SystemExit must reject it."""
+        if decline_if_cancelled(self._group, request):
+            return
         try:
             if (response := self._handlers.call(request)) is UNHANDLED:
                 self._group.reject(request.id, None)
-            else:
+            elif type(response) is bytes or not isinstance(response, Iterator):
                 self._group.respond(request.id, response)
+            else:
+                self._send_parts(request.id, response)
+                self._group.respond(request.id, b"")
         except caught as error:
             report(self._group, self._handlers.log, request, error)
+
+    def _send_parts(self, id: int, parts: Iterator[Payload]) -> None:
+        """Send the parts of a response, and close their generator."""
+        try:
+            for part in parts:
+                if not self._group.part(id, part):
+                    self._group.room(id).wait()
+        finally:
+            if hasattr(parts, "close"):
+                parts.close()

@@ -1,23 +1,17 @@
 """The cluster that all parts of a process share."""
 
-from __future__ import annotations
-
 import atexit
 import sys
 import threading
 from collections.abc import Callable, Iterator
-from typing import TYPE_CHECKING, Any
+from typing import Any, Unpack
 
 from seafoam._errors import SeafoamError
 from seafoam._forked import call_in_child
 from seafoam._log import records
 from seafoam._words import ErrorCode
 from seafoam.blocking import Cluster
-
-if TYPE_CHECKING:
-    from typing_extensions import Unpack
-
-    from seafoam._options import Options
+lazy from seafoam._options import Options
 
 _OBJECTS = ("logger", "on_callback_error")
 """The arguments of a cluster that are not configuration keys."""
@@ -47,8 +41,9 @@ _config: dict[str, Any] = {}
 """The arguments of the last start, in this process or in its parent."""
 _is_inherited = False
 """Whether `_config` is that of the parent process."""
+_is_starting = False
 # The lock is created at its first use in a process, so that gevent can patch `threading` before.
-_locks: dict[None, threading.Lock] = {}
+_locks: dict[None, threading.RLock] = {}
 
 
 def shared(**config: Unpack[Options]) -> Cluster:
@@ -67,25 +62,47 @@ def shared(**config: Unpack[Options]) -> Cluster:
     next call starts a new one, with the earlier settings if it gives none.
 
     Raises `invalid_config` if a setting contradicts those of the running cluster, and the errors of
-    `Cluster.start`.
+    `Cluster.start`. Raises RuntimeError in a signal handler that has interrupted the start.
     """
-    global _running, _config, _is_inherited
     # An iterator can be read only once, but the settings are kept for later calls.
     given = {
         key: list(value) if isinstance(value, Iterator) else value
         for key, value in config.items()
         if value is not None
     }
-    with _locks.setdefault(None, threading.Lock()):
-        if _running is not None and not _running.cluster.is_closed():
-            _running.check(given)
-        else:
-            if _is_inherited or not given:
-                given = {**_config, **given}
-            _running = _Running(given)
-            _config, _is_inherited = given, False
+    return _find(given) or _start(given)
+
+
+def _find(config: dict[str, Any]) -> Cluster | None:
+    """Return the running cluster. This takes no lock, so that a signal handler can call it."""
+    running = _running
+    if running is None or running.cluster.is_closed():
+        return None
+    running.check(config)
+    return running.cluster
+
+
+def _start(config: dict[str, Any]) -> Cluster:
+    """Start the cluster, unless another thread does that first."""
+    global _running, _config, _is_inherited, _is_starting
+    with _locks.setdefault(None, threading.RLock()):
+        if _is_starting:
+            raise RuntimeError(
+                "shared() was called while this thread is starting the cluster, as from a signal "
+                "handler: install that handler after the first call of shared()"
+            )
+        try:
+            _is_starting = True
+            if (cluster := _find(config)) is not None:
+                return cluster
+            if _is_inherited or not config:
+                config = {**_config, **config}
+            _running = running = _Running(config)
+            _config, _is_inherited = config, False
             _leave_at_exit()
-        return _running.cluster
+            return running.cluster
+        finally:
+            _is_starting = False
 
 
 def before_leave(call: Callable[[], None]) -> None:
@@ -111,27 +128,29 @@ def leave() -> None:
 
 def _leave_at_exit() -> None:
     # Exit functions run in reverse order, so this one precedes the one that closes all clusters.
-    atexit.unregister(leave)
-    atexit.register(leave)
+    atexit.unregister(_leave_exiting)
+    atexit.register(_leave_exiting)
     # Children of multiprocessing end with os._exit, after its own finalizers only.
     util = sys.modules.get("multiprocessing.util")
     if util is not None:
-        util.Finalize(None, leave, exitpriority=0)
+        util.Finalize(None, _leave_exiting, exitpriority=0)
     # Those of Celery's pool skip the finalizers too.
     signals = sys.modules.get("celery.signals")
     if signals is not None:
-        signals.worker_process_shutdown.connect(_leave_on_signal)
+        signals.worker_process_shutdown.connect(_leave_exiting)
 
 
-def _leave_on_signal(**_: object) -> None:
+def _leave_exiting(**_: object) -> None:
+    if _running is not None:
+        _running.cluster._work.before_exit()
     leave()
 
 
 def _reset_after_fork() -> None:
     """Forget the cluster of the parent in a forked child, but keep its settings."""
-    global _running, _is_inherited
+    global _running, _is_inherited, _is_starting
     _is_inherited = _is_inherited or (_running is not None)
-    _running = None
+    _running, _is_starting = None, False
     _locks.clear()
 
 

@@ -1,13 +1,9 @@
 """Scheduled tasks and locks of simulated nodes."""
 
-from __future__ import annotations
-
-from typing import TYPE_CHECKING
+from typing import NoReturn
 
 from seafoam._duration import Duration, to_seconds
-
-if TYPE_CHECKING:
-    from seafoam._native import SimHold
+from seafoam._native import SimHold
 
 
 class _Hold:
@@ -16,6 +12,10 @@ class _Hold:
     def __init__(self, native: SimHold) -> None:
         """Create a call. The methods of `Member` return these objects."""
         self._native = native
+
+    def __bool__(self) -> NoReturn:
+        """Raise TypeError, because `if lock:` would pass for each caller."""
+        raise TypeError("a simulated call has no truth value: advance the clock, and call held()")
 
     def held(self) -> bool:
         """Return whether this call excludes all others at this instant, by its node's clock."""

@@ -1,12 +1,12 @@
 """The report on the work of a simulated cluster. Its fields are those of `GET /work`."""
 
-from __future__ import annotations
-
 from typing import NamedTuple
 
-_Key = tuple[str, list[tuple[str, int | None, int]], tuple[str, str] | None]
-_Group = tuple[str, bool, tuple[int, int, int], list[tuple[str, bool, str, int, int]], list[_Key]]
-Rows = tuple[str | None, int, list[_Group], list[tuple[_Key, list[str]]], list[str]]
+type _Key = tuple[str, list[tuple[str, int | None, int]], tuple[str, str] | None]
+type _Group = tuple[
+    str, bool, tuple[int, int, int], list[tuple[str, bool, str, int, int]], list[_Key]
+]
+type Rows = tuple[str | None, int, list[_Group], list[tuple[_Key, list[str]]], list[str]]
 
 
 class Holder(NamedTuple):

@@ -1,7 +1,5 @@
 """What the cluster has recorded about its scheduled tasks."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from typing import Any, Literal
 

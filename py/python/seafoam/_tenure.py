@@ -1,16 +1,13 @@
 """Tenures: the part that the asyncio and the blocking class share."""
 
-from __future__ import annotations
-
 import time
 from contextlib import suppress
-from typing import TYPE_CHECKING
+from functools import partial
 
 from seafoam._errors import SeafoamTimeoutError
-
-if TYPE_CHECKING:
-    from seafoam._native import ClusterBase, Lease, NativeJob
-    from seafoam._words import TermQuality
+from seafoam._native import ClusterBase, Lease, NativeJob
+from seafoam._work import Hold, next_rank, report_held
+lazy from seafoam._words import TermQuality
 
 
 def role_of(cluster: ClusterBase, job: str | None) -> ClusterBase | NativeJob:
@@ -37,6 +34,7 @@ class Standing:
         """Create a tenure. Programs get tenures from `Cluster.leadership`."""
         self._role = role
         self._job = job
+        self._rank = next_rank()
         self._term = lease.term
         self._term_quality = lease.term_quality
 
@@ -66,10 +64,18 @@ class Standing:
         return lease if lease is not None and lease.term == self._term else None
 
     def held(self) -> bool:
-        """Return whether this node still leads in this tenure. Each call reads the clock."""
-        return self.lease() is not None
+        """Return whether this node still leads in this tenure. Each call reads the clock.
+
+        It is also false if the caller is inside another hold that has told it to stop.
+        """
+        return report_held(self._rank, lambda: self.lease() is not None)
+
+    def _hold(self, cluster: ClusterBase) -> Hold:
+        """Return the hold for the block of this tenure."""
+        waits = partial(cluster._work_waits, self._job, self._term)
+        return Hold("lead" if self._job is None else "job", lambda: self.lease() is not None, waits)
 
     def __repr__(self) -> str:
         """Return a text with the term that shows whether the tenure has ended."""
         job = "" if self._job is None else f"job {self._job}, "
-        return f"<tenure of {job}term {self._term}, {'held' if self.held() else 'over'}>"
+        return f"<tenure of {job}term {self._term}, {'held' if self.lease() else 'over'}>"

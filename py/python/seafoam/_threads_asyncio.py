@@ -1,48 +1,45 @@
 """Blocking functions that a lock or a run outlasts, for asyncio."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable
-from contextvars import ContextVar, copy_context
-from dataclasses import dataclass
-from typing import TYPE_CHECKING, Any, TypeVar
+from contextlib import closing
+from contextvars import copy_context
+from typing import Any
 
-from seafoam._cancellation import (
-    deliver,
-    is_in_cancelled_scope,
-    is_postponed,
-    postpone,
-    wait_despite_cancellation,
-)
+from seafoam._cancellation import wait_despite_cancellation
+from seafoam._native import NativeRun
 from seafoam._runs import reject_coroutine
+from seafoam._stop import (
+    BlockStop,
+    Step,
+    can_complete,
+    due_stops,
+    raise_due_stops,
+    request_seen_stops,
+)
+from seafoam._work import Hold, Work, continue_here, entered
 
-if TYPE_CHECKING:
-    from seafoam._native import NativeRun
 
-T = TypeVar("T")
-
-
-@dataclass
 class _Call:
     """One call of `to_thread`. Its cancellation can be a timeout that concerns no other call."""
 
-    run: NativeRun | None
-    is_cancelled: bool = False
-    has_seen_cancellation: bool = False
+    is_cancelled = False
+    has_seen_stop = False
     """Whether `held` has told the function to stop, so that its result may be incomplete."""
 
+    def cancel(self) -> None:
+        self.is_cancelled = True
 
-_current_call = ContextVar[_Call]("seafoam_call")
 
+class _Function(Work):
+    """The function of a call, on its thread."""
 
-async def _wait_until_cancelled(thread: asyncio.Future[Any]) -> asyncio.CancelledError | None:
-    """Wait for a function. Return the cancellation of the caller if that comes first."""
-    try:
-        await asyncio.wait([thread])
-    except asyncio.CancelledError as error:
-        return error
-    return None
+    def __init__(self, call: _Call) -> None:
+        super().__init__(None, Hold("call", lambda: not call.is_cancelled, lambda: None))
+        self._call = call
+
+    def note_stop(self) -> None:
+        self._call.has_seen_stop = True
 
 
 class Threads:
@@ -52,61 +49,29 @@ class Threads:
         """Create an empty set. `run` is None if a lock was not acquired."""
         self._run = run
         self.running = set[asyncio.Future[Any]]()
-        self._owner: asyncio.Future[Any] | None = None
-        self._message: str | None = None
 
-    def keep_results_for(self, owner: asyncio.Future[Any] | None, message: str | None) -> None:
-        """Let `owner`, the task that does the work, get a function's result if seafoam cancels it.
-
-        `message` identifies seafoam's cancellation. Without one, the caller must cancel `owner`
-        immediately. Any other cancellation is raised as usual: it can be the timeout of one step,
-        or concern the code after the work.
-        """
-        self._owner, self._message = owner, message
-
-    def is_held(self) -> bool:
-        """Return whether work may continue. A thread learns of its cancellation in this way."""
-        run, call = self._run, _current_call.get(None)
-        if run is None:
-            return False
-        # Only the function of a cancelled call is told to stop.
-        if call is not None and call.run is run and call.is_cancelled:
-            call.has_seen_cancellation = True
-            return False
-        return run.is_held()
-
-    async def call(self, function: Callable[[], T], lost: Exception) -> T:
+    async def call[T](self, function: Callable[[], T], lost: Exception) -> T:
         """Call a function in a thread, and keep the hold for it. Raise `lost` if that has ended."""
-        task = asyncio.current_task()
-        if task is not None and is_postponed(task):
-            deliver(task)  # cancelled work must not begin a further function
-            await asyncio.sleep(0)
-        call = _Call(self._run)
+        await raise_due_stops()  # stopped work must not begin a further function
+        call = _Call()
         thread = self._start(call, function, lost)
-        first = await _wait_until_cancelled(thread)
-        if first is None:
-            return thread.result()
-        # A thread cannot be interrupted, so the hold must last until the function has returned.
-        call.is_cancelled = True
-        cancellation = await wait_despite_cancellation([thread], first) or first
-        is_from_seafoam = self._message is None or (
-            cancellation is first and first.args == (self._message,)
-        )
-        # If another task returned a result, the owner that awaits it would never be cancelled.
-        if (
-            task is not None
-            and task is self._owner
-            and is_from_seafoam
-            and self._can_complete(call)
-        ):
-            postpone(task, cancellation)
-            return thread.result()
-        error = None if thread.cancelled() else thread.exception()
-        # The caller gets the cancellation, so nothing else would report this error.
-        if error is not None and error is not lost:
-            message = "a function of to_thread has failed after its caller was cancelled"
-            thread.get_loop().call_exception_handler({"message": message, "exception": error})
-        raise cancellation
+        async with Step(call.cancel):
+            # A thread cannot be interrupted, so the hold must last until the function has returned.
+            cancellation = await wait_despite_cancellation([thread], call.cancel)
+            if call.has_seen_stop:
+                request_seen_stops()
+            # The application's own cancellation can be a timeout, or concern the code after a
+            # block. Only the stop of a run includes it, because that ends the whole task.
+            is_stop = cancellation is None or any(not isinstance(s, BlockStop) for s in due_stops())
+            if not call.is_cancelled or (is_stop and self._can_complete(call)):
+                return thread.result()
+            error = None if thread.cancelled() else thread.exception()
+            # The caller gets the cancellation, so nothing else would report this error.
+            if error is not None and error is not lost:
+                message = "a function of to_thread has failed after its caller was cancelled"
+                thread.get_loop().call_exception_handler({"message": message, "exception": error})
+        await raise_due_stops()
+        raise cancellation or lost
 
     async def join(self) -> None:
         """Wait until all functions have ended, and only then raise a cancellation of the caller."""
@@ -116,28 +81,29 @@ class Threads:
 
     def _can_complete(self, call: _Call) -> bool:
         """Return whether the work would succeed if it continued, and still excludes all others."""
-        if call.has_seen_cancellation or is_in_cancelled_scope():
+        if call.has_seen_stop or not can_complete():
             return False
         return self._run is not None and self._run.can_complete()
 
-    def _start(self, call: _Call, function: Callable[[], T], lost: Exception) -> asyncio.Future[T]:
+    def _start[T](
+        self, call: _Call, function: Callable[[], T], lost: Exception
+    ) -> asyncio.Future[T]:
         """Start the function in the default executor, and add its future to `running`."""
-        run = self._run
+        run, works = self._run, entered(self._run)
 
         def in_thread() -> T:
-            _current_call.set(call)
-            if run is None or not run.begin_blocking():
+            continue_here(works)
+            if run is None or not run.is_held():
                 raise lost
             try:
-                value = function()
+                with closing(_Function(call)):
+                    value = function()
             except StopIteration as error:  # the future would never complete
                 raise RuntimeError("the function raised StopIteration") from error
             except SystemExit as error:  # asyncio would pass it out of the event loop
                 if not run.retries_after_panic():
                     raise
                 raise RuntimeError("the function raised SystemExit") from error
-            finally:
-                run.end_blocking()
             reject_coroutine(value)
             return value
 

@@ -1,7 +1,5 @@
 """The base class of all enumerations."""
 
-from __future__ import annotations
-
 from enum import IntEnum
 from typing import TYPE_CHECKING
 

@@ -7,14 +7,12 @@ Each run is an occurrence of a task of the cluster, so `max_instances` applies t
 together. This module needs the package `APScheduler`.
 """
 
-from __future__ import annotations
-
 import asyncio
 import concurrent.futures
 from collections.abc import Generator
 from contextlib import AsyncExitStack, ExitStack, closing, suppress
 from dataclasses import dataclass
-from datetime import datetime, timedelta, timezone
+from datetime import UTC, datetime, timedelta
 from functools import partial
 from time import monotonic
 from typing import Any
@@ -26,10 +24,11 @@ from apscheduler.triggers.cron import CronTrigger
 from apscheduler.util import iscoroutinefunction_partial
 
 from seafoam import _apscheduler_runs as runs
-from seafoam import _runs_asyncio, _runs_blocking, _shared
+from seafoam import _locks_asyncio, _locks_blocking, _runs_asyncio, _runs_blocking, _shared
 from seafoam._apscheduler_runs import Job, Occurrence
+from seafoam._cancellation import shielded
 from seafoam._duration import Duration, to_seconds
-from seafoam._errors import SeafoamError
+from seafoam._errors import LockLost, SeafoamError
 from seafoam._native import NativeRunner
 from seafoam._words import ErrorCode
 from seafoam.blocking import Cluster
@@ -85,6 +84,21 @@ class _JobFailedError(Exception):
     """Makes the cluster record a failure that APScheduler has already reported."""
 
 
+def _release_instance(lock: _locks_blocking.Lock) -> None:
+    """Release the lock of one of a job's `max_instances`.
+
+    The node logs a loss. The task around the lock decides whether the run must stop or has failed.
+    """
+    with suppress(LockLost):
+        lock.release()
+
+
+async def _release_instance_async(lock: _locks_asyncio.Lock) -> None:
+    """Do what `_release_instance` does, for asyncio."""
+    with suppress(LockLost), shielded():
+        await lock.release()
+
+
 def _raise_if_failed(events: list[Any]) -> None:
     if any(event.exception is not None for event in events):
         raise _JobFailedError
@@ -115,7 +129,7 @@ class _ClaimingExecutor(base.BaseExecutor):  # type: ignore[misc]
         Raises `invalid_config` or `not_valid` if the settings of the cluster allow no tasks.
         """
         # The first run can be days away. This task is closed before it is due, so it never runs.
-        later = (datetime.now(timezone.utc) + timedelta(hours=1)).timestamp()
+        later = (datetime.now(UTC) + timedelta(hours=1)).timestamp()
         NativeRunner.task(self._cluster(), "apscheduler", later, (1.0, 0, "skip", None)).close()
         self._startup_ends = monotonic() + _STARTUP_SECONDS
         super().start(scheduler, alias)
@@ -179,7 +193,7 @@ class _ClaimingExecutor(base.BaseExecutor):  # type: ignore[misc]
             self._on_demand.pop(event.job_id, None)
             self._immediate.discard(event.job_id)
         elif event.code == EVENT_JOB_ADDED:
-            if job.next_run_time and job.next_run_time <= datetime.now(timezone.utc):
+            if job.next_run_time and job.next_run_time <= datetime.now(UTC):
                 self._immediate.add(job.id)
             # The time of an interval job falls into a slot, which the replicas share anyway.
             if isinstance(job.trigger, CronTrigger):
@@ -223,7 +237,7 @@ class _ClaimingExecutor(base.BaseExecutor):  # type: ignore[misc]
     def _rejection(self, job: Job, time: datetime, reason: str | None) -> list[object] | None:
         """Report a run that is too late or cannot be identified, and return its events."""
         grace = job.misfire_grace_time
-        if grace is not None and (datetime.now(timezone.utc) - time).total_seconds() > grace:
+        if grace is not None and (datetime.now(UTC) - time).total_seconds() > grace:
             # APScheduler finds the same delay, and reports a miss without calling the job.
             return list(base.run_job(*self._arguments(job, time)))
         if reason is not None:
@@ -321,8 +335,9 @@ class ThreadPoolExecutor(_ClaimingExecutor, pool.ThreadPoolExecutor):  # type: i
             with ExitStack() as stack:
                 locks = self._instance_locks(job, run)
                 attempts = (cluster.try_lock(name, lease=self._lease) for name in locks)
-                # `any` stops at the first lock that is acquired.
-                if locks and not any(map(stack.enter_context, attempts)):
+                if lock := next(filter(None, attempts), None):
+                    stack.callback(_release_instance, lock)
+                elif locks:
                     self._warn_of_instances(job)
                     raise _JobFailedError
                 execute()
@@ -331,7 +346,7 @@ class ThreadPoolExecutor(_ClaimingExecutor, pool.ThreadPoolExecutor):  # type: i
         if run.is_task:
             try:
                 with suppress(_JobFailedError):
-                    _runs_blocking.drive(self._runner(job, run), as_task)
+                    _runs_blocking.drive(self._cluster()._work, self._runner(job, run), as_task)
             except SeafoamError as error:
                 self._fall_back(job, error)
             else:
@@ -390,8 +405,8 @@ class AsyncIOExecutor(_ClaimingExecutor, asyncio_executors.AsyncIOExecutor):  # 
             async with AsyncExitStack() as stack:
                 locks = self._instance_locks(job, run)
                 for name in locks:
-                    lock = await cluster.try_lock(name, lease=self._lease)
-                    if await stack.enter_async_context(lock):
+                    if lock := await cluster.try_lock(name, lease=self._lease):
+                        stack.push_async_callback(_release_instance_async, lock)
                         break
                 else:
                     if locks:
@@ -400,11 +415,10 @@ class AsyncIOExecutor(_ClaimingExecutor, asyncio_executors.AsyncIOExecutor):  # 
                 await execute(task)
             _raise_if_failed(events)
 
-        while_held = partial(_runs_asyncio.call_while_held, as_task)
         if run.is_task:
             try:
                 with suppress(_JobFailedError):
-                    await _runs_asyncio.drive(self._runner(job, run), while_held)
+                    await _runs_asyncio.drive(cluster._work, self._runner(job, run), as_task)
             except SeafoamError as error:
                 self._fall_back(job, error)
             else:

@@ -4,23 +4,18 @@ prices = seafoam.caches.Invalidator("prices", clear=load.cache_clear, cluster_na
 prices.invalidate_all()  # in this process and in all others
 """
 
-from __future__ import annotations
-
 import itertools
-import threading
 import weakref
 from collections.abc import Callable
-from typing import TYPE_CHECKING, Any
+from typing import Any, Unpack
 
+from seafoam import _uwsgi
 from seafoam._cache_link import CacheLink
 from seafoam._errors import SeafoamError
-from seafoam._forked import call_in_child
+from seafoam._forked import call_in_child, will_execute
 from seafoam._log import records
-
-if TYPE_CHECKING:
-    from typing_extensions import Unpack
-
-    from seafoam._options import Options
+from seafoam._threads import as_application, start_without_waiting
+lazy from seafoam._options import Options
 
 __all__ = ["Invalidator"]
 
@@ -37,8 +32,8 @@ class Invalidator:
     read or a failure of `evict`, after a fork, and when the cluster closes.
 
     The keyword arguments after `clear` are configuration keys of `seafoam.shared`, which starts at
-    once, and again in each forked child. Keep a reference to the object for as long as the cache
-    is used.
+    once, and again in each forked child, except those of `subprocess`. Keep a reference to the
+    object for as long as the cache is used.
     """
 
     def __init__(
@@ -75,6 +70,9 @@ class Invalidator:
         It can be called from any thread, and never blocks an event loop. Outside of a loop, the
         first invalidation of a process blocks until the others are found and have received it.
         Processes that are found later get the message too.
+
+        A call that blocks raises `timeout` if the node has not found its cluster, and `conflict` if
+        it waits for its name. The invalidation stays queued, and the next call blocks too.
         """
         if not isinstance(key, str):
             raise TypeError(f"key {key!r} is refused: it takes a str")
@@ -103,6 +101,7 @@ class Invalidator:
 _invalidators = weakref.WeakValueDictionary[int, Invalidator]()
 
 
+@as_application
 def _apply(name: str | None, key: str | None) -> None:
     """Remove an entry from the caches of this process. None means all caches, or all keys."""
     for reference in _invalidators.valuerefs():
@@ -125,8 +124,10 @@ def _rejoin_after_fork() -> None:
             _apply(cache.name, None)
 
     # On a thread, so that the handlers of other libraries do not wait, and locks are free again.
-    if caches := list(_invalidators.values()):
-        threading.Thread(target=join, name="seafoam-caches", daemon=True).start()
+    if (caches := list(_invalidators.values())) and not will_execute():
+        start_without_waiting(join)
 
 
 call_in_child(_rejoin_after_fork)
+# The master of uWSGI applies no invalidations, so its copies can be of any age.
+_uwsgi.call_in_worker(lambda: _apply(None, None))

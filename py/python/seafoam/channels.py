@@ -7,13 +7,11 @@
 This module needs the packages `channels` and `msgpack`.
 """
 
-from __future__ import annotations
-
 import re
 import secrets
 from collections.abc import Awaitable, Callable, Mapping
 from datetime import timedelta
-from typing import TYPE_CHECKING, Any
+from typing import Any, Unpack
 
 from channels.exceptions import ChannelFull, MessageTooLarge
 from channels.layers import BaseChannelLayer, channel_layers
@@ -27,11 +25,7 @@ from seafoam._log import records
 from seafoam._rooms import checked_route_by_room
 from seafoam._words import ErrorCode
 from seafoam.blocking import Cluster
-
-if TYPE_CHECKING:
-    from typing_extensions import Unpack
-
-    from seafoam._options import Options
+lazy from seafoam._options import Options
 
 __all__ = ["ChannelLayer", "lifespan"]
 

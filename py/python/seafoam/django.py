@@ -3,8 +3,6 @@
 CACHES = {"default": {"BACKEND": "seafoam.django.Cache", "OPTIONS": {"cluster_name": "shop"}}}
 """
 
-from __future__ import annotations
-
 import asyncio
 import hmac
 import pickle
@@ -28,7 +26,7 @@ from seafoam._words import ErrorCode
 
 __all__ = ["Cache", "load", "ready", "with_lifespan"]
 
-_Application = Callable[[Any, Any, Any], Awaitable[None]]
+type _Application = Callable[[Any, Any, Any], Awaitable[None]]
 
 # A value is a counter, or this format byte, a signature and a pickle.
 _SIGNED = b"p"

@@ -5,8 +5,6 @@ follow; the default is "limits". The options of a storage are those of `Cluster.
 configuration keys of `seafoam.shared`.
 """
 
-from __future__ import annotations
-
 import time
 
 from limits import storage

@@ -17,15 +17,13 @@ Times are in seconds since the start of the simulation. Arguments that stand for
 name, its `Member`, or a `Node` that another node returned.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection, Iterable, Iterator, Mapping
 from types import TracebackType
-from typing import TYPE_CHECKING, NamedTuple, TypeVar
+from typing import NamedTuple, NoReturn, Self
 
 from seafoam import _native
 from seafoam._arguments import Kinds, Payload
-from seafoam._duration import Duration, to_seconds
+from seafoam._duration import Duration, Forever, to_remember, to_seconds
 from seafoam._locks import HoldTimes
 from seafoam._native import AnswerEvent, Lease, Node, PresenceEntry, SimTicket, Validity, Why
 from seafoam._sim_holds import Lock, Task
@@ -40,13 +38,9 @@ from seafoam._sim_work import (
     report_of,
 )
 from seafoam._words import NodeStatus
-
-if TYPE_CHECKING:
-    from typing_extensions import Self
-
-    from seafoam import Event
-    from seafoam._options import Options
-    from seafoam._runs import Overlap
+lazy from seafoam import Event
+lazy from seafoam._options import Options
+lazy from seafoam._runs import Overlap
 
 __all__ = [
     "Answers",
@@ -69,8 +63,6 @@ __all__ = [
     "WorkReport",
     "Worker",
 ]
-
-T = TypeVar("T")
 
 
 class Seen(NamedTuple):
@@ -149,6 +141,12 @@ class Claim(Pending):
         """
         return self._native.claimed(self._ticket)
 
+    def __bool__(self) -> NoReturn:
+        """Raise TypeError, because `if claim:` would pass for each caller."""
+        raise TypeError(
+            "a simulated claim has no truth value: advance the clock, and call has_won()"
+        )
+
 
 class Survey(Pending):
     """A survey of the cluster's work. `Member.survey_work` begins one."""
@@ -175,11 +173,17 @@ class Group:
     __slots__ = ("_cluster", "_name", "_native")
 
     def __init__(
-        self, cluster: _native.SimCluster, node: str, name: str, shares: bool, reads: bool = True
+        self,
+        cluster: _native.SimCluster,
+        node: str,
+        name: str,
+        shares: bool,
+        reads: bool = True,
+        weight: int = 1,
     ) -> None:
         """Join a group. Programs call `Member.group` instead."""
         self._cluster = cluster
-        self._native = _native.SimGroup(cluster, node, name, shares, reads)
+        self._native = _native.SimGroup(cluster, node, name, shares, reads, weight)
         self._name = name
 
     @property
@@ -201,6 +205,17 @@ class Group:
     def owner(self, key: Payload) -> Node | None:
         """Return the owner of `key` among the members that read, as this node sees them."""
         return self._native.owner(key)
+
+    def owners(self, key: Payload, count: int, *, nearest_first: bool = False) -> list[Node]:
+        """Return the first `count` owners of a key, spread over datacenters.
+
+        With `nearest_first`, this node and its datacenter come first.
+        """
+        return self._native.owners(key, count, nearest_first)
+
+    def set_weight(self, weight: int) -> None:
+        """Change the weight of this node in the group. With 0, it owns no keys."""
+        self._native.set_weight(weight)
 
     def publish(
         self, bytes: Payload, *, to: Members | None = None, subject: str | None = None
@@ -273,14 +288,14 @@ class Group:
         """Refuse to answer a request. The member that sent it gets `not_available`."""
         self._native.refuse(id, reason)
 
-    def share(self, keys: Iterable[str], weight: int = 1) -> None:
+    def share(self, keys: Iterable[str], weight: int | None = None) -> None:
         """Share keys with the other members that call this with the same keys.
 
         Raises `invalid_config` for a key or a weight that is not accepted.
         """
         self._native.share(list(keys), weight)
 
-    def share_exclusively(self, keys: Iterable[str], weight: int = 1) -> None:
+    def share_exclusively(self, keys: Iterable[str], weight: int | None = None) -> None:
         """Share keys so that one member at most works on each. Needs voters.
 
         Raises `not_available` without voters, `conflict` if this node shares keys with
@@ -489,25 +504,29 @@ class Member:
         """
         return Pending(self._native, self._native.send(self.name, _named(node), bytes))
 
-    def group(self, name: str, *, shares_state: bool = False, reads: bool = True) -> Group:
+    def group(
+        self, name: str, *, shares_state: bool = False, reads: bool = True, weight: int = 1
+    ) -> Group:
         """Join a group. With `shares_state`, exchange state with the other members that do.
 
-        With `reads=False`, the node only sends. Raises `invalid_config` for a name that is not
-        accepted, and `conflict` if this node is in the group.
+        With `reads=False`, the node only sends. It owns keys in proportion to `weight`. Raises
+        `invalid_config` for a name or a weight that is not accepted,
+        and `conflict` if this node is in the group.
         """
-        return Group(self._native, self.name, name, shares_state, reads)
+        return Group(self._native, self.name, name, shares_state, reads, weight)
 
     def claim(
-        self, name: str, *, remember: Duration | None = None, timeout: Duration = 30.0
+        self, name: str, *, remember: Duration | Forever | None = None, timeout: Duration = 30.0
     ) -> Claim:
         """Claim a name, which only the first caller in the cluster wins.
 
-        The name stays claimed for `remember` seconds, by default for 35 days. Raises
-        `invalid_config` for a name or a time that is not accepted, and `busy`.
+        The name stays claimed for `remember` seconds, or "forever". Raises `invalid_config` for a
+        name or a time that is missing or not accepted, and `busy`.
         """
-        remember = to_seconds("remember", remember)
         timeout = to_seconds("timeout", timeout)
-        return Claim(self._native, self._native.claim(self.name, name, remember, timeout))
+        return Claim(
+            self._native, self._native.claim(self.name, name, to_remember(remember), timeout)
+        )
 
     def job(self, name: str) -> Job:
         """Make this node a candidate for a job. Needs voters.
@@ -617,7 +636,7 @@ class Member:
         self._native.leave(self.name)
 
 
-Members = Member | Node | str | Iterable[Member | Node | str]
+type Members = Member | Node | str | Iterable[Member | Node | str]
 
 
 class Cluster:
@@ -721,7 +740,7 @@ class Cluster:
         seconds = to_seconds("seconds", seconds)
         self._native.advance(seconds)
 
-    def run_until(self, condition: Callable[[], T | None], timeout: Duration = 60.0) -> T:
+    def run_until[T](self, condition: Callable[[], T | None], timeout: Duration = 60.0) -> T:
         """Advance the clock until `condition` returns a true value, and return that value.
 
         The condition is checked at once, after each event of the simulation, and at least every 10

@@ -6,8 +6,7 @@
 This module needs the package `python-socketio`.
 """
 
-from __future__ import annotations
-
+import logging
 import math
 import select
 import threading
@@ -15,7 +14,7 @@ import uuid
 import weakref
 from collections.abc import AsyncIterator, Iterator
 from types import BuiltinFunctionType
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 from socketio.async_pubsub_manager import AsyncPubSubManager
 from socketio.base_manager import BaseManager
@@ -29,9 +28,6 @@ from seafoam._log import records
 from seafoam._mailbox import BURST, Mailbox, Waiter, wake
 from seafoam._rooms import checked_route_by_room
 from seafoam.blocking import Cluster
-
-if TYPE_CHECKING:
-    import logging
 
 __all__ = ["AsyncManager", "Manager"]
 

@@ -3,11 +3,11 @@
 A line with `type: ignore` is a mistake that the types must reject: mypy reports an unused comment.
 """
 
-from __future__ import annotations
+from collections.abc import AsyncIterator
+from typing import assert_type
 
 import seafoam
 from seafoam import blocking
-from typing_extensions import assert_type
 
 
 async def with_asyncio() -> None:
@@ -38,3 +38,15 @@ def with_threads() -> None:
         cluster.ready("two")  # type: ignore[arg-type]
         cluster.local_node().name = "other"  # type: ignore[misc]
     blocking.Cluster(listen_prot=0)  # type: ignore[call-arg]
+
+
+async def with_streams(group: seafoam.Group) -> None:
+    async def words(_sender: seafoam.Node, payload: bytes) -> AsyncIterator[str]:
+        yield payload.decode()
+
+    await group.serve(request=words)
+    async for part in group.stream("b", "hello"):
+        assert_type(part, bytes)
+    group.blocking.serve(any_request=lambda request: iter([request.bytes]))
+    assert_type(next(group.blocking.stream("b", "hello")), bytes)
+    group.blocking.serve(request=words)  # type: ignore[arg-type]

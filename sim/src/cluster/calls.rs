@@ -6,7 +6,8 @@ use std::sync::Arc;
 
 use seafoam_proto::Engine;
 use seafoam_proto::Time;
-use seafoam_proto::hash::owners;
+use seafoam_proto::unstable::ClusterPlacement;
+use seafoam_proto::unstable::name_wait;
 use seafoam_proto::{
     Error, ErrorCode, GroupEvent, Label, Lease, Node, NodeStatus, Result, Settings, Stats,
     Validity, Why, WorkReport,
@@ -192,7 +193,14 @@ impl Cluster {
         count: usize,
         tags: &BTreeMap<String, String>,
     ) -> Result<Vec<Arc<Node>>> {
-        Ok(owners(&self.healthy_nodes(node)?, key, count, tags))
+        let has_left = self.node(node, node)?.is_some_and(|me| me.status == NodeStatus::Left);
+        if has_left || name_wait(self.engine(node)?).is_some() {
+            return Ok(Vec::new());
+        }
+        let mut nodes = self.healthy_nodes(node)?;
+        nodes.sort_by(|one, other| one.name.cmp(&other.name));
+        let placement = ClusterPlacement::new(&mut nodes.iter().map(|node| &**node), tags);
+        Ok(placement.owners(key, count, None).map(|place| Arc::clone(&nodes[place])).collect())
     }
 
     /// Returns the entry for `other` in the member table of `node`, or `None` if it is not listed.

@@ -17,7 +17,7 @@ impl Cluster {
     }
 
     /// Like [`claim`](Self::claim), with the time for which the name stays claimed and with a
-    /// timeout. `None` means the default.
+    /// timeout. `None` means forever, and the default timeout.
     ///
     /// # Errors
     /// Those of [`claim`](Self::claim); `invalid_config` for `remember`.
@@ -28,7 +28,7 @@ impl Cluster {
         remember: Option<Duration>,
         timeout: Option<Duration>,
     ) -> Result<Ticket> {
-        let remember = remember.unwrap_or(limits::CLAIM_REMEMBER);
+        let remember = remember.unwrap_or(limits::CLAIM_FOREVER);
         let times = (remember, timeout.unwrap_or(limits::CLAIM_TIMEOUT));
         self.ask(node, |engine, now, ticket| engine.claim(now, name, times, ticket))
     }

@@ -63,6 +63,22 @@ impl Cluster {
         self.join_with(node, name, |engine, now| engine.join_group(now, name, shares_state))
     }
 
+    /// Makes `node` join a group with the weight that [`set_weight`](Self::set_weight) changes.
+    ///
+    /// # Errors
+    /// `invalid_config` for a weight that is not accepted; those of [`join_group`](Self::join_group).
+    pub fn join_group_with_weight(
+        &mut self,
+        node: &str,
+        name: &str,
+        shares_state: bool,
+        weight: u8,
+    ) -> Result<Group> {
+        self.join_with(node, name, |engine, now| {
+            engine.join_group_with_weight(now, name, shares_state, weight)
+        })
+    }
+
     /// Makes `node` join a group only to send.
     ///
     /// # Errors
@@ -112,7 +128,7 @@ impl Cluster {
     /// `closed`.
     pub fn group_members(&self, group: Group) -> Result<Vec<Arc<Node>>> {
         let (node, id) = self.membership(group)?;
-        Ok(self.engine(&node)?.group_members(id))
+        Ok(self.engine(&node)?.group_members(self.world.clock_of(self.runs(&node)?), id))
     }
 
     /// Returns what the node received in the group since a given time, oldest first. Only the last
@@ -171,13 +187,42 @@ impl Cluster {
         })
     }
 
-    /// Returns the owner of a key among the members of the group that read, as the node sees them.
+    /// Returns the owner of a key in the group, as the node sees it.
     ///
     /// # Errors
-    /// `closed`.
+    /// `closed`; `conflict` if a member shares keys exclusively.
     pub fn group_owner(&self, group: Group, key: &[u8]) -> Result<Option<Arc<Node>>> {
         let (node, id) = self.membership(group)?;
-        Ok(self.engine(&node)?.group_owner(id, key))
+        self.engine(&node)?.group_owner(self.world.clock_of(self.runs(&node)?), id, key)
+    }
+
+    /// Returns the first `count` owners of a key in the group, which are spread over its datacenters.
+    ///
+    /// # Errors
+    /// Those of [`group_owner`](Self::group_owner).
+    pub fn group_owners(
+        &self,
+        group: Group,
+        key: &[u8],
+        count: usize,
+        nearest_first: bool,
+    ) -> Result<Vec<Arc<Node>>> {
+        let (node, id) = self.membership(group)?;
+        self.engine(&node)?.group_owners(
+            self.world.clock_of(self.runs(&node)?),
+            id,
+            key,
+            count,
+            nearest_first,
+        )
+    }
+
+    /// Changes the weight of the node in the group. With 0, it owns no keys.
+    ///
+    /// # Errors
+    /// `invalid_config` for a weight that is not accepted, `conflict` if the node only sends, `closed`.
+    pub fn set_weight(&mut self, group: Group, weight: u8) -> Result<()> {
+        self.in_group(group, |engine, now, id| engine.set_group_weight(now, id, weight))
     }
 
     /// Asks all other members of the group, or one. [`answers`](Self::answers) returns what they
@@ -210,7 +255,12 @@ impl Cluster {
     ///
     /// # Errors
     /// `invalid_config` for a key or a weight that is not accepted, `closed`.
-    pub fn share<Key: AsRef<str>>(&mut self, group: Group, keys: &[Key], weight: u8) -> Result<()> {
+    pub fn share<Key: AsRef<str>>(
+        &mut self,
+        group: Group,
+        keys: &[Key],
+        weight: impl Into<Option<u8>>,
+    ) -> Result<()> {
         let keys = keys.iter().map(|key| key.as_ref().into()).collect();
         self.in_group(group, |engine, now, id| engine.share_work(now, id, keys, weight))
     }
@@ -224,7 +274,7 @@ impl Cluster {
         &mut self,
         group: Group,
         keys: &[Key],
-        weight: u8,
+        weight: impl Into<Option<u8>>,
     ) -> Result<()> {
         let keys = keys.iter().map(|key| key.as_ref().into()).collect();
         self.in_group(group, |engine, now, id| engine.share_work_exclusively(now, id, keys, weight))

@@ -257,6 +257,9 @@ impl Cluster {
                 | Notice::Receipt { .. }
                 | Notice::Group { .. }
                 | Notice::GroupCurrent { .. }
+                | Notice::GroupSize { .. }
+                | Notice::RequestCancelled { .. }
+                | Notice::StreamRoom { .. }
                 | Notice::Lease(_)
                 | Notice::Left
                 | Notice::NameTaken { .. }

@@ -4,7 +4,8 @@ use std::time::Duration;
 
 use seafoam_sim::swarm_options::Options;
 use seafoam_sim::{
-    deployments, swarm, swarm_claims, swarm_groups, swarm_leaders, swarm_regions, swarm_work,
+    deployments, swarm, swarm_claims, swarm_functions, swarm_groups, swarm_leaders, swarm_regions,
+    swarm_work,
 };
 
 use super::Asked;
@@ -17,6 +18,7 @@ pub(super) const SCENARIOS: &[Scenario] = &[
     ("programs", 100, |seed, asked| swarm(Options::draw(seed, asked.nodes()).with_programs())),
     ("leaders", 200, leaders),
     ("workers", 30, workers),
+    ("functions", 30, functions),
     ("claims", 30, claims),
     ("members", 100, members),
     ("regions", 30, regions),
@@ -73,6 +75,12 @@ fn workers(seed: u64, _: &Asked) -> Report {
     Report { drawn, node_hours, violations, trace, counts, ..Report::default() }
 }
 
+fn functions(seed: u64, _: &Asked) -> Report {
+    let swarm_functions::Outcome { drawn, node_hours, counts, violations, trace } =
+        swarm_functions::run(seed);
+    Report { drawn, node_hours, violations, trace, counts, ..Report::default() }
+}
+
 fn claims(seed: u64, _: &Asked) -> Report {
     let swarm_claims::Outcome { drawn, node_hours, counts, violations, trace } =
         swarm_claims::run(seed);
@@ -81,7 +89,11 @@ fn claims(seed: u64, _: &Asked) -> Report {
 
 fn members(seed: u64, asked: &Asked) -> Report {
     let outcome = swarm_groups::run(seed, &asked.only);
-    let counts = vec![("messages handled", outcome.handled), ("reports of losses", outcome.lagged)];
+    let counts = vec![
+        ("messages handled", outcome.handled),
+        ("reports of losses", outcome.lagged),
+        ("whole streams", outcome.streams),
+    ];
     let swarm_groups::Outcome { drawn, node_hours, violations, story, trace, .. } = outcome;
     Report { drawn, node_hours, violations, story, trace, counts, ..Report::default() }
 }

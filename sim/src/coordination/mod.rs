@@ -7,6 +7,8 @@ pub(crate) mod store;
 #[cfg(feature = "command")]
 pub mod swarm_claims;
 #[cfg(feature = "command")]
+pub mod swarm_functions;
+#[cfg(feature = "command")]
 pub mod swarm_leaders;
 #[cfg(feature = "command")]
 pub mod swarm_regions;

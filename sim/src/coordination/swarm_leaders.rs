@@ -160,7 +160,7 @@ impl Swarm {
         Self {
             world,
             random,
-            seeking: Some(Random::new(seed ^ 0x5ee_c5ee)).filter(|_| seed % 2 == 1),
+            seeking: (seed % 2 == 1).then(|| Random::new(seed ^ 0x5ee_c5ee)),
             nodes,
             lighthouses,
             lease,

@@ -1,5 +1,5 @@
 //! Runs one seed of several datacenters: whole regions are cut off, in one direction or both, or vanish. After each
-//! fault, every member must see what `docs/guide/hosts.md` and `docs/reference/times.md` promise.
+//! fault, every member must see what `docs/guide/hosts.md` and `docs/reference/guarantees.md` promise.
 
 use std::time::Duration;
 

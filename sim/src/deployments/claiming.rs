@@ -2,13 +2,13 @@
 
 use std::time::Duration;
 
-use seafoam_proto::{Error, ErrorCode, Result, Time};
+use seafoam_proto::{Error, ErrorCode, Result, Time, limits};
 
 use super::checkers::Check;
 use super::drawn::Control;
 use super::platform::{Platform, Role};
 
-/// Time for which names are remembered: longer than a seed.
+/// Time for which half of the names are remembered: longer than a seed. The others never expire.
 const REMEMBER: Duration = Duration::from_secs(86_400);
 /// Interval of the schedule whose runs all applications claim.
 const SCHEDULE_MILLIS: u64 = 2000;
@@ -53,8 +53,10 @@ impl Platform {
         let timeout = Duration::from_secs(if is_short { 2 } else { 30 });
         let ticket = self.claims.called(node, name);
         pod.caller.open += 1;
+        let is_odd = name.bytes().last().is_some_and(|byte| byte % 2 == 1);
+        let remember = if is_odd { limits::CLAIM_FOREVER } else { REMEMBER };
         let call = |engine: &mut seafoam_proto::Engine, now: Time| {
-            engine.claim(now, name, (REMEMBER, timeout), ticket)
+            engine.claim(now, name, (remember, timeout), ticket)
         };
         if let Some(Err(error)) = self.world.command(node, call) {
             self.on_claim_result(ticket, Err(error));
@@ -137,6 +139,9 @@ impl Platform {
                 self.claims.without_winner().iter().for_each(|name| self.claim(*node, name));
             }
             self.await_claims(Duration::from_secs(40));
+            if self.claims.awaits_settlement() {
+                self.await_claims(limits::CLAIM_SETTLEMENT);
+            }
             self.report.judge(self.world.now, Check::Progress, self.claims.check_decisions());
         }
         self.claims.check_failed_calls(self.world.now, &mut self.report);

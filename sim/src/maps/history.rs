@@ -1,6 +1,6 @@
 //! The calls of one seed, in the format that `testing/histories` checks.
 //!
-//! It does not use `serde_json`, whose `PartialEq` for numbers would break type inference in the tests of users.
+//! It does not use `serde_json`, which only the feature `command` brings.
 
 use std::time::Duration;
 

@@ -120,9 +120,8 @@ impl Cell {
                 cells.extend(endings.map(|ending| Self { kind, decider, ending, has_peers: true }));
             }
         }
-        // Keys move after `work_timeout_millis`, and a lock with `at_most` has no lease to renew.
-        cells
-            .retain(|cell| cell.ending != Outlast || !matches!(cell.kind, Kind::Key | Kind::Timed));
+        // A lock with `at_most` has no lease to renew.
+        cells.retain(|cell| cell.ending != Outlast || cell.kind != Kind::Timed);
         // The record of the leader decides these in both formats.
         cells.retain(|cell| {
             cell.decider != Decider::Rows || !matches!(cell.kind, Kind::Lead | Kind::Key)

@@ -13,7 +13,7 @@
 //! | kind | `lead`, `job`, `key`, `task` (with retries), `lock`, `timed` (a lock with `at_most` and `extend`) |
 //! | decider | `machine`, `voters`, `postgres`, `kubernetes`, and `rows`: PostgreSQL's row format, which some seeds keep converting |
 //! | mode | `alone`: the cells of the arbiters again with `peers_enabled = false`, except `key` |
-//! | voluntary ending | `release`, `resign` (for a lock, an operator's release), `leave`, `deploy`, and `outlast`: a leave or close whose work takes 30 to 60 s to stop, except `key` and `timed` |
+//! | voluntary ending | `release`, `resign` (for a lock, an operator's release), `leave`, `deploy`, and `outlast`: a leave or close whose work takes 30 to 60 s to stop, except `timed` |
 //! | fault | `crash`, `pause`, `partition`, `outage`, `lostrecord`, `clockstep`. On one machine, a partition leaves the holder alone with the store, an outage is one of the disk, and `lostrecord` replaces all other replicas. |
 //!
 //! Work takes up to 15 s to stop after the other voluntary endings, and almost a fifth of a lease after

@@ -195,9 +195,10 @@ impl World {
             Some(engine) if is_batched => {
                 engine.take_group_frames(token, &mut |head, payload| {
                     let head = GroupFrameHead::decode(head).ok().flatten().into_iter();
-                    frames.extend(head.map(|it| GroupFrame {
-                        payload: Arc::clone(payload),
-                        ..it.with_payload(&[])
+                    frames.extend(head.map(|head| match head.with_payload(&[]) {
+                        // The runtime decodes every frame. That changes only extensions, so the others need no copy.
+                        GroupFrame { kind: GroupFrameKind::Keys, .. } => head.with_payload(payload),
+                        empty => GroupFrame { payload: Arc::clone(payload), ..empty },
                     }));
                     true
                 });

@@ -187,7 +187,7 @@ fn dead_members_do_not_delay_a_merge() {
             world.network.heal();
             world.wait_until(seconds(20), World::is_counted)
         };
-        (0..12).map(&mut merge).sum::<Duration>() / 12
+        (0..48).map(&mut merge).sum::<Duration>() / 48
     };
     let (new, old) = (merges(Age::default()), merges(Age { dead: 2000, ..FULL_OF_DEAD }));
     println!("mean time of a merge: {new:?} without the dead, {old:?} with them");

@@ -366,7 +366,7 @@ fn no_caller_loses_to_a_call_that_can_still_fail() {
     cluster.advance(millis(100));
     cluster.cut(&["d"], &["a", "b", "c", "e"]).unwrap();
     let error = claim(&mut cluster, "e", "job").unwrap_err();
-    assert!(error.message().contains("a voted for a call of d, whose outcome is not"), "{error}");
+    assert!(error.message().contains("d has become unreachable during its call"), "{error}");
     assert_eq!(retry_after_timeout(cluster, ticket, "e"), Ok(true));
 }
 

@@ -103,12 +103,11 @@ fn the_claims_of_commands_are_decided_once_a_replica_runs_again() {
 }
 
 #[test]
-fn only_the_name_of_a_caller_that_exited_unseen_stays_undecided() {
+fn the_name_of_a_caller_that_exited_unseen_is_decided() {
     let summary = run_seeds(84..85, |options| {
         (options.has_job_faults, options.only) = (true, "Outage".into());
     });
-    let excuses = summary.count(Mode::Disks, Check::Progress).excuses;
-    assert!(excuses.keys().any(|reason| reason.contains("behind a cut")), "{summary}");
+    assert_eq!(summary.count(Mode::Disks, Check::Progress).excused(), 0, "{summary}");
 }
 
 #[test]

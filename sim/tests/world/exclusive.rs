@@ -112,11 +112,56 @@ fn the_keys_of_a_worker_that_is_busy_when_it_leaves_wait_for_it() {
 }
 
 #[test]
-fn the_keys_of_a_worker_that_leaves_and_never_stops_move_after_the_work_timeout() {
-    let mut workers = working(15);
-    let node = follower(&workers);
-    let moved = leave_slowly(&mut workers, node, "group", seconds(60)).expect("one token");
-    assert!((seconds(21)..millis(21_500)).contains(&moved), "{moved:?}");
+fn keys_stay_with_work_that_outlasts_the_work_timeout() {
+    let leave: fn(&mut Workers, usize) = |workers, node| workers.leave_while_working(node, false);
+    let endings = [
+        leave,
+        |workers, node| workers.leave_while_working(node, true),
+        |workers, node| workers.list(node, Vec::new(), 1),
+        // The weight of another worker moves most keys.
+        |workers, node| workers.list((node + 1) % NODES, workers.keys.clone(), 100),
+    ];
+    for (number, end) in endings.into_iter().enumerate() {
+        for leads in [false, true] {
+            let mut workers = working(15);
+            let node = if leads { workers.world.leader() } else { follower(&workers) };
+            let keys = keys_of(&workers, node);
+            let kept =
+                |workers: &Workers| keys.iter().filter(|key| workers.last[*key].0 == node).count();
+            workers.programs[node].stop_time = seconds(60);
+            workers.programs[node].is_always_slow = true;
+            end(&mut workers, node);
+            run(&mut workers, seconds(59));
+            assert_eq!(kept(&workers), keys.len(), "ending {number}");
+            workers.programs[node].stop_time = Duration::ZERO;
+            run(&mut workers, seconds(3));
+            assert!(kept(&workers) < keys.len() / 2, "ending {number}");
+            assert_eq!(workers.idle(), [], "ending {number}");
+        }
+    }
+}
+
+#[test]
+fn kept_keys_move_after_their_permit_if_nothing_can_confirm_their_end() {
+    for rejoins in [false, true] {
+        let mut workers = working(15);
+        let node = follower(&workers);
+        let (keys, group) = (keys_of(&workers, node), workers.programs[node].group);
+        workers.programs[node].hangs_until = Time::NEVER;
+        workers.leave_while_working(node, false);
+        run(&mut workers, seconds(40));
+        if rejoins {
+            workers.world.call(node, |engine, now| {
+                let group = engine.join_group(now, "jobs", false)?;
+                engine.share_work_exclusively(now, group, vec!["another".into()], 1)
+            });
+        }
+        workers.world.command(node, |engine, _| engine.abandon_keys(group));
+        run(&mut workers, seconds(4));
+        assert!(keys.iter().all(|key| workers.last[key].0 == node));
+        run(&mut workers, seconds(5));
+        assert!(keys.iter().all(|key| workers.last[key].0 != node), "{rejoins}");
+    }
 }
 
 /// Starts three voters and two other nodes. `holder` gets a job for which node 4 waits too.
@@ -334,16 +379,14 @@ fn a_key_stays_with_its_only_lister_while_other_lists_change() {
 }
 
 #[test]
-fn a_program_that_hangs_loses_its_keys_until_it_runs_again() {
+fn a_program_that_hangs_keeps_its_keys_and_continues_when_it_runs_again() {
     let mut workers = working(9);
     let node = follower(&workers);
     let keys = keys_of(&workers, node);
     workers.programs[node].hangs_until = workers.world.now + seconds(40);
-    run(&mut workers, seconds(20));
-    assert!(keys.iter().all(|key| workers.last[key].0 == node), "the timeout is 21 s");
-    assert!(idle(&mut workers, seconds(7)) < seconds(2));
-    assert!(keys.iter().all(|key| workers.last[key].0 != node));
-    run(&mut workers, seconds(16));
+    run(&mut workers, seconds(39));
+    assert!(keys.iter().all(|key| workers.last[key].0 == node));
+    run(&mut workers, seconds(4));
     assert_eq!(keys_of(&workers, node), keys);
 }
 

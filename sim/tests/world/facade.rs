@@ -125,12 +125,12 @@ fn a_node_stops_after_it_has_left() {
 }
 
 #[test]
-fn owners_are_the_members_with_the_highest_scores() {
+fn fewer_owners_are_the_beginning_of_more_owners() {
     let cluster = settled(Options::new(7).seed(1));
     for count in (0..9).chain([usize::MAX]) {
         let key = count.to_le_bytes();
-        let mut expected = cluster.healthy_nodes("n0").unwrap();
-        expected.sort_by_key(|node| u64::MAX - seafoam_proto::hash::score(&key, &node.name));
+        let mut expected = cluster.owners("n0", &key, 7, &BTreeMap::new()).unwrap();
+        assert_eq!(expected.len(), 7);
         expected.truncate(count);
         assert_eq!(cluster.owners("n0", &key, count, &BTreeMap::new()).unwrap(), expected);
     }

@@ -180,8 +180,8 @@ fn a_newcomer_asks_a_member_that_leaves_for_the_last_entries() {
 fn processes_that_start_together_are_ready_at_once() {
     for seed in 0..50 {
         let mut all = Programs::start(seed, 12);
-        for node in 0..12 {
-            all.states[node].insert(node as u16);
+        for (node, state) in (0..).zip(&mut all.states) {
+            state.insert(node);
         }
         all.run(millis(500));
         assert_eq!(all.current.len(), 12, "seed {seed}");

@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use crate::steps::Steps;
 use crate::support::{listing, millis, plain, seconds};
-use seafoam_proto::{Config, GroupEvent};
+use seafoam_proto::{Config, ErrorCode, GroupEvent};
 use seafoam_sim::World;
 
 /// The numbers of the keys that the workers usually list.
@@ -21,6 +21,8 @@ struct Workers {
     work: BTreeMap<usize, BTreeSet<Arc<str>>>,
     /// Programs that refuse each event with new keys, and how often they have done so.
     failing: BTreeMap<usize, usize>,
+    /// Programs that do not look for events, or `None` if the simulator reads for all.
+    hung: Option<BTreeSet<usize>>,
     read: usize,
     /// Time for which each key had no worker since the last call of `forget`.
     idle: BTreeMap<Arc<str>, Duration>,
@@ -39,6 +41,7 @@ impl Workers {
             groups: Vec::new(),
             work: BTreeMap::new(),
             failing: BTreeMap::new(),
+            hung: None,
             read: 0,
             idle: BTreeMap::new(),
             shared: BTreeMap::new(),
@@ -75,10 +78,20 @@ impl Workers {
         self.world.call(node, |engine, now| engine.share_work(now, group, keys, 1));
     }
 
+    fn set_weight(&mut self, node: usize, weight: u8) {
+        let group = self.groups[node];
+        self.world.call(node, |engine, now| engine.set_group_weight(now, group, weight));
+    }
+
     fn run(&mut self, span: Duration) {
         let end = self.world.now + span;
         while self.world.now < end {
             self.world.run(millis(5));
+            for (node, group) in self.groups.iter().enumerate() {
+                if self.hung.as_ref().is_some_and(|hung| !hung.contains(&node)) {
+                    self.world.command(node, |engine, now| engine.group_alive(now, *group));
+                }
+            }
             let events: Vec<_> = self.world.seen_in_groups[self.read..].to_vec();
             self.read = self.world.seen_in_groups.len();
             for seen in events {
@@ -120,6 +133,35 @@ impl Workers {
     fn forget(&mut self) {
         self.idle.clear();
         self.shared.clear();
+    }
+
+    /// Adds a member that only sends.
+    fn add_gateway(&mut self) -> usize {
+        let node = self.world.start(&[0]);
+        let group = self.world.call(node, |engine, now| engine.join_group_for_sending(now, "jobs"));
+        self.groups.push(group);
+        node
+    }
+
+    fn owner(&self, node: usize, key: &str) -> seafoam_proto::Result<Option<Arc<str>>> {
+        let engine = self.world.engine(node).unwrap();
+        let owner = engine.group_owner(self.world.now, self.groups[node], key.as_bytes());
+        Ok(owner?.map(|owner| Arc::clone(&owner.name)))
+    }
+
+    /// Checks that `owner` returns the worker of each of these keys, on every member.
+    fn assert_owners(&self, numbers: Range<usize>) {
+        self.assert_divided(numbers.clone());
+        for key in &keys(numbers) {
+            let worker = World::address(self.holders(key)[0]).to_string();
+            for node in 0..self.groups.len() {
+                assert_eq!(
+                    self.owner(node, key).unwrap().as_deref(),
+                    Some(&*worker),
+                    "{key} on {node}"
+                );
+            }
+        }
     }
 
     /// Checks that each of these keys has exactly one worker.
@@ -204,6 +246,232 @@ fn a_key_goes_to_a_worker_that_lists_it() {
     }
     all.run(seconds(1));
     assert!((1..40).contains(&all.work[&node].len()));
+}
+
+#[test]
+fn the_owner_of_a_key_is_its_worker_on_every_member() {
+    for seed in 0..5 {
+        let mut all = Workers::new(seed, plain());
+        for weight in [1, 2, 4] {
+            let node = all.add();
+            let group = all.groups[node];
+            all.world.call(node, |engine, now| engine.share_work(now, group, keys(KEYS), weight));
+        }
+        all.add(); // reads, but shares nothing
+        all.add_gateway();
+        all.run(seconds(5));
+        all.assert_owners(KEYS);
+        // A worker owns nothing before it has begun.
+        let node = all.add();
+        all.share(node, keys(10..50));
+        all.run(millis(700));
+        all.assert_owners(KEYS);
+        all.add_gateway();
+        all.run(seconds(4));
+        all.assert_owners(0..50);
+        let unlisted = all.owner(0, "unlisted").unwrap();
+        assert!(unlisted.is_some());
+        assert!((0..all.groups.len()).all(|node| all.owner(node, "unlisted").unwrap() == unlisted));
+        all.share(2, Vec::new());
+        all.run(seconds(2));
+        all.assert_owners(0..50);
+    }
+}
+
+#[test]
+fn a_change_of_weight_moves_only_keys_of_that_worker_and_owner_follows() {
+    // Enough workers for `owner` to use its table.
+    let mut all = Workers::start(13, 10);
+    all.add_gateway();
+    all.run(seconds(6));
+    let first = all.work.clone();
+    for (weight, expected) in [(20, 20..36), (0, 0..1), (1, 0..12)] {
+        all.forget();
+        all.set_weight(3, weight);
+        all.run(seconds(4));
+        all.assert_owners(KEYS);
+        assert!(all.longest_idle(KEYS) < millis(500), "{:?}", all.idle);
+        let held = all.work.get(&3).cloned().unwrap_or_default();
+        assert!(expected.contains(&held.len()), "{weight}: {held:?}");
+        for (node, keys) in first.iter().filter(|(node, _)| **node != 3) {
+            assert!(keys.difference(&held).all(|key| all.work[node].contains(key)));
+        }
+    }
+    all.work.retain(|_, keys| !keys.is_empty());
+    assert_eq!(all.work, first);
+}
+
+#[test]
+fn readers_own_keys_by_their_weights_even_if_their_tags_are_full() {
+    let mut all = Workers::new(14, plain());
+    for weight in [0, 1, 3] {
+        let node = all.world.start(&[0]);
+        let group = all.world.call(node, |engine, now| {
+            for number in 0..30 {
+                engine.join_group(now, &format!("another-group-{number}"), false)?;
+            }
+            engine.join_group_with_weight(now, "jobs", false, weight)
+        });
+        all.groups.push(group);
+    }
+    let counts = |all: &mut Workers| {
+        all.run(seconds(5));
+        let mut counts = [0; 3];
+        for key in &keys(0..1000) {
+            let owner = all.owner(0, key).unwrap().unwrap();
+            assert!((1..3).all(|node| all.owner(node, key).unwrap().as_ref() == Some(&owner)));
+            counts[(0..3).position(|node| World::address(node).to_string() == *owner).unwrap()] +=
+                1;
+        }
+        counts
+    };
+    assert!(matches!(counts(&mut all), [0, 200..300, _]));
+    all.set_weight(2, 0);
+    assert_eq!(counts(&mut all), [0, 1000, 0]);
+    all.set_weight(1, 0);
+    all.run(seconds(5));
+    assert_eq!(all.owner(0, "job 1").unwrap(), None);
+}
+
+#[test]
+fn an_exclusive_worker_drains_returns_and_is_reported_when_it_hangs() {
+    let mut all = Workers::new(15, listing(0..1));
+    all.world.give_disks();
+    all.world.leave_reading_to_caller();
+    all.hung = Some([].into());
+    for _ in 0..2 {
+        let node = all.add();
+        let group = all.groups[node];
+        all.world
+            .call(node, |engine, now| engine.share_work_exclusively(now, group, keys(KEYS), None));
+    }
+    all.run(seconds(20));
+    let first = all.work.clone();
+    assert!(!first[&1].is_empty());
+    all.set_weight(1, 0);
+    all.run(seconds(10));
+    assert_eq!((all.work[&0].len(), all.work[&1].len()), (KEYS.len(), 0));
+    all.set_weight(1, 1);
+    all.run(seconds(10));
+    assert_eq!(all.work, first);
+    assert_eq!(all.shared, BTreeMap::new());
+
+    for hung in [vec![1], vec![]] {
+        let names: Vec<_> = hung.iter().map(|node| World::address(*node).to_string()).collect();
+        all.hung = Some(hung.into_iter().collect());
+        all.run(seconds(30));
+        for node in 0..2 {
+            let stuck = all.world.engine(node).unwrap().stuck_groups();
+            assert_eq!(
+                stuck.keys().map(ToString::to_string).collect::<Vec<_>>(),
+                names,
+                "on {node}"
+            );
+        }
+    }
+    assert_eq!(all.work, first);
+}
+
+#[test]
+fn owner_fails_while_keys_are_shared_exclusively() {
+    let mut all = Workers::new(10, listing(0..1));
+    all.world.give_disks();
+    let (worker, gateway) = (all.add(), all.add_gateway());
+    let group = all.groups[worker];
+    all.world.call(worker, |engine, now| engine.share_work_exclusively(now, group, keys(KEYS), 1));
+    all.run(seconds(20));
+    for node in [worker, gateway] {
+        assert_eq!(all.owner(node, "job 1").unwrap_err().code(), ErrorCode::Conflict);
+    }
+    all.world.call(worker, |engine, now| engine.share_work_exclusively(now, group, Vec::new(), 1));
+    all.run(seconds(5));
+    assert_eq!(
+        all.owner(gateway, "job 1").unwrap().as_deref(),
+        Some(&*World::address(worker).to_string())
+    );
+}
+
+#[test]
+fn a_program_that_stops_reading_loses_its_keys_until_it_reads_again() {
+    let mut all = Workers::start(11, 3);
+    all.world.leave_reading_to_caller();
+    all.hung = Some([].into());
+    all.add(); // reads, but shares nothing
+    let gateway = all.add_gateway();
+    let assert_stuck = |all: &Workers, nodes: &[usize]| {
+        let names: Vec<_> = nodes.iter().map(|node| World::address(*node).to_string()).collect();
+        for node in 0..all.groups.len() {
+            let engine = all.world.engine(node).unwrap();
+            let stuck: Vec<_> = engine.stuck_groups().keys().map(ToString::to_string).collect();
+            assert_eq!(stuck, names, "on {node}");
+            assert_eq!(engine.stats().group_members_stuck, names.len() as u64);
+        }
+    };
+    all.run(seconds(30));
+    let before = all.work.clone();
+    assert!(!before[&1].is_empty());
+    all.hung = Some([1].into());
+    all.run(seconds(19));
+    assert_eq!(all.work, before);
+    assert_stuck(&all, &[]);
+    all.run(seconds(7));
+    assert!(all.work[&1].is_empty());
+    all.assert_owners(KEYS);
+    assert_stuck(&all, &[1]);
+
+    all.forget();
+    all.hung = Some([].into());
+    all.run(seconds(5));
+    assert_eq!(all.work, before);
+    assert_eq!(all.longest_idle(KEYS), Duration::ZERO);
+    all.assert_owners(KEYS);
+    assert_stuck(&all, &[]);
+
+    all.hung = Some([0, 1, 2].into());
+    all.run(seconds(26));
+    assert_stuck(&all, &[0, 1, 2]);
+    assert_eq!(all.owner(gateway, "job 1").unwrap(), None);
+    all.hung = Some([].into());
+    all.run(seconds(5));
+    assert_eq!(all.work, before);
+}
+
+#[test]
+fn a_program_that_shares_nothing_and_stops_reading_is_no_owner_until_it_reads_again() {
+    let mut all = Workers::new(13, plain());
+    all.world.leave_reading_to_caller();
+    let [idle, hanging, never_reading] = [(); 3].map(|()| all.add());
+    let gateway = all.add_gateway();
+    let names = |nodes: &[usize]| -> BTreeSet<Arc<str>> {
+        nodes.iter().map(|node| World::address(*node).to_string().into()).collect()
+    };
+    let assert_roles = |all: &Workers, owners: &[usize], stuck: &[usize]| {
+        for node in 0..all.groups.len() {
+            let found = keys(KEYS).into_iter().filter_map(|key| all.owner(node, &key).unwrap());
+            assert_eq!(found.collect::<BTreeSet<_>>(), names(owners), "on {node}");
+            let found = all.world.engine(node).unwrap().stuck_groups().into_keys();
+            assert_eq!(found.collect::<BTreeSet<_>>(), names(stuck), "on {node}");
+        }
+    };
+    all.hung = Some([never_reading].into());
+    all.run(seconds(30));
+    all.hung = Some([hanging, never_reading, gateway].into());
+    all.run(seconds(19));
+    assert_roles(&all, &[idle, hanging, never_reading], &[]);
+    all.run(seconds(7));
+    assert_roles(&all, &[idle, never_reading], &[hanging]);
+    all.hung = Some([never_reading].into());
+    all.run(seconds(4));
+    assert_roles(&all, &[idle, hanging, never_reading], &[]);
+}
+
+#[test]
+fn without_a_work_timeout_a_program_that_does_not_read_keeps_its_keys() {
+    let mut all = Workers::new(12, plain().work_timeout_millis(0_u32));
+    all.world.leave_reading_to_caller();
+    all.add_worker();
+    all.run(seconds(40));
+    all.assert_divided(KEYS);
 }
 
 #[test]

@@ -26,7 +26,7 @@ pub(crate) fn join(world: &mut World, node: usize) -> u64 {
 }
 
 fn members(world: &World, node: usize, group: u64) -> usize {
-    world.engine(node).map_or(0, |engine| engine.group_members(group).len())
+    world.engine(node).map_or(0, |engine| engine.group_members(world.now, group).len())
 }
 
 /// Returns the id of the first request that a node has received.
@@ -520,4 +520,35 @@ fn a_node_that_leaves_accepts_a_late_connection_for_its_reply() {
             assert!(has_arrived, "{stall:?}, {requests} requests, paused: {is_paused}");
         }
     }
+}
+
+#[test]
+fn a_handler_can_send_to_another_group_while_its_node_leaves() {
+    let (mut world, groups) = chat(12, 2);
+    let parts =
+        [0, 1].map(|node| world.call(node, |engine, now| engine.join_group(now, "parts", false)));
+    world.run(seconds(1));
+    let to = name_of(1);
+    world.call(0, |engine, now| {
+        engine.ask_group(now, (groups[0], Some(&to)), &[1].into(), (1, LONG))
+    });
+    world.run(millis(100));
+    let id = first_request(&world, 1);
+    world.command(1, |engine, _| engine.group_read(groups[1], 0));
+    world.command(1, |engine, now| engine.shut_down(now, seafoam_proto::limits::GROUP_LEAVE));
+    // A leave waits only for the responses of an application that reads its events.
+    world.wait_until(seconds(1), |world| {
+        let mut events = world.seen_in_groups.iter().filter(|seen| seen.by == 1);
+        events
+            .any(|seen| seen.group == groups[1] && matches!(seen.event, GroupEvent::Closed { .. }))
+    });
+    world.command(1, |engine, now| engine.group_read_to_end(now, groups[1]));
+    for part in 0..3 {
+        world.run(seconds(1));
+        let (payload, ticket) = ([vec![part].into()], u64::from(part));
+        world.call(1, |engine, now| engine.send_to_group(now, (parts[1], None), &payload, ticket));
+    }
+    world.call(1, |engine, now| engine.reply(now, id, Ok([7].into())));
+    world.wait_until_left(1, seconds(2));
+    assert_eq!(received(&world)[&(0, to)], [[0], [1], [2]]);
 }

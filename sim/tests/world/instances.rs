@@ -217,6 +217,52 @@ fn successors_that_meet_each_other_first_still_wait_for_their_names() {
     }
 }
 
+/// Starts a successor of `a` that meets only another new process, and later a running member.
+fn successor_that_meets_the_cluster_late(seed: u64) -> World {
+    let mut world = replicas(seed, plain_or_encrypted(seed));
+    world.configure(plain_or_encrypted(seed));
+    world.start_as(5, "other", &[]);
+    world.configure(plain_or_encrypted(seed).wait_for_name(true));
+    start_replica(&mut world, 4, &[5]);
+    world.wait_until(seconds(3), |world| world.healthy(4) == 2 && world.healthy(5) == 2);
+    world.run(seconds(seed % 5));
+    world
+}
+
+#[test]
+fn a_successor_that_has_met_another_new_process_still_waits_for_its_name() {
+    for seed in 0..24 {
+        let mut world = successor_that_meets_the_cluster_late(seed);
+        let (from, to) = [(4, 0), (4, 1), (5, 0), (5, 1), (0, 4), (1, 5)][seed as usize % 6];
+        world.contact(from, &[to]);
+        assert_eq!(run_and_close(&mut world, seconds(15)), [], "seed {seed}");
+        assert!(waits(&world, 4) && world.table(4).count() == 1, "seed {seed}");
+        let is_at = |world: &World, node, members: [usize; 5]| {
+            let address = |by| world.view(by, "a").map(|it| it.address.to_string());
+            members.iter().all(|by| world.healthy(*by) == 5 && address(*by) == Some(name_of(node)))
+        };
+        assert!(is_at(&world, 0, [0, 1, 2, 3, 5]), "seed {seed}");
+        world.leave_and_exit(0, seconds(5));
+        assert_eq!(run_and_close(&mut world, seconds(3)), [], "seed {seed}");
+        assert!(is_at(&world, 4, [1, 2, 3, 4, 5]), "seed {seed}");
+    }
+}
+
+#[test]
+fn a_successor_is_outside_until_it_has_the_table_of_the_cluster() {
+    for seed in 0..4 {
+        let mut world = replicas(seed, plain_or_encrypted(seed));
+        start_replica(&mut world, 4, &[1]);
+        world.run(seconds(2));
+        world.crash(0);
+        for _ in 0..20_000 {
+            world.run(Duration::from_micros(50));
+            assert!(waits(&world, 4) || world.healthy(4) == 4, "seed {seed}");
+        }
+        assert!(!waits(&world, 4), "seed {seed}");
+    }
+}
+
 #[test]
 fn a_sole_voter_keeps_its_name_once_it_has_won_a_claim_or_a_lock() {
     for (takes_lock, first_asks) in [(false, false), (false, true), (true, false), (true, true)] {

@@ -146,9 +146,11 @@ fn only_a_few_members_contact_a_load_balancer_and_its_parts_still_merge() {
     (0..60).for_each(|_| _ = world.start(&[balancer]));
     world.wait_until_whole(seconds(30));
     world.run(seconds(20));
-    let before = world.streams;
+    let (streams, bytes) = (world.streams, world.stream_bytes);
     world.run(seconds(50));
-    assert!((25..=80).contains(&(world.streams - before)), "ten in 10 s are expected");
+    let (streams, bytes) = (world.streams - streams, world.stream_bytes - bytes);
+    assert!((25..=80).contains(&streams), "ten in 10 s are expected");
+    assert!(bytes < streams * 400, "{streams} exchanges had {bytes} bytes, so they had tables");
 
     let (left, right) = crate::support::split(61, 31);
     world.network.partition(&left, &right);

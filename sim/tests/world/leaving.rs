@@ -11,7 +11,7 @@ use seafoam_sim::{Happening, World};
 use crate::map_calls::Shared;
 use crate::steps::Steps;
 use crate::support::{cluster, deaths, millis, plain, seconds, status_events};
-use crate::task_calls::{Call, deciding, leased, one_machine, postgres, voters};
+use crate::task_calls::{Call, deciding, leased, one_machine, postgres, running, voters};
 
 #[test]
 fn a_member_that_leaves_is_reported_as_left_and_never_as_dead() {
@@ -173,9 +173,11 @@ fn a_slow_leave_logs_its_phase_and_what_it_waits_for() {
         (16, "StoppingWork"),
         (32, "Keeping"),
     ];
-    let expected = phases.map(|(age, phase)| {
+    let mut expected = phases.map(|(age, phase)| {
         format!("this node has been leaving for {age} s: in the phase {phase}, it waits for the work of a task or lock")
     });
+    expected[4] += ", which was told to stop. If the work is done, give it back before you call `leave`: \
+        end its run, or release its lock";
     assert_eq!(progress_lines(&mut world), expected);
     assert!(world.has_left(3));
 }
@@ -215,8 +217,7 @@ fn a_slow_leave_names_the_maps_that_it_waits_for() {
 
 #[test]
 fn all_work_keeps_its_lock_after_leave_has_returned() {
-    // `Returned` stands for a lock whose own thread has called `leave`.
-    for (work, leave_seconds) in [(WorkState::Running, 21), (WorkState::Returned, 1)] {
+    for (work, leave_seconds) in [(WorkState::Running, 21), (WorkState::Waiting, 1)] {
         for config in [postgres(), voters()] {
             let (mut world, lock) = leaving_with_lock(config, work);
             let waiter = Call::waiter(&mut world, 0, "migrate", None);
@@ -231,6 +232,27 @@ fn all_work_keeps_its_lock_after_leave_has_returned() {
             assert!(world.now < ended + seconds(1));
             world.wait_until(seconds(2), |world| world.status(3, 0) == Some(NodeStatus::Left));
         }
+    }
+}
+
+#[test]
+fn work_that_has_asked_for_the_leave_is_told_to_stop_a_work_timeout_later() {
+    for config in [postgres(), voters()] {
+        let mut world = running(config, 4);
+        let lock = Call::lock(&mut world, 3, "migrate", leased().lease(seconds(300)));
+        let (key, token) = (HoldKey::Run(lock.id), lock.acquire(&mut world).unwrap().unwrap());
+        world.command(3, |engine, _| engine.spare_run(lock.id));
+        world.command(3, |engine, _| engine.report_work(&key, token, WorkState::Waiting));
+        world.shut_down(3);
+        world.run(seconds(1));
+        assert!(world.has_left(3), "the call has returned");
+        assert_eq!(world.command(3, |engine, now| engine.stay_after_close(now)), Some(true));
+        world.run(seconds(18));
+        assert_eq!(lock.status(&mut world), RunStatus::Running);
+        let left = world.command(3, |engine, now| engine.run_remaining(now, lock.id)).unwrap();
+        assert!(left < seconds(60), "the lease is shortened: {left:?}");
+        world.run(seconds(2));
+        assert_eq!(lock.status(&mut world), RunStatus::Lost);
     }
 }
 
@@ -293,7 +315,7 @@ fn the_end_of_kept_work_is_recorded_although_leave_had_no_time() {
             world.run(seconds(20));
             let lock = Call::lock(&mut world, 3, "migrate", options);
             let (key, token) = (HoldKey::Run(lock.id), lock.acquire(&mut world).unwrap().unwrap());
-            world.command(3, |engine, _| engine.report_work(&key, token, WorkState::Returned));
+            world.command(3, |engine, _| engine.report_work(&key, token, WorkState::Waiting));
             world.command(3, |engine, now| engine.shut_down(now, Duration::ZERO));
             world.wait_until(seconds(1), |world| world.has_left(3));
 
@@ -315,20 +337,4 @@ fn the_end_of_kept_work_is_recorded_although_leave_had_no_time() {
             assert!(world.now < ended + seconds(3), "{:?}", world.now.since(ended));
         }
     }
-}
-
-#[test]
-fn only_a_group_that_unwatched_work_serves_ends_before_that_work() {
-    let (mut world, _) = leaving_with_lock(postgres(), WorkState::Running);
-    let groups = ["served", "read"]
-        .map(|name| world.call(3, |engine, now| engine.join_group(now, name, false)));
-    world.command(3, |engine, now| engine.on_unwatched_serving(now, groups[0]));
-    world.run(seconds(5));
-    let has_ended = |group| {
-        let mut seen = world.seen_in_groups.iter();
-        seen.any(|it| {
-            it.group == group && matches!(it.event, seafoam_proto::GroupEvent::Closed { .. })
-        })
-    };
-    assert_eq!(groups.map(has_ended), [true, false]);
 }

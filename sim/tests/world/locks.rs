@@ -336,3 +336,17 @@ fn a_release_waits_for_a_living_holder_that_cannot_read_it() {
     world.crash(1);
     Call::waiter(world, 0, NAME, Some(seconds(20))).held(world);
 }
+
+#[test]
+fn a_lock_is_acquired_although_its_maximum_hold_time_is_shorter_than_a_round_trip() {
+    for config in [store(), voters(), one_machine()] {
+        let mut world = running(config, 4);
+        let began = world.now;
+        let lock = Call::lock(&mut world, 3, NAME, leased().at_most(millis(1))).held(&mut world);
+        assert!(world.now < began + seconds(1));
+        world.run(millis(1));
+        assert_eq!(lock.status(&mut world), RunStatus::Lost);
+        world.run(seconds(1));
+        assert!(is_free(&mut world, 0));
+    }
+}

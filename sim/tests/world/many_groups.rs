@@ -4,11 +4,13 @@
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
+use std::time::Duration;
 
 use crate::steps::Steps;
 use crate::support::{listing, millis, plain, seconds, started};
 use seafoam_proto::GroupEvent;
-use seafoam_sim::World;
+use seafoam_proto::unstable::group_visits;
+use seafoam_sim::{Delay, World};
 
 fn name(number: usize) -> String {
     format!("orders.region-{number}")
@@ -102,4 +104,50 @@ fn a_message_that_overtakes_the_record_of_its_sender_arrives_and_the_sender_join
             "{events:?}"
         );
     }
+}
+
+/// Lets three members send their first message in each group, and then one of them leave. Returns how many groups a
+/// receiver and that member visit in each of the two steps.
+fn visits(count: usize) -> [u64; 4] {
+    let mut world = started(4, plain(), 4);
+    let groups = [0, 1, 2, 3].map(|node| join(&mut world, node, count));
+    world.run(seconds(3));
+    let measure =
+        |world: &World| [0, 1].map(|node| group_visits(world.engine(node).expect("a node")));
+    let before = measure(&world);
+    for index in 0..count {
+        for (node, groups) in groups.iter().enumerate().skip(1) {
+            world.call(node, |engine, now| engine.post_to_group(now, groups[index], &[[7].into()]));
+        }
+        world.run(Duration::from_micros(100));
+    }
+    world.run(seconds(2));
+    let sent = measure(&world);
+    world.leave(1);
+    world.wait_until_left(1, seconds(2));
+    let left = measure(&world);
+    [sent[0] - before[0], sent[1] - before[1], left[0] - sent[0], left[1] - sent[1]]
+}
+
+#[test]
+fn ten_times_the_groups_cost_at_most_twelve_times_as_much() {
+    let (few, many) = (visits(100), visits(1000));
+    assert!(few.iter().zip(many).all(|(few, many)| many <= 12 * few), "{few:?} and {many:?}");
+}
+
+#[test]
+fn a_leave_closes_its_groups_after_one_round_trip() {
+    let mut world = started(5, plain(), 3);
+    let groups = [0, 1, 2].map(|node| join(&mut world, node, 1)[0]);
+    world.run(seconds(3));
+    world.call(1, |engine, now| engine.post_to_group(now, groups[1], &[[7].into()]));
+    world.run(seconds(1));
+    // With random delays, the poll can overtake the news of the leave, and is then repeated.
+    world.network.delay = Delay::Uniform(millis(5), millis(5));
+    world.leave(0);
+    world.wait_until(millis(11), |world| {
+        world.seen_in_groups.iter().any(|seen| matches!(seen.event, GroupEvent::Closed { .. }))
+    });
+    world.command(0, |engine, now| engine.group_read_to_end(now, groups[0]));
+    assert_eq!(world.engine(0).expect("a node").joined_group(&name(0)), None);
 }

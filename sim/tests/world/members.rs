@@ -3,9 +3,9 @@
 
 use std::sync::Arc;
 
-use seafoam_proto::Time;
+use seafoam_proto::{ErrorCode, Time};
 use seafoam_sim::parallel;
-use seafoam_sim::swarm_groups::deeds::{Deed, Process, What};
+use seafoam_sim::swarm_groups::deeds::{Deed, Process, Step, What};
 use seafoam_sim::swarm_groups::drawn::{Drawn, Fault};
 use seafoam_sim::swarm_groups::program::Habits;
 use seafoam_sim::swarm_groups::promises::Promises;
@@ -19,10 +19,11 @@ const SEEDS: u64 = 20;
 
 #[test]
 fn no_member_in_trouble_harms_another() {
-    let (mut failed, mut lagged) = (Vec::new(), 0);
+    let (mut failed, mut lagged, mut streams) = (Vec::new(), 0, 0);
     let work = |seed| run(seed, "");
     parallel::each_seed(0..SEEDS, parallel::cores(), work, |seed, outcome| {
         lagged += outcome.lagged;
+        streams += outcome.streams;
         if let Some(first) = outcome.violations.first() {
             failed.push(format!("seed {seed}: {first}"));
         }
@@ -30,6 +31,7 @@ fn no_member_in_trouble_harms_another() {
     let hint = "again: make sim ARGS='--scenario members --verbose --seed N'";
     assert!(failed.is_empty(), "{failed:#?}\n{hint}");
     assert!(lagged > 0, "some members were cut off for long");
+    assert!(streams > 100, "{streams} streams have arrived whole");
 }
 
 /// In the first seed, the mark of the end is a moment late. In the second, its datagram is lost.
@@ -256,4 +258,32 @@ fn the_checkers_detect_a_queue_without_a_limit() {
     let holds = |now| (100, A, What::Holds { what: "messages", now, most: 10 });
     assert!(found(&[holds(10)]).is_empty());
     assert_eq!(found(&[holds(11)]), ["queues have limits"]);
+}
+
+#[test]
+fn the_checkers_detect_streams_that_break_a_promise() {
+    use Step::{Cancels, Completes, Declines, Ends, Fails, GetsPart, Starts, Stops};
+    let error = |code| Ends { error: Some((code, String::new())) };
+    let (whole, first) = (|| Ends { error: None }, || GetsPart { index: 0 });
+    // Each step is a second after the one before.
+    for (steps, is_right) in [
+        (vec![Starts, first(), Completes { parts: 1 }, whole()], true),
+        (vec![Starts, Fails, error(ErrorCode::NotAvailable)], true),
+        (vec![Declines, error(ErrorCode::UnknownNode)], true),
+        (vec![Starts, Cancels, Stops], true),
+        (vec![Starts, first(), Completes { parts: 2 }, whole()], false),
+        (vec![Starts, first(), first(), Completes { parts: 1 }, whole()], false),
+        (vec![Starts, Fails, whole()], false),
+        (vec![Starts, Fails, error(ErrorCode::UnknownNode)], false),
+        (vec![Declines, error(ErrorCode::UnknownNode), Starts], false),
+        (vec![Starts, Stops, error(ErrorCode::Timeout)], false),
+        (vec![Starts, Cancels, first(), Stops], false),
+        (vec![Starts, Cancels], false),
+        (vec![Starts, Fails], false),
+    ] {
+        let all = std::iter::once(Step::Opens { to: B }).chain(steps.clone());
+        let deeds = (100..).zip(all).map(|(at, step)| (at, A, What::Streams { number: 1, step }));
+        let expected = (!is_right).then_some("a stream is whole or fails");
+        assert_eq!(found(&deeds.collect::<Vec<_>>()), expected.as_slice(), "{steps:?}");
+    }
 }

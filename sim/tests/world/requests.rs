@@ -8,7 +8,7 @@ use seafoam_proto::{ErrorCode, GroupEvent, Notice, limits};
 
 use crate::steps::Steps;
 use crate::subjects::{Chat, LONG, MOMENT};
-use crate::support::{name_of, seconds};
+use crate::support::{millis, name_of, seconds};
 
 impl Chat {
     fn ask(&mut self, from: usize, to: Option<usize>) -> Result<(), ErrorCode> {
@@ -186,4 +186,98 @@ fn a_request_to_the_own_node_ends_with_the_reply_the_timeout_or_the_group() {
     chat.world.leave_group(0, chat.groups[0]);
     assert_eq!(chat.responses(LONG / 2), [Err(ErrorCode::NotAvailable)]);
     assert_eq!(chat.ask(0, Some(0)), Err(ErrorCode::Closed));
+}
+
+impl Chat {
+    /// Sends a request from node 0 to node 1.
+    fn ask_within(&mut self, timeout: Duration) {
+        self.ticket += 1;
+        let name = name_of(1);
+        let (to, call) = ((self.groups[0], Some(name.as_str())), (self.ticket, timeout));
+        self.world.call(0, |engine, now| engine.ask_group(now, to, &[].into(), call));
+    }
+
+    fn is_abandoned(&self, (node, id): (usize, u64)) -> bool {
+        self.world
+            .notices
+            .contains(&(node, Notice::RequestCancelled { group: self.groups[node], id }))
+    }
+}
+
+#[test]
+fn the_receiver_knows_the_deadline_of_each_kind_of_request() {
+    let mut chat = Chat::new(2);
+    assert!(chat.subscribe(1, "resize", LONG));
+    let asks: [fn(&mut Chat) -> _; 4] = [
+        |chat| chat.ask(0, Some(1)),
+        |chat| chat.ask(0, Some(0)),
+        |chat| chat.ask(0, None),
+        |chat| chat.request("resize"),
+    ];
+    for ask in asks {
+        ask(&mut chat).unwrap();
+        let request = chat.last_request();
+        chat.world.run(seconds(39));
+        assert!(!chat.is_abandoned(request));
+        chat.world.run(seconds(1));
+        assert!(chat.is_abandoned(request));
+        assert_eq!(chat.responses(MOMENT), [Err(ErrorCode::Timeout)]);
+    }
+}
+
+#[test]
+fn a_request_without_time_does_not_reach_the_application() {
+    let mut chat = Chat::new(2);
+    chat.world.seen_in_groups.clear();
+    chat.ask_within(Duration::ZERO);
+    assert_eq!(chat.responses(seconds(1)), [Err(ErrorCode::Timeout)]);
+    assert!(chat.world.seen_in_groups.is_empty());
+}
+
+impl Chat {
+    /// Sends a request to node 1, which then leaves the group or the cluster and reads its last event.
+    fn leave_with_request(timeout: Duration, leaves_cluster: bool) -> (Self, (usize, u64)) {
+        let mut chat = Self::new(2);
+        let group = chat.groups[1];
+        chat.ask_within(timeout);
+        let request = chat.last_request();
+        chat.world.command(1, |engine, _| engine.group_read(group, 0));
+        chat.world.run(seconds(6));
+        if leaves_cluster {
+            chat.world.leave_within(1, seconds(2));
+        } else {
+            chat.world.leave_group(1, group);
+        }
+        chat.world.run(millis(400));
+        chat.world.command(1, |engine, now| engine.group_read_to_end(now, group));
+        (chat, request)
+    }
+
+    fn is_in_group_after(&mut self, span: Duration) -> bool {
+        self.world.run(span);
+        self.world.engine(1).is_some_and(|engine| engine.joined_group("chat").is_some())
+    }
+}
+
+#[test]
+fn a_leave_waits_for_a_long_request() {
+    for leaves_cluster in [false, true] {
+        let (mut chat, request) = Chat::leave_with_request(LONG, leaves_cluster);
+        assert_eq!(chat.responses(seconds(15)), []);
+        chat.reply(request, 1 << 20);
+        assert_eq!(chat.responses(seconds(1)), [Ok(1 << 20)]);
+        assert!(!chat.is_in_group_after(seconds(1)));
+    }
+}
+
+#[test]
+fn an_ignored_request_delays_a_leave_until_its_deadline_or_the_work_timeout() {
+    for leaves_cluster in [false, true] {
+        for (timeout, delay) in [(9, 3), (3600, 20)] {
+            let (mut chat, _) = Chat::leave_with_request(seconds(timeout), leaves_cluster);
+            assert!(chat.is_in_group_after(seconds(delay - 1)));
+            assert!(!chat.is_in_group_after(seconds(1)));
+            assert_eq!(chat.responses(seconds(3)), [Err(ErrorCode::Timeout)]);
+        }
+    }
 }

@@ -1,5 +1,7 @@
 //! Members that return after a cut: only a few exchange tables with them, and their verdicts accuse nobody.
 
+mod sides;
+
 use crate::groups::{chat, join};
 use crate::messages::tag;
 use crate::steps::Steps;

@@ -380,23 +380,46 @@ fn without_peers_callers_that_give_up_do_not_keep_the_lock_of_a_dead_holder() {
     }
 }
 
-/// Records lack this guarantee, which `docs/status.md` lists as a defect.
 #[test]
-fn without_peers_a_process_that_missed_the_outage_does_not_cancel_the_reprieve_of_a_row() {
-    let [_, with_rows] = &mut worlds();
-    Call::lock(with_rows, 0, "report", leased()).held(with_rows);
-    with_rows.store().unreachable_from.extend([0, 1]);
-    let rival = Call::waiter(with_rows, 1, "report", None);
-    with_rows.run(seconds(20));
-    let bystander = with_rows.start(&[]);
-    for number in 0..200 {
-        let name = format!("other-{number}");
-        Call::lock(with_rows, bystander, &name, leased()).run(with_rows).unwrap();
+fn without_peers_a_process_that_missed_the_outage_does_not_cancel_the_reprieve() {
+    let on_kubernetes = running(task_calls::kubernetes().peers_enabled(false), 2);
+    for (format, world) in worlds().into_iter().chain([on_kubernetes]).enumerate() {
+        let world = &mut { world };
+        Call::lock(world, 0, "report", leased()).held(world);
+        world.store().unreachable_from.extend([0, 1]);
+        let rival = Call::waiter(world, 1, "report", None);
+        world.run(seconds(20));
+        let bystander = world.start(&[]);
+        write_each_record(world, bystander);
+        let began = world.now;
+        world.store().unreachable_from.remove(&1);
+        rival.held(world);
+        // Without a reprieve, the rival waits only for its lost request, which takes up to 10 s.
+        let waited = world.now.since(began);
+        assert!(waited >= LEASE + seconds(10), "format {format}: {waited:?}");
     }
-    let began = with_rows.now;
-    with_rows.store().unreachable_from.remove(&1);
-    rival.held(with_rows);
-    // Without a reprieve, the rival waits only for its lost request, which takes up to 10 s.
-    let waited = with_rows.now.since(began);
-    assert!(waited >= LEASE + seconds(10), "{waited:?}");
+}
+
+fn write_each_record(world: &mut World, node: usize) {
+    for number in 0..200 {
+        Call::lock(world, node, &format!("other-{number}"), leased()).run(world).unwrap();
+    }
+}
+
+#[test]
+fn without_peers_the_leases_of_crashed_holders_take_little_space() {
+    let world = &mut running(task_calls::kubernetes().peers_enabled(false), 1);
+    for number in 0..640 {
+        Call::lock(world, 0, &format!("order-{number}"), leased()).held(world);
+    }
+    let held = world.store().largest_record();
+    world.crash(0);
+    world.run(seconds(20));
+    let bystander = world.start(&[]);
+    for _ in 0..2 {
+        write_each_record(world, bystander);
+        world.run(seconds(10));
+    }
+    let kept = world.store().largest_record();
+    assert!(held > 3000 && kept < 2400, "{held} bytes, and then {kept}");
 }

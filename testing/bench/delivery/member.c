@@ -18,9 +18,7 @@ static void must(seafoam_code code) {
   }
 }
 
-static void on_event(void* user_data, const seafoam_event* event, seafoam_outcome* outcome) {
-  (void)user_data;
-  (void)outcome;
+static void on_event(void*, const seafoam_event* event, seafoam_outcome*) {
   size_t length = 0;
   const uint8_t* bytes = seafoam_event_bytes(event, &length);
   if (length > 0 && bytes[0] == 1)

@@ -1,7 +1,8 @@
-# Installs seafoam and the clients of the other systems into RIVALS, and builds the worker for Go. `make bench-rivals` calls this.
+# Installs seafoam and the other systems into RIVALS, and builds the worker for Go. `make bench-rivals` calls this.
 
 .DELETE_ON_ERROR:
 PYTHON ?= python3
+CONDA = $(or $(shell command -v micromamba || command -v conda),$(error micromamba or conda is needed to install the servers))
 export RIVALS ?= $(abspath ../../../.tools/rivals)
 
 # `make packages NAME=baseline TREE=CHECKOUT` installs another version as a further contestant.
@@ -30,7 +31,15 @@ install:
 	@cp -r go $(INTO)/testing/bench/rivals
 	@go build -C $(INTO)/testing/bench/rivals/go -buildvcs=false -o $(INTO)/worker-go .
 
-clients: $(RIVALS)/venv/.ready $(RIVALS)/node_modules/.ready
+clients: $(RIVALS)/venv/.ready $(RIVALS)/node_modules/.ready $(RIVALS)/servers/.ready $(RIVALS)/bin/nats-server
+
+$(RIVALS)/servers/.ready:
+	@$(CONDA) create --yes --quiet --prefix $(@D) --override-channels --channel conda-forge etcd redis-server libhiredis
+	@mkdir -p $(RIVALS)/bin && ln -sf ../servers/bin/etcd ../servers/bin/redis-server $(RIVALS)/bin
+	@touch $@
+
+$(RIVALS)/bin/nats-server:
+	@GOBIN=$(@D) go install github.com/nats-io/nats-server/v2@v2.15.3
 
 $(RIVALS)/venv/.ready: requirements.txt
 	@$(PYTHON) -m venv $(@D)

@@ -1,24 +1,20 @@
 """Failover of a leader, and claims, on seafoam, etcd and Redis."""
 
-from __future__ import annotations
-
 import itertools
 import json
 import random
 import sys
 import time
-import urllib.request
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import suppress
 from time import monotonic_ns as now
 from typing import NamedTuple
 
 from harness.pauses import pausing
 
-from processes import HERE, WORK, MeasurementError, Process, collect, cpu, start_redis
+from processes import HERE, WORK, Process, collect, cpu
 from results import Table, footprint
+from servers import ETCD_PORT, raft_leader, start_etcd, start_redis
 
-ETCD_PORT = 23_790
 PAUSED_SECONDS_PER_TURN = 20
 _numbers = itertools.count()
 
@@ -53,29 +49,7 @@ def _redis(port: int, *options: str) -> Service:
 
 
 def _etcd() -> Service:
-    peers, servers = [f"http://127.0.0.1:{ETCD_PORT + 10 + i}" for i in range(3)], []
-    members = ",".join(f"e{i}={peer}" for i, peer in enumerate(peers))
-    for i, peer in enumerate(peers):
-        client = f"http://127.0.0.1:{ETCD_PORT + i}"
-        command = (
-            f"etcd --name e{i} --listen-client-urls {client} --advertise-client-urls {client} "
-            f"--listen-peer-urls {peer} --initial-advertise-peer-urls {peer} "
-            f"--initial-cluster {members} --data-dir"
-        )
-        data = WORK / f"etcd{next(_numbers)}"
-        servers.append(Process(f"etcd-{i}", [*command.split(), data], reports=False))
-    return Service("etcd", servers, {"port": ETCD_PORT + (_raft_leader() + 1) % 3})
-
-
-def _raft_leader() -> int:
-    for attempt in range(150):
-        url = f"http://127.0.0.1:{ETCD_PORT + attempt % 3}/v3/maintenance/status"
-        with suppress(OSError), urllib.request.urlopen(url, b"{}", 2) as response:
-            status = json.load(response)
-            if status.get("leader") == status["header"]["member_id"]:
-                return attempt % 3
-        time.sleep(0.1)
-    raise MeasurementError("etcd has no leader")
+    return Service("etcd", start_etcd(), {"port": ETCD_PORT + (raft_leader() + 1) % 3})
 
 
 def _failover(table: Table, turns: int, variant: str, service: Service) -> None:
@@ -151,7 +125,7 @@ def _claims(table: Table, turns: int, where: str, services: list[Service]) -> No
 
 def _lose_server(table: Table, service: Service) -> None:
     table.note("a voter or server", service.system, 0, footprint(service.servers))
-    victim = _raft_leader() if service.system == "etcd" else 0
+    victim = raft_leader() if service.system == "etcd" else 0
     survivor = {"port": ETCD_PORT + (victim + 1) % 3} if service.system == "etcd" else {}
     claimer = service.start("claimer", **survivor)
     collect([claimer], "up", seconds=30)

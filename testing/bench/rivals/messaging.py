@@ -1,7 +1,5 @@
 """Rates, delays and costs of messages, with one sender and many receivers for each system."""
 
-from __future__ import annotations
-
 import itertools
 import sys
 import time
@@ -13,19 +11,9 @@ from statistics import median
 from time import monotonic_ns as now
 from typing import NamedTuple
 
-from processes import (
-    HERE,
-    NETWORK,
-    TOOLS,
-    WORK,
-    MeasurementError,
-    Process,
-    collect,
-    cpu,
-    start_nats,
-    start_redis,
-)
+from processes import HERE, NETWORK, TOOLS, WORK, MeasurementError, Process, collect, cpu
 from results import APART, OURS, PEERS, Table, footprint
+from servers import start_nats, start_redis
 
 SLICE_SECONDS = 0.2
 LEAD_IN = 20

@@ -1,20 +1,18 @@
-"""Child processes that read commands and print reports as lines of words, and the servers."""
+"""Child processes that read commands and print reports as lines of words."""
 
-from __future__ import annotations
-
-import base64
 import os
 import select
-import socket
 import subprocess
+import sys
 import time
-from collections.abc import Iterable
+from collections.abc import Iterable, Iterator
+from contextlib import contextmanager
 from pathlib import Path
 
 HERE = Path(__file__).resolve().parent
 TREE = HERE.parents[2]
 TOOLS = Path(os.environ.get("RIVALS", TREE / ".tools" / "rivals"))
-WORK = TREE / "build" / "rivals"
+WORK = TREE / "build" / os.environ.get("BENCHMARK", "rivals")
 """Logs, keys and data of the last run. Not a temporary directory, which can ignore fsync."""
 NETWORK = "10.9.0"
 """Addresses of the loopback interface that seafoam takes for those of different hosts."""
@@ -49,7 +47,7 @@ class Process:
                 bufsize=0,
                 env={**os.environ, **(variables or {})},
             )
-        self.send_signal = self._child.send_signal
+        self.pid, self.send_signal = self._child.pid, self._child.send_signal
         _running.add(self)
 
     def tell(self, *words: object) -> None:
@@ -119,6 +117,17 @@ def kill_children() -> None:
         process.kill()
 
 
+@contextmanager
+def own_children() -> Iterator[None]:
+    """Kill the processes that a block has started, at its end."""
+    earlier = set(_running)
+    try:
+        yield
+    finally:
+        for process in _running - earlier:
+            process.kill()
+
+
 def collect(
     processes: Iterable[Process], *start: object, seconds: float = 8.0, first: bool = False
 ) -> dict[Process, list[int]]:
@@ -150,45 +159,25 @@ def cpu(processes: Iterable[Process]) -> int:
     return sum(it.cpu() for it in processes)
 
 
-def make_secrets() -> None:
-    """Write a key for seafoam, and certificates for the other systems."""
-    new = "openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -days 2"
-    for options in (
-        "-keyout ca.key -out ca.pem -subj /CN=bench -addext keyUsage=keyCertSign",
-        "-keyout key.pem -out cert.pem -subj /CN=localhost -CA ca.pem -CAkey ca.key "
-        "-addext subjectAltName=DNS:localhost,IP:127.0.0.1 -addext basicConstraints=CA:FALSE",
-    ):
-        subprocess.run(f"{new} {options}".split(), cwd=WORK, check=True, capture_output=True)
-    (WORK / "keys").touch(0o600)
-    (WORK / "keys").write_bytes(base64.b64encode(os.urandom(32)) + b"\n")
+def enter_namespaces(variables: dict[str, str]) -> None:
+    """Run this program again with these variables, unless it is that run.
 
-
-def start_redis(port: int, *options: str, secure: bool = False) -> Process:
-    """Start a Redis server that never disconnects a slow subscriber."""
-    tls = "--port 0 --tls-auth-clients no --tls-cert-file cert.pem --tls-key-file key.pem"
-    listen = f"{tls} --tls-port {port}" if secure else f"--port {port}"
-    common = ["--bind", "127.0.0.1", "--save", "", "--client-output-buffer-limit", "pubsub 0 0 0"]
-    return _start_server(port, "redis-server", "--dir", WORK, *listen.split(), *common, *options)
-
-
-def start_nats(port: int, secure: bool) -> Process:
-    """Start a NATS server with a system account, which reports lost clients."""
-    config = WORK / f"nats-{port}.conf"
-    tls = f'tls {{ cert_file: "{WORK}/cert.pem", key_file: "{WORK}/key.pem", timeout: 10 }}\n'
-    config.write_text(
-        f'listen: "127.0.0.1:{port}"\nsystem_account: SYS\n'
-        "accounts { APP { users: [{user: app, password: app}] }, "
-        "SYS { users: [{user: sys, password: sys}] } }\n" + (tls if secure else "")
+    It then has only loopback, and no process outlives it.
+    """
+    if "RIVALS_INSIDE" in os.environ:
+        return
+    user = [] if os.geteuid() == 0 else ["--map-root-user"]
+    enter = ["unshare", *user, "--net", "--pid", "--fork", "--kill-child", "--mount-proc"]
+    script = (
+        f"ip link set lo up; ip address add {NETWORK}.254/24 dev lo; "
+        'mount -t tmpfs tmpfs /dev/shm; ulimit -n $(ulimit -Hn); exec "$@"'
     )
-    return _start_server(port, "nats-server", "-c", config)
-
-
-def _start_server(port: int, *command: object) -> Process:
-    server = Process(f"{command[0]}-{port}", command, reports=False)
-    for _ in range(500):
-        try:
-            socket.create_connection(("127.0.0.1", port), 1).close()
-            return server
-        except OSError:
-            time.sleep(0.02)
-    raise MeasurementError(f"{command[0]} does not listen on port {port}")
+    variables = variables | {
+        "PATH": f"{TOOLS / 'bin'}:{os.environ['PATH']}",
+        "BENCHMARK": WORK.name,
+        "RIVALS": str(TOOLS),
+        "RIVALS_INSIDE": "1",
+        "SEAFOAM_LOG_LEVEL": "warn",
+        "SEAFOAM_MULTICAST_ENABLED": "false",
+    }
+    os.execvpe("unshare", [*enter, "sh", "-ec", script, "sh", sys.executable, *sys.argv], variables)

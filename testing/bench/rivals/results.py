@@ -1,7 +1,5 @@
 """The samples of a run, and their tables in Markdown."""
 
-from __future__ import annotations
-
 import sys
 from collections import defaultdict
 from collections.abc import Iterator

@@ -4,8 +4,6 @@
 own namespaces, so nothing leaves loopback and no process outlives it.
 """
 
-from __future__ import annotations
-
 import argparse
 import json
 import os
@@ -19,8 +17,9 @@ from pathlib import Path
 import coordination
 import messaging
 import scale
-from processes import NETWORK, TOOLS, TREE, WORK, kill_children, make_secrets
+from processes import TOOLS, TREE, WORK, enter_namespaces, kill_children
 from results import LAYOUTS, Table, summary
+from servers import make_secrets
 
 PARTS = [*messaging.SYSTEMS, "scale", "coordination", "pauses"]
 MODES = {"plain": "unencrypted", "secure": "with a key or TLS"}
@@ -46,25 +45,6 @@ def parse() -> argparse.Namespace:
     options = parser.parse_args()
     options.parts = options.parts or (BRIEF_PARTS if options.brief else PARTS)
     return options
-
-
-def enter_namespaces() -> None:
-    """Run this program again, with only loopback and with the builds of this tree."""
-    user = [] if os.geteuid() == 0 else ["--map-root-user"]
-    enter = ["unshare", *user, "--net", "--pid", "--fork", "--kill-child", "--mount-proc"]
-    script = (
-        f"ip link set lo up; ip address add {NETWORK}.254/24 dev lo; "
-        'mount -t tmpfs tmpfs /dev/shm; ulimit -n $(ulimit -Hn); exec "$@"'
-    )
-    variables = {
-        "PATH": f"{TOOLS / 'bin'}:{os.environ['PATH']}",
-        "PYTHONPATH": f"{TOOLS}/seafoam/py/python:{TREE}/testing/lab",
-        "RIVALS": str(TOOLS),
-        "RIVALS_INSIDE": "1",
-        "SEAFOAM_LOG_LEVEL": "warn",
-        "SEAFOAM_MULTICAST_ENABLED": "false",
-    }
-    os.execvpe("unshare", [*enter, "sh", "-ec", script, "sh", sys.executable, *sys.argv], variables)
 
 
 def foreign_seconds() -> float:
@@ -126,8 +106,7 @@ def main() -> int:
             sys.exit("--docs needs an earlier run that has measured messages in both modes")
         PAGE.write_text(BLOCK.sub(lambda _: SUMMARY.read_text(), PAGE.read_text()))
         return 0
-    if "RIVALS_INSIDE" not in os.environ:
-        enter_namespaces()
+    enter_namespaces({"PYTHONPATH": f"{TOOLS}/seafoam/py/python:{TREE}/testing/lab"})
     shutil.rmtree(WORK, ignore_errors=True)
     WORK.mkdir(parents=True)
     make_secrets()

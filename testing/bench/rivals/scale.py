@@ -1,7 +1,5 @@
 """Many seafoam processes with a key and one group, before and after all of them have sent."""
 
-from __future__ import annotations
-
 import sys
 import time
 

@@ -158,20 +158,18 @@ impl Player<'_> {
     fn frame(&mut self, kind: GroupFrameKind, number: u64) -> GroupFrame {
         let length = self.source.pick(&[8, 0, 3, 2000]);
         if matches!(kind, GroupFrameKind::Message | GroupFrameKind::Keys) && length == 3 {
-            return GroupFrame {
-                kind: GroupFrameKind::Keys,
-                number,
-                payload: subjects::payload(&mut self.source).into(),
-            };
+            let payload = subjects::payload(&mut self.source).into();
+            return GroupFrame::new(GroupFrameKind::Keys, number, payload);
         }
-        GroupFrame { kind, number, payload: vec![1; length].into() }
+        GroupFrame::new(kind, number, vec![1; length].into())
     }
 
     fn send_frame(&mut self) {
         use GroupFrameKind::{
-            Ack, Answer, Full, Keys, Message, Missed, Refusal, Request, State, Want,
+            Ack, Answer, Full, Keys, Message, Missed, Part, Refusal, Request, Resume, State, Want,
         };
-        let kinds = [Message, Request, Ack, Answer, State, Keys, Missed, Refusal, Full, Want];
+        let kinds =
+            [Message, Request, Ack, Answer, State, Keys, Missed, Refusal, Full, Want, Part, Resume];
         let (token, kind, number) = (self.connection(), self.source.pick(&kinds), self.number());
         let frame = self.frame(kind, number);
         let flow = self.world.call(|engine, now| engine.handle_group_frame(now, token, frame));

@@ -35,7 +35,10 @@ async def coordination(cluster: seafoam.Cluster) -> None:
             if event.entry:
                 print("watch:", event.entry.key)
                 scope.cancel()
-    print("claim:", *["won" if await cluster.claim("order") else "lost" for _ in range(2)])
+    print(
+        "claim:",
+        *["won" if await cluster.claim("order", remember=86_400) else "lost" for _ in range(2)],
+    )
     async with cluster.lock("migrate") as lock:
         print("lock:", lock.held() and "held")
     has_run = anyio.Event()

@@ -26,7 +26,7 @@ counts = cluster.map("counts")
 counts.ready()
 print("map:", counts.add("visits").value)
 print("watch:", next(event.entry.key for event in counts.watch() if event.entry))
-print("claim:", *("won" if cluster.claim("order") else "lost" for _ in range(2)))
+print("claim:", *("won" if cluster.claim("order", remember=86_400) else "lost" for _ in range(2)))
 with cluster.lock("migrate") as lock:
     print("lock:", lock.held() and "held")
 cluster.run_task("report", None, lambda run: print("task:", run.attempt))

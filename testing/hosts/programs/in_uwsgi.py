@@ -2,7 +2,6 @@
 
 import sys
 import threading
-import time
 from pathlib import Path
 
 import seafoam
@@ -23,9 +22,5 @@ def application() -> None:
 if uwsgi.worker_id() == 0:
     vars(uwsgi)["post_fork_hook"] = start
     seafoam.shared().ready()
-    if "py-call-uwsgi-fork-hooks" not in uwsgi.opt:
-        # Without the hooks, a worker can hang if a thread holds or awaits the GIL at the fork.
-        # The thread of the log wakes up when the node joins, so let it finish with that first.
-        time.sleep(0.5)
 else:
     start()

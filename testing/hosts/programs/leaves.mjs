@@ -1,18 +1,19 @@
-// Awaits `resign` and `leave` in the bodies of leadership loops.
+// Resigns and leaves in the bodies of leadership loops.
 
 import { Cluster } from 'seafoam'
 
 async function migrate(cluster) {
   await cluster.ready(2)
-  for await (const _ of cluster.leadership({ job: 'migrate' })) {
+  for await (const tenure of cluster.leadership({ job: 'migrate' })) {
+    await tenure.resign()
     await cluster.leave()
     break
   }
 }
 
 async function lead(cluster) {
-  for await (const _ of cluster.leadership()) {
-    await cluster.resign()
+  for await (const tenure of cluster.leadership()) {
+    await tenure.resign()
     break
   }
 }

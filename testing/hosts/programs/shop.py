@@ -3,7 +3,7 @@
 import functools
 import os
 import sys
-import time
+import threading
 from collections.abc import Callable
 from pathlib import Path
 from typing import Any
@@ -21,11 +21,8 @@ prices = seafoam.caches.Invalidator("prices", clear=load.cache_clear)
 uwsgi: Any = sys.modules["uwsgi"]
 if "own-hook" in uwsgi.opt:  # an import of `uwsgidecorators` also sets the hook
     uwsgi.post_fork_hook = lambda: print("own hook", flush=True)
-if not {"lazy-apps", "py-call-uwsgi-fork-hooks"} & set(uwsgi.opt):
-    # Without these options, a worker can hang if a thread holds or awaits the GIL at the fork.
-    # The threads of seafoam wake up when a member joins, so let them finish with that first.
-    seafoam.shared().ready()
-    time.sleep(0.5)
+if uwsgi.worker_id() == 0:
+    print("threads before the fork:", threading.active_count(), flush=True)
 
 
 def application(environ: dict[str, str], respond: Callable[..., object]) -> list[bytes]:

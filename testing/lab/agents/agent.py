@@ -1,8 +1,6 @@
 #!/usr/bin/env python3
 """A node that reports when it leads; ../README.md has the protocol of agents."""
 
-from __future__ import annotations
-
 import os
 import socket
 import sys

@@ -3,8 +3,6 @@
 It is configured and stopped as `replica.py` is. With `RIG_DEFECT=adds twice`, it is a control.
 """
 
-from __future__ import annotations
-
 import asyncio
 import os
 import random

@@ -1,7 +1,5 @@
 """The messages, requests and presence of a replica of the production rig."""
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import itertools

@@ -1,7 +1,5 @@
 """The standard of the production rig: a job as one row of SQL, with seafoam's lease."""
 
-from __future__ import annotations
-
 import contextlib
 import secrets
 import threading

@@ -8,8 +8,6 @@ output is a record of `rig/production/history.py`. Each line of the input is `re
 arguments of `Replica.share`. SIGTERM or the end of the input makes it leave.
 """
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import itertools
@@ -229,7 +227,9 @@ class Replica:
         async for period in periods(PERIOD_S / 2):
             number = period - 1 - OLD_CLAIM_PERIODS if period % 2 else period
             with contextlib.suppress(seafoam.SeafoamError):
-                if number not in won and await self._cluster.claim(str(number), timeout=LEASE_S):
+                if number not in won and await self._cluster.claim(
+                    str(number), remember=86_400, timeout=LEASE_S
+                ):
                     won.add(number)
                     report("win", kind="claim", number=number, at=time.monotonic())
 

@@ -3,7 +3,6 @@
 #define LAB_WORK_H
 
 #include <stdatomic.h>
-#include <stdbool.h>
 #include <stdint.h>
 
 #include <seafoam.h>

@@ -1,7 +1,5 @@
 """The work of an agent in a soak; ../README.md has the protocol."""
 
-from __future__ import annotations
-
 import gc
 import json
 import sys

@@ -1,6 +1,6 @@
 """Starts the processes of tests and benchmarks, finds ports for them, and waits for them.
 
-The tests of installed packages import it too, so it needs only Python 3.10 and works on Windows.
+The tests of installed packages import it too, so it needs no other package and works on Windows.
 """
 
 from harness.ports import free_port

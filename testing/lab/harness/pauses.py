@@ -1,7 +1,5 @@
 """Stops and continues processes, as overloaded hosts do. It does not work on Windows."""
 
-from __future__ import annotations
-
 import random
 import signal
 import threading

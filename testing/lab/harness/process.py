@@ -1,7 +1,5 @@
 """Child processes that do not outlive their test, and their output."""
 
-from __future__ import annotations
-
 import contextlib
 import os
 import queue
@@ -38,7 +36,7 @@ def process_state(pid: int) -> str:
     """Return the state as in proc_pid_stat(5), which is "X" if the process does not exist."""
     try:
         return Path(f"/proc/{pid}/stat").read_text().rpartition(") ")[2][0]
-    except (FileNotFoundError, ProcessLookupError):
+    except FileNotFoundError, ProcessLookupError:
         return "X"
 
 
@@ -51,7 +49,7 @@ def _is_stopped(pid: int) -> bool:
     """Return whether no thread of a process can run. Without /proc, that is assumed."""
     try:
         threads = [int(path.name) for path in Path(f"/proc/{pid}/task").iterdir()]
-    except (FileNotFoundError, ProcessLookupError):
+    except FileNotFoundError, ProcessLookupError:
         return True
     return all(process_state(thread) in "TtZX" for thread in threads)
 

@@ -1,7 +1,5 @@
 """A directory for what the nodes of a test store, so that nothing reaches the user's home."""
 
-from __future__ import annotations
-
 import atexit
 import os
 import shutil

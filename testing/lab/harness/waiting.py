@@ -1,23 +1,18 @@
 """Waits for a state of other processes, with a deadline."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Callable
-from typing import TypeVar
 
 LONG_S = 60.0
 """Even a loaded machine is faster."""
 SHORTEST_POLL_S, LONGEST_POLL_S = 0.005, 0.05
-
-T = TypeVar("T")
 
 
 class StuckError(AssertionError):
     """A state was not reached in time."""
 
 
-def until(what: str, holds: Callable[[], T], within_s: float = LONG_S) -> T:
+def until[T](what: str, holds: Callable[[], T], within_s: float = LONG_S) -> T:
     """Wait until a function returns something true, and return that."""
     begin = time.monotonic()
     while not (result := holds()):

@@ -1,7 +1,5 @@
 """Checks of a history. Each function returns the violations that it finds."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from itertools import pairwise
 

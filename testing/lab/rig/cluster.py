@@ -1,7 +1,5 @@
 """What the demo, the lab and the soak test share: agents, their register, and their history."""
 
-from __future__ import annotations
-
 import asyncio
 import math
 import signal

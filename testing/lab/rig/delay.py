@@ -4,8 +4,6 @@ Many kernels of virtual machines lack netem. A TCP proxy is no substitute: it ac
 has not arrived, and hides the client's address from the server.
 """
 
-from __future__ import annotations
-
 import contextlib
 import fcntl
 import os

@@ -1,7 +1,5 @@
 """Starts the agents, sends them commands and signals, and reads their reports."""
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import json

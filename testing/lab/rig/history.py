@@ -1,7 +1,5 @@
 """The reports of the agents. Times are nanoseconds of CLOCK_MONOTONIC."""
 
-from __future__ import annotations
-
 import json
 import sys
 import time

@@ -5,10 +5,7 @@ further namespace. All rules are in the bridge's forward hook, so a node sees on
 of a broken cable. The names of the namespaces contain the process id of the lab.
 """
 
-from __future__ import annotations
-
 import contextlib
-import ctypes
 import os
 import re
 import shutil
@@ -21,7 +18,6 @@ from rig.delay import TUN, DelayLine, open_tap
 PREFIX = "seafoam-lab"
 PORT = 7946
 PER_MILLE = 1000
-CLONE_NEWNET = 0x40000000
 
 
 class NetworkError(Exception):
@@ -200,18 +196,12 @@ class Network:
 @contextlib.contextmanager
 def entered(space: Path) -> Iterator[None]:
     """Move this thread into the network namespace of a file for the duration of a block."""
-
-    def enter(descriptor: int) -> None:
-        # `os.setns` needs Python 3.12.
-        if ctypes.CDLL(None, use_errno=True).setns(descriptor, CLONE_NEWNET) != 0:
-            raise NetworkError(f"setns: {os.strerror(ctypes.get_errno())}")
-
     with Path("/proc/thread-self/ns/net").open() as own, space.open() as other:
-        enter(other.fileno())
+        os.setns(other, os.CLONE_NEWNET)
         try:
             yield
         finally:
-            enter(own.fileno())
+            os.setns(own, os.CLONE_NEWNET)
 
 
 def _run(*words: str, text: str | None = None) -> str:

@@ -1,7 +1,5 @@
 """Checks the periods in which programs really worked on keys."""
 
-from __future__ import annotations
-
 import math
 from collections import defaultdict
 from collections.abc import Iterable, Sequence

@@ -1,7 +1,5 @@
 """Draws a history: the leaders, the nodes without a quorum, and the faults."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pygal

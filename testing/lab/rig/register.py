@@ -1,7 +1,5 @@
 """The store to which leaders write. It refuses terms below the highest one so far."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable
 from pathlib import Path

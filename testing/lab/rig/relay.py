@@ -6,8 +6,6 @@ that they know. The port of a stream does not identify its sender, so a cut stal
 This needs no root, no second address and no hook in the engine.
 """
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import socket

@@ -1,7 +1,5 @@
 """The tables in the reports of the lab, the soak test and the production rig."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import NamedTuple
 

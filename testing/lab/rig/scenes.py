@@ -1,7 +1,5 @@
 """The scenes of the lab. Each begins and ends with a healthy cluster."""
 
-from __future__ import annotations
-
 import asyncio
 import random
 from collections.abc import Awaitable, Callable

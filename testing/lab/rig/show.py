@@ -1,7 +1,5 @@
 """Prints the progress of a run, and the timeline at its end."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 
 import rich.table

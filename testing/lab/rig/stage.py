@@ -1,7 +1,5 @@
 """One cluster in namespaces, and the faults and checks that scenes use."""
 
-from __future__ import annotations
-
 import asyncio
 import base64
 import os

@@ -1,7 +1,5 @@
 """What each node of the demo reports about the other members and about broadcasts."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from dataclasses import dataclass
 

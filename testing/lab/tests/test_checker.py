@@ -1,7 +1,5 @@
 """The checker finds each violation in a history, and accepts a correct one."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from rig.checker import problems

@@ -1,7 +1,5 @@
 """The judge of `make exclusive` finds what is wrong, and nothing else."""
 
-from __future__ import annotations
-
 from rig.periods import Period, awake, longest_idle, violations
 
 

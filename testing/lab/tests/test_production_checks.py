@@ -1,7 +1,5 @@
 """Each check of the production rig finds its violation, and each excuse has limits."""
 
-from __future__ import annotations
-
 import itertools
 import math
 import os

@@ -1,7 +1,5 @@
 """The register accepts a term until it has seen a higher one."""
 
-from __future__ import annotations
-
 import asyncio
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """The relay preserves the sender of each packet, and drops packets during a cut."""
 
-from __future__ import annotations
-
 import asyncio
 import socket
 from collections.abc import AsyncIterator

@@ -1,7 +1,5 @@
 """The checks of a soak test find each violation, and accept a correct run."""
 
-from __future__ import annotations
-
 import asyncio
 import os
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """The demo waits for every observer, and finds false deaths."""
 
-from __future__ import annotations
-
 from rig.views import Views
 
 

@@ -5,7 +5,7 @@
   <artifactId>shop</artifactId>
   <version>1</version>
   <properties>
-    <tool.version>11.7.2</tool.version>
+    <tool.version>13.15.0</tool.version>
   </properties>
   <build>
     <plugins>
@@ -22,7 +22,7 @@
           <dependency>
             <groupId>org.postgresql</groupId>
             <artifactId>postgresql</artifactId>
-            <version>42.7.11</version>
+            <version>42.7.15</version>
           </dependency>
         </dependencies>
       </plugin>

@@ -3,7 +3,8 @@
 //! the model also asks what a later call would return.
 //!
 //! Unlike the other models, this one restates the rules; the simulator checks the engine's code. It
-//! has no expiry, and one list of voters.
+//! has no expiry, and one list of voters. A caller that prolongs its votes begins a new attempt, and one
+//! that has been unreachable for 10 minutes counts as crashed.
 
 use stateright::{Checker, Model, Property};
 

@@ -333,7 +333,7 @@ impl Directory {
             state.has_deleted_rival_draft |= !owner.has_linked;
             return Some(());
         }
-        let lowest = |numbers: Numbers| numbers & numbers.wrapping_neg();
+        let lowest = |numbers: Numbers| numbers.isolate_lowest_one();
         if values != 0 {
             let value =
                 if self.breaks(DescendingCleanup) { bit(highest(values)) } else { lowest(values) };

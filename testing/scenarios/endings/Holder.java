@@ -53,14 +53,13 @@ public class Holder {
 
   private void awaitClose() {
     try (var events = cluster.events(EventKind.CLOSED)) {
-      persistUntil(
-          () -> {
-            try {
-              return events.take() != null;
-            } catch (InterruptedException interrupted) {
-              return false;
-            }
-          });
+      persistUntil(() -> {
+        try {
+          return events.take() != null;
+        } catch (InterruptedException interrupted) {
+          return false;
+        }
+      });
     }
   }
 

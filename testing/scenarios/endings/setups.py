@@ -8,7 +8,7 @@ from urllib.parse import urlsplit
 
 import plain
 import seafoam.blocking
-from table import LONG_LEASE_S, SHORT_LEASE_S
+from table import LONG_LEASE_S
 
 from harness import LONG_S, store_directory
 from rig.relay import Relay
@@ -38,7 +38,7 @@ class Machine:
             "listen_port": "0",
             "arbiter": "none",
             "store_dir": store_directory(),
-            "leader_lease_millis": str(SHORT_LEASE_S * 1000),
+            "leader_lease_millis": str(cell.leader_lease_s * 1000),
         }
 
     def settings(self, name):
@@ -63,15 +63,18 @@ class Machine:
             pass
 
     def succeed(self, scheduled_millis, work):
+        self.ask("job" if self.cell.is_job else self.cell.kind, "work", scheduled_millis, work)
+
+    def ask(self, kind, name, scheduled_millis, work):
         """Ask for the holder's work. For a job, return only when the node closes."""
         with contextlib.suppress(seafoam.SeafoamError):  # the story notices that no work was done
-            if self.cell.is_job:
-                self.successor.run_as_leader(work, job="work").wait()
-            elif self.cell.kind == "task":
+            if kind == "job":
+                self.successor.run_as_leader(work, job=name).wait()
+            elif kind == "task":
                 scheduled = scheduled_millis / 1000
-                self.successor.run_task("work", scheduled, work, retries=2, lease=LONG_LEASE_S)
+                self.successor.run_task(name, scheduled, work, retries=2, lease=LONG_LEASE_S)
             else:
-                with self.successor.lock("work") as lock:
+                with self.successor.lock(name) as lock:
                     work(lock)
 
     def record(self):

@@ -70,16 +70,14 @@ class Story:
         if cell.ending == "never":
             self.setup.await_grants()
         self.scheduled_millis = int(time.time() * 1000)
-        arguments = [
-            cell.kind,
-            cell.ending,
-            self.cue,
-            str(self.scheduled_millis),
-            f"{cell.lease_s}000",
-        ]
+        command = [*command, *self.arguments()]
         options = {"env": env, "stdin": subprocess.DEVNULL, "stdout": self.output}
-        self.holder = stack.enter_context(Process([*command, *arguments], log=self.log, **options))
+        self.holder = stack.enter_context(Process(command, log=self.log, **options))
         self.successor = threading.Thread(target=self.succeed, daemon=True)
+
+    def arguments(self):
+        cell = self.cell
+        return [cell.kind, cell.ending, self.cue, str(self.scheduled_millis), f"{cell.lease_s}000"]
 
     def note(self, line):
         with contextlib.suppress(ValueError):  # the successor can outlive the story
@@ -199,9 +197,9 @@ class Story:
             self.seen.record = self.setup.record()
 
 
-def play(cell, command, database_url):
+def play(cell, command, database_url, story_type=Story):
     with contextlib.ExitStack() as stack:
-        story = Story(cell, command, database_url, stack)
+        story = story_type(cell, command, database_url, stack)
         with contextlib.suppress(StuckError):
             story.play()
         seen = story.seen

@@ -47,6 +47,10 @@ class Cell(NamedTuple):
         return self.is_job and self.situation == "lost" and self.setup == "postgres"
 
     @property
+    def leader_lease_s(self):
+        return SHORT_LEASE_S
+
+    @property
     def lease_s(self):
         """A short lease shows that a hold is renewed, and a long one that it is released."""
         is_kept = self.outlasts_leave and self.ending in ("ignore", "throw")

@@ -14,10 +14,13 @@ import threading
 from concurrent.futures import ProcessPoolExecutor, ThreadPoolExecutor
 from pathlib import Path
 
+import nested_table
 import plain
 import pytest
 import table
-from story import play
+from nested_story import NestedStory
+from nested_table import NestedCell
+from story import Story, play
 from table import LANGUAGES, Cell
 
 import stores
@@ -41,6 +44,11 @@ QUICK_ROWS = (
     ("task", "ignore", "shutdown"),
     ("lock", "ignore", "shutdown"),
     ("task", "heed", "lost"),
+)
+QUICK_NESTED_CELLS = (
+    NestedCell("python-asyncio", "task", "lock", "complete", "shutdown", "both"),
+    NestedCell("python-asyncio", "lock", "lock", "check", "shutdown", "both"),
+    NestedCell("python-asyncio", "lock", "lock", "check", "lost", "outer"),
 )
 # The stories must notice these harms, which the holder's own function causes.
 CONTROLS = {
@@ -87,11 +95,28 @@ def command_of(language):
         return ["node", HERE / "holder.mjs"]
     if language == "rust":
         return [TARGET / PROFILE / "holder-rust"]
+    return built_command(language, language)
+
+
+def built_command(language, program):
     compiler = {"c": "cc", "cpp": "c++", "go": "go", "java": "javac"}[language]
     if shutil.which(compiler) is None:
         pytest.skip(f"{compiler} is not installed")
-    subprocess.run(["make", "-C", HERE, language, f"PROFILE={PROFILE}"], check=True)
-    return ["env", f"LD_LIBRARY_PATH={TARGET / 'endings'}", TARGET / "endings" / language]
+    subprocess.run(["make", "-C", HERE, program, f"PROFILE={PROFILE}"], check=True)
+    return ["env", f"LD_LIBRARY_PATH={TARGET / 'endings'}", TARGET / "endings" / program]
+
+
+def nested_command_of(language):
+    """Return the command of the holder that nests its work."""
+    if script := {"python-asyncio": "nested_asyncio.py", "python-threads": "nested.py"}.get(
+        language
+    ):
+        return [sys.executable, HERE / script]
+    if language == "node":
+        return ["node", HERE / "nested.mjs"]
+    if language == "rust":
+        return [TARGET / PROFILE / "nested-rust"]
+    return built_command(language, f"nested-{language}")
 
 
 class Stage:
@@ -100,6 +125,7 @@ class Stage:
     def __init__(self, stack):
         self.stories, self.preparing = {}, threading.Lock()
         self.command_of = functools.cache(command_of)
+        self.nested_command_of = functools.cache(nested_command_of)
         self.servers = stack.enter_context(contextlib.ExitStack())
         # The nodes of a process share one thread, which would starve on a busy machine.
         context = multiprocessing.get_context("forkserver")
@@ -117,10 +143,12 @@ class Stage:
         return postgres.url()
 
     def play(self, cell):
+        is_nested = isinstance(cell, NestedCell)
         with self.preparing:
-            command = self.command_of(cell.language)
+            command = (self.nested_command_of if is_nested else self.command_of)(cell.language)
             url = self.database_url if cell.setup in ("postgres", "advisory") else None
-        return self.processes.submit(play, cell, command, url).result()
+        story_type = NestedStory if is_nested else Story
+        return self.processes.submit(play, cell, command, url, story_type).result()
 
     def begin(self, cell):
         if cell not in self.stories:
@@ -151,6 +179,12 @@ def stage(request):
 def test_the_ending_keeps_the_guarantees(stage, cell):
     seen = stage.begin(cell).result()
     fail_for(table.faults(cell, seen), seen)
+
+
+@pytest.mark.parametrize("cell", nested_table.cells() if IS_SLOW else QUICK_NESTED_CELLS, ids=str)
+def test_nested_holds_keep_the_guarantees(stage, cell):
+    seen = stage.begin(cell).result()
+    fail_for(nested_table.faults(cell, seen), seen)
 
 
 @pytest.mark.parametrize("cell", CONTROLS, ids=str)

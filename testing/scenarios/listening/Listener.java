@@ -28,21 +28,25 @@ public class Listener {
   }
 
   private static void onEvent(Event event) throws IOException {
-    if (event instanceof StatusEvent change) {
-      var side = change.node().isHealthy() ? "in " : "out ";
-      System.out.println(side + describe(change.node(), " "));
-    } else if (event instanceof NodeEvent change) {
-      blockIfAsked(change.node().tags().getOrDefault("state", "-"));
-      System.out.println("changed " + describe(change.node(), " "));
-    } else if (event instanceof BroadcastEvent broadcast) {
-      blockIfAsked(broadcast.text());
-      System.out.println("broadcast " + broadcast.text());
-      if (broadcast.text().equals("report")) {
-        var members = CLUSTER.healthyNodes().stream().map(node -> describe(node, "="));
-        System.out.println("healthy " + String.join(" ", members.toList()));
+    switch (event) {
+      case StatusEvent change -> {
+        var side = change.node().isHealthy() ? "in " : "out ";
+        System.out.println(side + describe(change.node(), " "));
       }
-    } else if (event instanceof LaggedEvent) {
-      System.out.println("lagged");
+      case NodeEvent change -> {
+        blockIfAsked(change.node().tags().getOrDefault("state", "-"));
+        System.out.println("changed " + describe(change.node(), " "));
+      }
+      case BroadcastEvent broadcast -> {
+        blockIfAsked(broadcast.text());
+        System.out.println("broadcast " + broadcast.text());
+        if (broadcast.text().equals("report")) {
+          var members = CLUSTER.healthyNodes().stream().map(node -> describe(node, "="));
+          System.out.println("healthy " + String.join(" ", members.toList()));
+        }
+      }
+      case LaggedEvent _ -> System.out.println("lagged");
+      default -> {}
     }
   }
 

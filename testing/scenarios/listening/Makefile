@@ -5,7 +5,6 @@ include $(TOP)/tools/library.mk
 
 OUT := $(TARGET)/listening
 JAR := $(TARGET)/java/seafoam.jar
-FLAGS := -Wall -Wextra -Werror -pedantic -I$(TOP)/include
 LINK := -L$(OUT) -Wl,-rpath,$(OUT) -lseafoam -lpthread
 
 .PHONY: library c cpp go java
@@ -15,10 +14,10 @@ library:
 	@$(call copy_library,$(LIBRARY_DIR),$(OUT))
 
 c: library
-	@cc -std=c11 -D_POSIX_C_SOURCE=200809L $(FLAGS) listener.c -o $(OUT)/c $(LINK)
+	@cc $(STRICT_C) listener.c -o $(OUT)/c $(LINK)
 
 cpp: library
-	@c++ -std=c++17 $(FLAGS) listener.cpp -o $(OUT)/cpp $(LINK)
+	@c++ $(STRICT_CXX) listener.cpp -o $(OUT)/cpp $(LINK)
 
 go: library
 	@cd go && CGO_ENABLED=1 GOTOOLCHAIN=local GOWORK=off go build -o $(OUT)/go .

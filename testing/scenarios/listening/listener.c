@@ -48,9 +48,7 @@ static void report(void) {
   seafoam_nodes_free(nodes);
 }
 
-static void on_broadcast(void* unused, const seafoam_node* origin, const uint8_t* bytes,
-                         size_t length) {
-  (void)unused, (void)origin;
+static void on_broadcast(void*, const seafoam_node*, const uint8_t* bytes, size_t length) {
   char text[64];
   snprintf(text, sizeof text, "%.*s", (int)length, (const char*)bytes);
   block_if_asked(text);

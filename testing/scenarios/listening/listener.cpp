@@ -52,7 +52,7 @@ public:
   }
 
 private:
-  bool is_one_of(std::string_view ways) const { return ways.find(way_) != std::string_view::npos; }
+  bool is_one_of(std::string_view ways) const { return ways.contains(way_); }
 
   void install() {
     const auto all = [this](const Event& event) { on_event(event); };

@@ -1,7 +1,5 @@
 """The classes in java/src/generated and their native methods, from the manifest and exports."""
 
-from __future__ import annotations
-
 import re
 
 from codegen.calls import Call

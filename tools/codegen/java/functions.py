@@ -8,8 +8,6 @@ results that are stored through pointers are returned, an error is thrown, and a
 freed during the call.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Collection
 from dataclasses import dataclass, field

@@ -1,7 +1,5 @@
 """The methods of `SharedMap`: each call blocking and as a future, with all its overloads."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from itertools import product
 from typing import NamedTuple

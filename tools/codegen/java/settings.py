@@ -1,7 +1,5 @@
 """A method of `Config` for each configuration key, and of `Cluster` for each that can change."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from codegen.java.source import javadoc

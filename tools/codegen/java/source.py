@@ -1,7 +1,5 @@
 """Comments and files in Java's form."""
 
-from __future__ import annotations
-
 import html
 import re
 
@@ -22,7 +20,6 @@ _IMPORTS = (
     "java.util.Optional",
     "java.util.OptionalInt",
     "java.util.OptionalLong",
-    "java.util.TreeMap",
     "java.util.concurrent.CompletableFuture",
     "java.util.function.LongSupplier",
 )

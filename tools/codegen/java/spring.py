@@ -1,7 +1,5 @@
 """The properties and meters of the Spring Boot starter, from the manifest."""
 
-from __future__ import annotations
-
 import json
 
 from codegen.text import NOTICE

@@ -1,7 +1,5 @@
 """Enumerations, records and events."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from codegen.java.source import javadoc
@@ -129,7 +127,7 @@ def _by_content(name: str, components: list[tuple[str, str]]) -> list[str]:
 
 def _record(name: str, doc: str, fields: list[Row], kind: str = "") -> str:
     components = [_component(field) for field in fields]
-    copies = {"List": "List.copyOf({})", "Map": "Collections.unmodifiableMap(new TreeMap<>({}))"}
+    copies = {"List": "List.copyOf({})", "Map": "SortedCopy.of({})"}
     copied = "".join(
         f"    {own} = {copies[outer].format(own)};\n"
         for java, own in components

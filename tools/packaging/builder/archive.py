@@ -1,7 +1,5 @@
 """Archives whose bytes depend only on the files in them: without times and owners."""
 
-from __future__ import annotations
-
 import gzip
 import io
 import tarfile

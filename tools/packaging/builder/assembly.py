@@ -1,7 +1,5 @@
 """Makes packages of finished libraries, and has each of them tried."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Mapping, Sequence
 from dataclasses import replace
 from pathlib import Path

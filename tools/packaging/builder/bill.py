@@ -5,8 +5,6 @@ build uses. This module merges its documents and keeps the crates that `cargo tr
 linked. It adds the runtime libraries, which cargo does not know, and removes local paths.
 """
 
-from __future__ import annotations
-
 import json
 import re
 import tempfile

@@ -5,22 +5,20 @@ runs as a program of its own: `python -m builder.binaries PLATFORM FOLDER UNWIND
 where UNWINDER is `shared` or `own`.
 """
 
-from __future__ import annotations
-
 import hashlib
 import re
 import struct
 import sys
 from collections.abc import Iterable, Iterator
 from pathlib import Path
-from typing import Any, TypeAlias
+from typing import Any
 
 from builder import command, tools, unwinder
 from builder.platforms import GLIBC, MACOS, Platform, choose
 from builder.tree import TREE
 
 # Of LIEF, which the type checker does not see.
-_Binary: TypeAlias = Any
+type _Binary = Any
 
 # What every Linux system has; manylinux2014 allows these and a few more.
 _LINUX = re.compile(

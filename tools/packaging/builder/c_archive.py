@@ -1,7 +1,5 @@
 """The archive of a platform: libraries and headers for C and C++, and the command `seafoam`."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 from builder import archive, legal

@@ -1,7 +1,5 @@
 """Where the files of the C library go: for `make install`, `make uninstall` and the archives."""
 
-from __future__ import annotations
-
 import os
 import re
 from dataclasses import dataclass

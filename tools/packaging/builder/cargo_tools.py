@@ -1,7 +1,5 @@
 """Installs the cargo plugins that write the bills of materials and collect the licence texts."""
 
-from __future__ import annotations
-
 import shutil
 from functools import cache
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Builds, assembles and tries the packages: what `make packages` does."""
 
-from __future__ import annotations
-
 import argparse
 import sys
 from collections.abc import Sequence

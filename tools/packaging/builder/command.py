@@ -1,7 +1,5 @@
 """Running other programs, with their output in a log file."""
 
-from __future__ import annotations
-
 import os
 import shutil
 import subprocess

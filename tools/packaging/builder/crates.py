@@ -4,8 +4,6 @@ They are packaged from a copy of the workspace that also has the notices, the bi
 and the published names. The release workflow runs `cargo publish` in that copy.
 """
 
-from __future__ import annotations
-
 import json
 import re
 import shutil

@@ -1,10 +1,8 @@
 """Programs and libraries of Debian, unpacked into a folder instead of installed.
 
 This needs no root, and works for another processor and for another release than the system's.
-Trials take from it what runs under an emulator: a C library, Python, and the emulator itself.
+Trials take from it what runs under an emulator: a C library, and the emulator itself.
 """
-
-from __future__ import annotations
 
 import os
 import re

@@ -5,8 +5,6 @@ result is kept outside of cargo's folder with a note of what it was made from. W
 same, nothing is built again.
 """
 
-from __future__ import annotations
-
 import hashlib
 import json
 import os

@@ -1,7 +1,5 @@
 """The module for Go, which contains the libraries of all platforms."""
 
-from __future__ import annotations
-
 import json
 import shutil
 import sys

@@ -4,8 +4,6 @@ It is the C library. For glibc, that is compiled again with its own unwinder: Go
 by `pthread_exit`, and images such as `distroless/base` have no libgcc_s.
 """
 
-from __future__ import annotations
-
 import re
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """The jar for Java, which contains the libraries of all platforms, and a repository for Maven."""
 
-from __future__ import annotations
-
 import hashlib
 import shutil
 import sys

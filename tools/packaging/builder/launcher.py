@@ -5,8 +5,6 @@ the dynamic linker demands them, so each launcher exports stand-ins. Windows bin
 named file, so its packages have the complete program instead.
 """
 
-from __future__ import annotations
-
 import re
 import tempfile
 from collections.abc import Iterable, Sequence

@@ -3,15 +3,13 @@
 Tests that find out by themselves that they cannot run are not here: they say why when they skip.
 """
 
-from __future__ import annotations
-
 import re
 from dataclasses import dataclass
 from typing import Literal
 
 from builder.platforms import Platform, own
 
-Where = Literal["emulated", "free-threaded", "musl", "windows"]
+Where = Literal["emulated", "musl", "windows"]
 
 
 @dataclass(frozen=True)
@@ -40,8 +38,6 @@ LEFT_OUT: tuple[LeftOut, ...] = (
     LeftOut("python", "test_wheel.py", "installs a wheel itself"),
     LeftOut("python", "test_examples.py", "starts services on Unix sockets", ("windows",)),
     LeftOut("python", "test_process.py", "needs fork and signals", ("windows",)),
-    LeftOut("python", "test_pythons.py", "needs several versions of Python", ("windows",)),
-    LeftOut("python", "test_pythons.py", "needs a module for all versions", ("free-threaded",)),
     LeftOut("python", "test_uvloop.py", "uvloop does not exist for Windows", ("windows",)),
     LeftOut(
         "python",
@@ -92,7 +88,6 @@ def of(platform: Platform, language: str) -> list[LeftOut]:
         "emulated": platform.arm64 != own().arm64,
         "musl": platform.musl,
         "windows": platform.system == "windows",
-        "free-threaded": language == "free-threaded-python",
     }
     # What the tests of Python leave out, those of free-threaded Python leave out too.
     listed = [each for each in LEFT_OUT if language.endswith(each.language)]

@@ -1,7 +1,5 @@
 """The files that every package carries: licence, third-party notices and bill of materials."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Collection, Mapping
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """Reads distribution.ini: the address of the project and its names in the registries."""
 
-from __future__ import annotations
-
 import codecs
 import configparser
 import re

@@ -4,8 +4,6 @@ cargo-about finds and identifies the texts of the crates. deny.toml lists the ac
 a crate offers a choice, the first match in that list is used.
 """
 
-from __future__ import annotations
-
 import hashlib
 import json
 import re

@@ -1,7 +1,5 @@
 """The packages for Node: one for each platform, and the one that chooses among them."""
 
-from __future__ import annotations
-
 import shutil
 import tempfile
 from collections.abc import Mapping

@@ -1,7 +1,5 @@
 """The platforms that packages are built for. Adding one means adding a row to `PLATFORMS`."""
 
-from __future__ import annotations
-
 import difflib
 import platform as host
 from collections.abc import Iterable

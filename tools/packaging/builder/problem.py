@@ -1,7 +1,5 @@
 """The errors that the command reports without a traceback."""
 
-from __future__ import annotations
-
 
 class ProblemError(Exception):
     """Something that the person at the keyboard can repair. The message says how."""

@@ -1,7 +1,5 @@
 """Progress on standard output: what is being done, and how long it took."""
 
-from __future__ import annotations
-
 import sys
 import time
 from collections.abc import Iterator

@@ -3,8 +3,6 @@
 The other values are read when packages are assembled, so that a checkout keeps its package names.
 """
 
-from __future__ import annotations
-
 import os
 import re
 from collections.abc import Iterator

@@ -1,7 +1,5 @@
 """What describes the folder of finished packages: checksums, and a page with every package."""
 
-from __future__ import annotations
-
 import hashlib
 from collections.abc import Sequence
 from dataclasses import dataclass
@@ -24,7 +22,7 @@ _HEAD = """\
 _INSTALL = {
     "python": "| Python | `pip install` and the path of the platform's `.whl`. "
     "The name `seafoam` on PyPI belongs to an unrelated project. |",
-    "free-threaded-python": "| free-threaded Python | the same, with `cp314t` in its name |",
+    "free-threaded-python": "| free-threaded Python | the same, with `cp315t` in its name |",
     "node": "| Node | `npm install seafoam-{version}.tgz` and the `.tgz` of the platform, "
     "in one command |",
     "c": "| C, C++ | unpack the archive; its `README.md` continues |",

@@ -1,7 +1,5 @@
 """A program that runs a trial, and what registries have for it."""
 
-from __future__ import annotations
-
 import shutil
 from collections.abc import Iterable
 from dataclasses import dataclass, field

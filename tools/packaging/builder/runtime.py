@@ -1,7 +1,5 @@
 """The runtime libraries that compilers and linkers add to the binaries, unknown to cargo."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Mapping
 from dataclasses import dataclass
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Limits for the sizes of what users download and load. One platform stands for all."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Mapping, Sequence
 from pathlib import Path

@@ -5,22 +5,17 @@ host alone. Cargo's `-Zbuild-std` would build it again in every build, so it is 
 dependency of an empty crate, and kept in a sysroot of its own.
 """
 
-from __future__ import annotations
-
 import re
 import shutil
 from dataclasses import replace
 from pathlib import Path
-from typing import TYPE_CHECKING
 
 from builder import command
 from builder.platforms import Platform
 from builder.problem import missing
 from builder.progress import task
 from builder.tree import TOOLS
-
-if TYPE_CHECKING:
-    from builder.toolchain import Toolchain
+lazy from builder.toolchain import Toolchain
 
 _CRATE = '[package]\nname = "empty"\nedition = "2024"\n\n[workspace]\n'
 # Programs for MinGW are linked with these objects, which `-Zbuild-std` leaves out.
@@ -83,7 +78,7 @@ def _build(toolchain: Toolchain, platform: Platform, crate: Path, libraries: Pat
     new = libraries.with_name("lib.new")
     shutil.rmtree(new, ignore_errors=True)
     new.mkdir(parents=True)
-    for library in (crate / "target" / platform.triple / "release" / "deps").glob("*.rlib"):
+    for library in (crate / "target" / platform.triple / "release" / "build").rglob("*.rlib"):
         if not library.name.startswith("libempty"):
             shutil.copy(library, new)
     if platform.system == "windows":

@@ -1,7 +1,5 @@
 """Compiles the Spring Boot starter with Maven, against the jar that is being packaged."""
 
-from __future__ import annotations
-
 import shutil
 from dataclasses import dataclass
 from pathlib import Path
@@ -27,16 +25,16 @@ class Compiled:
 def build(jar: Path, jdk: Path) -> Compiled:
     """Compile the starter and its Javadoc."""
     if shutil.which("mvn") is None:
-        raise missing("Maven", "builds the Spring Boot starter", "apt install maven")
+        raise missing("Maven", "builds the Spring Boot starter", "from maven.apache.org")
     work, log = BUILT / "spring", command.log_file("spring")
     shutil.rmtree(work, ignore_errors=True)
     # The tests of the starter can run meanwhile, and install another jar in their own repository.
     repository = TOOLS / "maven-packages"
     maven = ["mvn", "--batch-mode", "--strict-checksums", f"-Dmaven.repo.local={repository}"]
-    install = [f"{_PLUGINS}:maven-install-plugin:3.1.4:install-file", f"-Dfile={jar}"]
+    install = [f"{_PLUGINS}:maven-install-plugin:3.2.0:install-file", f"-Dfile={jar}"]
     install += [f"-DgroupId={names.read().maven_group}", "-DartifactId=seafoam"]
     install += [f"-Dversion={version()}", "-Dpackaging=jar"]
-    compile_ = ["compile", f"{_PLUGINS}:maven-dependency-plugin:3.8.1:build-classpath"]
+    compile_ = ["compile", f"{_PLUGINS}:maven-dependency-plugin:3.11.0:build-classpath"]
     compile_ += ["-DincludeScope=compile", f"-Dmdep.outputFile={work / 'path'}"]
     for goals in (install, compile_):
         words = [*maven, f"-Doutput={work}", *goals]

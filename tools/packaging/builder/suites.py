@@ -4,8 +4,6 @@ They run where trials run: natively, under qemu and under wine, in a network nam
 run there is in `left_out.py`, with its reason.
 """
 
-from __future__ import annotations
-
 import re
 import shlex
 import shutil
@@ -15,7 +13,7 @@ from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass, field, replace
 from pathlib import Path
 
-from builder import command, free_threaded, left_out, machines, tools, trial, wine
+from builder import command, conda, free_threaded, left_out, machines, tools, trial
 from builder.left_out import LeftOut
 from builder.platforms import Platform
 from builder.problem import ImpossibleError, MissingError, ProblemError
@@ -28,7 +26,7 @@ from builder.tree import TREE
 _TIMEOUT_S = 3600
 _PINS = TREE / "tools" / "requirements-dev.txt"
 # What the tests import. Windows needs colorama for pytest.
-_TOOLS = ("pytest", "pytest-asyncio", "pytest-timeout", "typing_extensions", "jsonschema")
+_TOOLS = ("pytest", "pytest-asyncio", "pytest-timeout", "jsonschema")
 _EXAMPLES = (
     "anyio",
     "eventlet",
@@ -156,17 +154,15 @@ def _python_with(platform: Platform, wheel: Path, folder: Path, log: Path) -> Ru
     if machines.is_native(platform):
         return _own_python(tools.python(), [str(wheel), *_EXAMPLES], folder, log)
     runner, site = machines.python(platform), folder / "site"
-    version = ["--python-version", machines.PYTHON[platform.system], "--only-binary=:all:"]
+    version = ["--python-version", conda.PYTHON, "--only-binary=:all:"]
     tags = [word for tag in machines.wheel_tags(platform) for word in ("--platform", tag)]
     more = ["colorama"] if platform.system == "windows" else _EXAMPLES
     pins = [f"--constraint={_PINS}", *_TOOLS]
     install_wheels([*tags, *version, str(wheel), *more, *pins], site, log)
-    if platform.system == "windows":
-        wine.use_packages(runner, site)
-        return runner
-    # Tests start more interpreters. The system cannot start those of another processor.
-    itself = _script(folder / "python", runner)
-    (site / "sitecustomize.py").write_text(f"import sys\n\nsys.executable = {str(itself)!r}\n")
+    if platform.system != "windows":
+        # Tests start more interpreters. The system cannot start those of another processor.
+        itself = _script(folder / "python", runner)
+        (site / "sitecustomize.py").write_text(f"import sys\n\nsys.executable = {str(itself)!r}\n")
     return replace(runner, environment={**runner.environment, "PYTHONPATH": str(site)})
 
 

@@ -1,7 +1,5 @@
 """The Rust toolchain with the standard library of a platform."""
 
-from __future__ import annotations
-
 import os
 import re
 import shutil

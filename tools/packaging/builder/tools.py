@@ -1,7 +1,5 @@
 """The Python packages that builds need: maturin, zig as a linker, and a reader of binaries."""
 
-from __future__ import annotations
-
 import hashlib
 import re
 import shutil

@@ -1,7 +1,5 @@
 """Folders of the project, and its version."""
 
-from __future__ import annotations
-
 import os
 import re
 from fnmatch import fnmatchcase

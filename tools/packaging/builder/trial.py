@@ -4,8 +4,6 @@ The nodes run in a network namespace that has only the loopback interface, where
 it. One of them is killed, and the other one notices.
 """
 
-from __future__ import annotations
-
 import hashlib
 import os
 import re
@@ -21,7 +19,7 @@ from functools import lru_cache
 from pathlib import Path
 from typing import Literal
 
-from builder import command, free_threaded, machines, names, tools, wine
+from builder import command, conda, free_threaded, machines, names, tools, wine
 from builder.platforms import Platform
 from builder.problem import ImpossibleError, MissingError, ProblemError, missing
 from builder.progress import duration, task
@@ -58,10 +56,8 @@ def python(platform: Platform, wheel: Path, folder: Path) -> str:
     runner, begin = machines.python(platform), time.monotonic()
     site = folder / "site"
     wanted = ["--platform", platform.wheel[-1], "--only-binary=:all:", "--no-deps", "--no-index"]
-    install_wheels([*wanted, "--python-version", "3.12", str(wheel)], site, log)
+    install_wheels([*wanted, "--python-version", conda.PYTHON, str(wheel)], site, log)
     _check_command(platform, site / "bin", log)
-    if platform.system == "windows":
-        wine.use_packages(runner, site)
     environment = {**runner.environment, "PYTHONPATH": str(site)}
     runner = replace(runner, environment=environment)
     _first_python_programs(runner, folder, log)
@@ -163,9 +159,9 @@ def _check_command(platform: Platform, folder: Path, log: Path) -> None:
 
 def _cmake(platform: Platform, root: Path, build: Path, log: Path) -> list[Path]:
     """Build the program with CMake and each library."""
-    for tool in ("cmake", "make"):
+    for tool, cure in (("cmake", "from cmake.org"), ("make", "apt install make")):
         if shutil.which(tool) is None:
-            raise missing(tool, "builds a trial", f"apt install {tool}")
+            raise missing(tool, "builds a trial", cure)
     configure = ["cmake", "-S", str(PROGRAMS), "-B", str(build), f"-DCMAKE_PREFIX_PATH={root}"]
     ending = ""
     if platform.system == "windows":

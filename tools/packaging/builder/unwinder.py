@@ -6,8 +6,6 @@ the library's frames. With two unwinders, that crashes, so all libraries use tha
 The command keeps that of zig, so that it starts on systems without libgcc_s.
 """
 
-from __future__ import annotations
-
 import shlex
 from pathlib import Path
 

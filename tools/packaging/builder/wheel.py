@@ -6,8 +6,6 @@ other libraries. maturin could build wheels too, but it would compile the engine
 them.
 """
 
-from __future__ import annotations
-
 import base64
 import hashlib
 import re
@@ -31,7 +29,7 @@ class Abi:
     """The name of the module. On Windows it is `_native.pyd` for all of them."""
 
 
-STABLE = Abi("cp310-abi3", "_native.abi3.so")
+STABLE = Abi("cp315-abi3", "_native.abi3.so")
 FREE_THREADED = Abi(free_threaded.TAG, "_native.so")
 
 

@@ -1,7 +1,5 @@
 """The linker for Windows, and import libraries."""
 
-from __future__ import annotations
-
 import shutil
 from pathlib import Path
 

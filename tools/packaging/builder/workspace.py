@@ -1,7 +1,5 @@
 """Copies of the cargo workspace, for tools that write into the directories of the crates."""
 
-from __future__ import annotations
-
 import re
 import shutil
 from collections.abc import Collection

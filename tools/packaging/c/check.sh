@@ -65,7 +65,7 @@ for kind in seafoam static; do
   cc -Wall -Wextra -Werror main.c -o "pkg-c-$kind" $(pkg-config --cflags --libs "$package") && runs "./pkg-c-$kind" "$kind"
   count "C by pkg-config, $kind" $?
   # shellcheck disable=SC2046
-  c++ -std=c++17 -Wall -Wextra -Werror main.cpp -o "pkg-cpp-$kind" $(pkg-config --cflags --libs "$package") &&
+  c++ -std=c++23 -Wall -Wextra -Werror main.cpp -o "pkg-cpp-$kind" $(pkg-config --cflags --libs "$package") &&
     runs "./pkg-cpp-$kind" "$kind"
   count "C++ by pkg-config, $kind" $?
 done

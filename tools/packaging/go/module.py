@@ -9,8 +9,6 @@ seafoam.o. A release commits the result to a repository and tags it vX.Y.Z, so t
 it. If MODULE_PATH is the address of that repository, users need no `replace` line.
 """
 
-from __future__ import annotations
-
 import argparse
 import hashlib
 import re

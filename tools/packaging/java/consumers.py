@@ -5,8 +5,6 @@ The jar has the library in target/release, or in LIBRARY_DIR. Each project is bu
 folder, and two copies of its program greet each other. The last line counts the results.
 """
 
-from __future__ import annotations
-
 import os
 import shutil
 import sys
@@ -31,7 +29,7 @@ _GRADLE = "gradle=9.3.1"
 _SHADE = """
 <plugin>
   <artifactId>maven-shade-plugin</artifactId>
-  <version>3.6.1</version>
+  <version>3.6.2</version>
   <executions><execution><goals><goal>shade</goal></goals></execution></executions>
   <configuration>
     <outputFile>target/shaded.jar</outputFile>
@@ -54,7 +52,7 @@ def maven(
 ) -> Runner:
     """Build a program with Maven, and return what runs it."""
     if shutil.which("mvn") is None:
-        raise missing("Maven", "builds a trial", "apt install maven")
+        raise missing("Maven", "builds a trial", "from maven.apache.org")
     _add_program(project, language, source)
     # Maven would take the jar of an earlier run from its cache.
     cache = TOOLS / "maven"
@@ -101,7 +99,7 @@ def gradle(project: Path) -> Runner:
 
 
 def _gradle() -> str:
-    """Return Gradle. That of Debian is too old for Java 22, so conda-forge comes first."""
+    """Return Gradle. That of Debian is too old for Java 25, so conda-forge comes first."""
     own_copy = TOOLS / "gradle" / "bin" / "gradle"
     if not own_copy.is_file() and shutil.which("micromamba"):
         words = ["micromamba", "create", "--yes", "--no-deps", "--channel", "conda-forge"]

@@ -1,8 +1,6 @@
 #!/usr/bin/env python3
 """Sign the repository for Maven with GnuPG, and write the bundle that Maven Central accepts."""
 
-from __future__ import annotations
-
 import argparse
 import sys
 import tempfile

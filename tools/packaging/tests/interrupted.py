@@ -1,7 +1,5 @@
 """Runs the command with other folders, so that a test can interrupt it: FOLDER ARGUMENT..."""
 
-from __future__ import annotations
-
 import signal
 import sys
 from pathlib import Path

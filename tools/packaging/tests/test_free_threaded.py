@@ -1,7 +1,5 @@
 """The package for free-threaded Python, where this machine has one or can get it."""
 
-from __future__ import annotations
-
 import subprocess
 from pathlib import Path
 

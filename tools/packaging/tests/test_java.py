@@ -1,7 +1,5 @@
 """What the packages for Java contain, with small files in the place of the libraries."""
 
-from __future__ import annotations
-
 import hashlib
 import io
 import shutil
@@ -55,7 +53,7 @@ def test_the_jar_has_the_library_of_every_platform(packages: tuple[Path, Path]) 
     assert b"pkg:cargo/tokio@" in files["META-INF/sbom/cdx.json"]
     assert b"Tokio Contributors" in files["META-INF/licenses/NOTICE"]
     assert b"Apache License" in files["META-INF/licenses/LICENSE"]
-    assert files["module-info.class"][6:8] == (61).to_bytes(2, "big"), "the format of Java 17"
+    assert files["module-info.class"][6:8] == (69).to_bytes(2, "big"), "the format of Java 25"
 
 
 def test_the_repository_has_sources_javadoc_and_no_dependencies(

@@ -1,7 +1,5 @@
 """The launcher of the wheel, with the module of `make build`, behaves like the complete program."""
 
-from __future__ import annotations
-
 import os
 import shutil
 import signal

@@ -1,7 +1,5 @@
 """The notices and the bills of materials cover everything that is linked."""
 
-from __future__ import annotations
-
 import re
 from pathlib import Path
 from typing import Any

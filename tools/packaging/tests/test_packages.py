@@ -1,7 +1,5 @@
 """What the packages of every platform contain, and that those of this machine work."""
 
-from __future__ import annotations
-
 import base64
 import email
 import hashlib
@@ -111,8 +109,8 @@ def test_there_is_every_package_and_nothing_else(dist: Path) -> None:
     for platform in PLATFORMS:
         ending = "zip" if platform.system == "windows" else "tar.gz"
         expected |= {
-            f"{PYTHON_NAME}-cp310-abi3-{TAGS[platform.name]}.whl",
-            f"{PYTHON_NAME}-cp314-cp314t-{TAGS[platform.name]}.whl",
+            f"{PYTHON_NAME}-cp315-abi3-{TAGS[platform.name]}.whl",
+            f"{PYTHON_NAME}-cp315-cp315t-{TAGS[platform.name]}.whl",
             f"seafoam-{platform.npm}-{version()}.tgz",
             f"seafoam-c-{version()}-{platform.name}.{ending}",
         }
@@ -134,7 +132,7 @@ def test_wheel(dist: Path, platform: Platform, abi: Abi) -> None:
     program = f"{PYTHON_NAME}.data/scripts/{PROGRAM[platform.system]}"
     assert files[program].decode() == command_of(platform)
     assert modes[program] == 0o100755
-    on_unix = {"cp310-abi3": "_native.abi3.so", "cp314-cp314t": "_native.so"}[abi.tag]
+    on_unix = {"cp315-abi3": "_native.abi3.so", "cp315-cp315t": "_native.so"}[abi.tag]
     module = "_native.pyd" if platform.system == "windows" else on_unix
     assert files[f"seafoam/{module}"].decode() == f"python of {platform.name}"
     package = TREE / "py" / "python" / "seafoam"
@@ -146,7 +144,7 @@ def test_wheel(dist: Path, platform: Platform, abi: Abi) -> None:
     licences = f"{PYTHON_NAME}.dist-info/licenses/"
     carried = {name.removeprefix(licences) for name in files if name.startswith(licences)}
     assert set(about.get_all("License-File", ())) == carried >= {"LICENSE", "NOTICE"}
-    assert about["Requires-Python"] == ">=3.10"
+    assert about["Requires-Python"] == ">=3.15"
     tags = email.message_from_bytes(files[f"{PYTHON_NAME}.dist-info/WHEEL"]).get_all("Tag")
     assert tags == [f"{abi.tag}-{tag}" for tag in TAGS[platform.name].split(".")]
 

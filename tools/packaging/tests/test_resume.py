@@ -1,7 +1,5 @@
 """A build that was interrupted continues, and repeats nothing that was finished."""
 
-from __future__ import annotations
-
 import os
 import signal
 import subprocess

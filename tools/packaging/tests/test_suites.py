@@ -1,7 +1,5 @@
 """What `make packages TRY=suites` reads and leaves out."""
 
-from __future__ import annotations
-
 import pytest
 from builder import left_out, suites
 from builder.left_out import LEFT_OUT, LeftOut
@@ -46,9 +44,8 @@ def test_each_platform_leaves_out_its_own() -> None:
     for platform in PLATFORMS:
         where = {kind for each in left_out.of(platform, "python") for kind in each.where}
         assert ("windows" in where) == (platform.system == "windows")
-        assert "free-threaded" not in where
         threaded = left_out.of(platform, "free-threaded-python")
-        assert {each.tests for each in threaded} >= {"test_pythons.py", "test_wheel.py"}
+        assert {each.tests for each in threaded} >= {"test_wheel.py"}
         assert any(not each.where for each in left_out.of(platform, "node"))
 
 

@@ -1,5 +1,5 @@
 # Builds meet.c as a user does, with the shared and with the static library.
-cmake_minimum_required(VERSION 3.16)
+cmake_minimum_required(VERSION 4.4)
 project(meet C)
 
 find_package(seafoam REQUIRED)

@@ -3,8 +3,6 @@
 Two agents find each other. The events of `one` show a broadcast of `two`, and that it was killed.
 """
 
-from __future__ import annotations
-
 import subprocess
 import sys
 import tempfile

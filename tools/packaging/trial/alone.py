@@ -3,8 +3,6 @@
 Call it as `unshare --net python3 alone.py PROGRAM...`.
 """
 
-from __future__ import annotations
-
 import os
 import sys
 

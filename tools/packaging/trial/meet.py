@@ -3,8 +3,6 @@
 They find each other and exchange a broadcast. Then `two` kills itself, and `one` notices.
 """
 
-from __future__ import annotations
-
 import asyncio
 import os
 import signal

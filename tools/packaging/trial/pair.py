@@ -3,8 +3,6 @@
 The command ends with the status of `one`; `two` kills itself.
 """
 
-from __future__ import annotations
-
 import contextlib
 import socket
 import struct

@@ -3,8 +3,6 @@
 Three copies of the guide's program run. The one that works is killed until none is left.
 """
 
-from __future__ import annotations
-
 import os
 import sys
 import tempfile

@@ -4,8 +4,6 @@ A copy passes if it ends with 0, or if it still runs a second after its start an
 SIGTERM.
 """
 
-from __future__ import annotations
-
 import argparse
 import contextlib
 import signal

@@ -5,6 +5,8 @@ import { time } from './words.js'
 
 const SPEEDS = [0.1, 1, 5, 20]
 const STEP_MILLIS = 100
+/** Time over which the real speed is measured. */
+const SAMPLE_MILLIS = 2000
 
 /** @type {{ name: Exclude<keyof Setup, 'loss' | 'latency'>, label: string, least: number, most: number }[]} */
 const FIELDS = [
@@ -29,7 +31,7 @@ export function minority({ nodes, leader, setup }) {
 export class Controls {
   /** @type {Frame | undefined} */
   #frame
-  #clock = h('output', { 'aria-label': 'Time since the start' })
+  #clock = h('output', { 'aria-live': 'off', 'aria-label': 'Time since the start' })
   #run = button('', () => this.play({ do: 'speed', factor: this.#frame?.speed ? 0 : this.#last }))
   #speeds = SPEEDS.map((factor) => {
     const element = button(`${factor}×`, () => this.play({ do: 'speed', factor }))
@@ -38,8 +40,12 @@ export class Controls {
   #step = button(`+${STEP_MILLIS / 1000} s`, () => this.play({ do: 'skip', millis: STEP_MILLIS }))
   #split = button('', () => this.#cut())
   #last = 1
-  #loss = this.#slider('Packet loss', 60, '%', (percent) => ({ do: 'loss', percent }))
-  #latency = this.#slider('Latency', 500, 'ms', (millis) => ({ do: 'latency', millis }))
+  #replay = h('p', { role: 'status' })
+  #pace = h('p')
+  /** The frame from which the real speed is measured, and when it arrived. @type {{ frame: Frame, at: number } | undefined} */
+  #sample
+  #loss = this.#slider('Packet loss', 100, '%', (percent) => ({ do: 'loss', percent }))
+  #latency = this.#slider('Latency', 1000, 'ms', (millis) => ({ do: 'latency', millis }))
 
   /** @param {Play} play */
   constructor(play) {
@@ -52,7 +58,10 @@ export class Controls {
       h('div', { class: 'speeds' }, ...this.#speeds.map(({ element }) => element)),
       this.#step,
       this.#clock,
+      this.#replay,
+      this.#pace,
     )
+    this.#step.toggleAttribute('data-repeats')
     this.network = h(
       'div',
       { id: 'network', role: 'group', 'aria-label': 'Network' },
@@ -98,6 +107,21 @@ export class Controls {
     this.#split.disabled = frame.nodes.length < 2
     this.#loss.write(frame.setup.loss)
     this.#latency.write(frame.setup.latency)
+    const end = frame.replay_end === null ? '' : time.text(frame.wall - frame.now + frame.replay_end)
+    setText(this.#replay, end && `Replaying until ${end}. An action of yours ends the replay.`)
+    this.#measure(frame)
+  }
+
+  /** Shows the real speed if the machine cannot keep the chosen one. @param {Frame} frame */
+  #measure(frame) {
+    const at = performance.now()
+    const sample = this.#sample
+    if (sample?.frame.speed === frame.speed && sample.frame.run === frame.run) {
+      if (at - sample.at < SAMPLE_MILLIS) return
+      const speed = (frame.now - sample.frame.now) / (at - sample.at)
+      setText(this.#pace, speed < 0.75 * frame.speed ? `This machine reaches only ${speed.toFixed(1)}×.` : '')
+    } else setText(this.#pace, '')
+    this.#sample = { frame, at }
   }
 
   #cut() {

@@ -31,11 +31,15 @@ export class NodeControls {
     if (!node) {
       this.name = ''
       setText(this.#title, 'Click a node')
-      setText(this.#state, 'to kill it, pause it or cut it off. Its ring shows what the others think of it.')
+      setText(
+        this.#state,
+        'to kill it, pause it, cut it off or broadcast from it. Its ring shows what the others think of it.',
+      )
       fill(this.#buttons, '', () => [
         ...['alive', 'suspected', 'dead'].map((word) => h('span', {}, mark(word), word)),
         h('span', {}, h('i', { class: 'chief' }), 'leader'),
         h('span', {}, h('i', { class: 'voter' }), 'voter'),
+        h('span', {}, h('i', { class: 'letter' }), 'has the last broadcast'),
       ])
       return
     }
@@ -57,9 +61,10 @@ export class NodeControls {
         moved.length > 0 &&
         moved.length < nodes.length &&
         act('To the other side', { do: 'split', nodes: moved }),
+      state === 'running' && act('Broadcast', { do: 'broadcast', node: name }),
       state === 'running' && act('Leave', { do: 'leave', node: name }),
-      state !== 'ended' && name !== viewpoint && button(`See what ${name} knows`, () => this.turn(name)),
-      name !== viewpoint && button(`Ask ${viewpoint} about it`, () => this.open(name)),
+      state === 'running' && name !== viewpoint && button(`See what ${name} knows`, () => this.turn(name)),
+      viewpoint && name !== viewpoint && button(`Ask ${viewpoint} about it`, () => this.open(name)),
     ])
   }
 }

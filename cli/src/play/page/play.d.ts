@@ -25,7 +25,7 @@ interface Figure {
 
 /** What a person does to the cluster. */
 type Action =
-  | { do: 'kill' | 'start' | 'pause' | 'resume' | 'unplug' | 'plug' | 'leave'; node: string }
+  | { do: 'kill' | 'start' | 'pause' | 'resume' | 'unplug' | 'plug' | 'leave' | 'broadcast'; node: string }
   | { do: 'split'; nodes: string[] }
   | { do: 'heal' }
   | { do: 'loss'; percent: number }
@@ -38,12 +38,23 @@ type Wish =
   | { do: 'speed'; factor: number }
   | { do: 'skip'; millis: number }
 
+/** The progress of a broadcast. */
+interface Spread {
+  text: string
+  /** Positions of the nodes that have received it. */
+  reached: number[]
+  /** Time until the last of them received it, in milliseconds. */
+  last: number
+}
+
 /** What happened, and how long the cluster took to notice, in milliseconds. */
-type Deed = { at: number; suspected: number | null; dead: number | null; known: number | null } & (
-  | Action
-  | { do: 'begin' }
-  | { do: 'elected'; node: string; without: number | null }
-)
+type Deed = {
+  at: number
+  suspected: number | null
+  dead: number | null
+  known: number | null
+  spread: Spread | null
+} & (Action | { do: 'begin' } | { do: 'elected'; node: string; without: number | null })
 
 /** The true state of the cluster. */
 interface Frame {
@@ -57,13 +68,15 @@ interface Frame {
   nodes: Figure[]
   /** Position of the leader. */
   leader: number | null
-  is_replay: boolean
+  /** During a replay, the time that the repeated run had reached. */
+  replay_end: number | null
   /** Newest first. */
   deeds: Deed[]
   /** Time, sender and receiver of the last packets. */
   packets: [number, number, number][]
+  /** With the present loss and latency. */
   setup: Setup
 }
 
-/** Asks the simulation for something. Rejects if it refuses. */
+/** Asks the simulation for something. The page shows it if that fails. */
 type Play = (wish: Wish) => Promise<void>

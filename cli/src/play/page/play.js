@@ -1,7 +1,7 @@
 // Adds a stage to the live page, on which a simulated cluster can be broken. The rest of the page shows
 // what one of its nodes knows, as it does for a real node.
 
-import { connection, model, open, schedule, source } from './app.js'
+import { connection, health, model, open, schedule } from './app.js'
 import { Controls } from './controls.js'
 import { byId, h, setText } from './dom.js'
 import { NodeControls } from './node.js'
@@ -11,17 +11,19 @@ import { time } from './words.js'
 
 const FRAME_MILLIS = 100
 const HIDDEN_MILLIS = 1000
+const ANSWER_MILLIS = 4000
+const DOWN = 'The simulation does not answer. Check that "seafoam play" still runs.'
 /** The clock of the simulated hosts at the start of each run. */
 const START = 1_700_000_000_000
 
 /** @type {Frame | undefined} */
 let frame
-/** When the frame arrived, by the clock of this machine. */
-let framedAt = 0
+/** The last request. Each waits for the one before, so frames arrive in their order. */
+let queue = Promise.resolve()
+/** Number of wishes without a response. Earlier frames would set the controls back. */
+let wishes = 0
 /** The node whose view is shown. */
 let viewpoint = decodeURIComponent(/^\/from\/([^/]+)/.exec(location.pathname)?.[1] ?? '')
-/** Whether the connection ends because the page turns to another node. */
-let isTurning = false
 
 const message = h('p', { id: 'refusal', role: 'alert' })
 const views = h('select', { id: 'views', 'aria-label': 'Node whose view is shown' })
@@ -33,45 +35,54 @@ const stage = new Stage((name) => {
 const controls = new Controls(play)
 const chosen = new NodeControls(play, turn, open)
 
-time.now = () => {
-  if (!frame) return START
-  return frame.wall + (performance.now() - framedAt) * frame.speed
-}
+time.now = () => frame?.wall ?? START
 time.text = (at) => {
   const millis = Math.max(0, at - START)
   const seconds = (Math.floor(millis / 10) / 100) % 60
   return `${Math.floor(millis / 60_000)}:${seconds.toFixed(2).padStart(5, '0')}`
 }
 
-/** @type {(options?: RequestInit) => Promise<void>} */
-async function ask(options) {
-  const answer = await fetch('/play', { cache: 'no-store', ...options })
-  const body = await answer.json()
-  if (!answer.ok) throw new Error(body.error.message)
-  show(body)
+/** Sends a wish, if there is one, and shows the next frame. @param {Wish} [wish] */
+async function ask(wish) {
+  const options = wish && { method: 'POST', body: JSON.stringify(wish) }
+  const body = await fetch('/play', {
+    cache: 'no-store',
+    signal: AbortSignal.timeout(ANSWER_MILLIS),
+    ...options,
+  })
+    .then((answer) => answer.json())
+    .catch(() => null)
+  if (wish) wishes--
+  byId('stage').toggleAttribute('data-down', !body)
+  if (!body) return setText(message, DOWN)
+  if (message.textContent === DOWN) connection.retry()
+  // A refusal stays until the next wish.
+  if (wish || message.textContent === DOWN) setText(message, body.error?.message ?? '')
+  if (!body.error && !wishes) show(body)
 }
 
-/** @type {Play} */
-async function play(wish) {
-  setText(message, '')
-  await ask({ method: 'POST', body: JSON.stringify(wish) }).catch((error) => setText(message, error.message))
+/** @type {(wish?: Wish) => Promise<void>} */
+function play(wish) {
+  if (wish) wishes++
+  queue = queue.then(() => ask(wish)).catch(reportError)
+  return queue
 }
 
 /** @param {Frame} next */
 function show(next) {
   const isNew = frame && frame.run !== next.run
   frame = next
-  framedAt = performance.now()
   const names = next.nodes.map(({ name }) => name)
   if (views.length !== names.length)
     views.replaceChildren(...names.map((name) => h('option', { value: name }, name)))
   for (const [index, option] of [...views.options].entries()) {
-    option.disabled = next.nodes[index]?.state === 'ended'
+    option.disabled = next.nodes[index]?.state !== 'running'
   }
-  const running = next.nodes.filter(({ state }) => state !== 'ended')
-  // A process that has ended shows nothing, so the page turns to the next one.
+  const running = next.nodes.filter(({ state }) => state === 'running')
+  // A process that has ended or is paused shows nothing, so the page turns to the next one.
   const own = running.find(({ name }) => name === viewpoint) ?? running[0]
-  if (own && (isNew || own.name !== viewpoint)) turn(own.name)
+  if (!own) viewpoint = ''
+  else if (isNew || own.name !== viewpoint) turn(own.name)
   views.value = viewpoint
   stage.draw(next, viewpoint, chosen.name)
   controls.write(next)
@@ -84,24 +95,14 @@ function turn(name) {
   viewpoint = name
   // Requests are relative to the address of the page.
   history.replaceState(null, '', `/from/${encodeURIComponent(name)}/${location.search}`)
-  for (const member of model.members.keys()) model.changed.add(member)
-  for (const known of [model.members, model.links, model.since, model.heard]) known.clear()
-  Object.assign(model, { entries: [], findings: [], leader: null, quorum: null, isRecalled: false })
-  isTurning = true
-  source.stop()
-  connection.retry()
+  model.reset()
+  health.renew(0)
+  connection.restart()
   schedule()
 }
 
-const { connectivity } = connection.listener
-connection.listener.connectivity = (next) => {
-  if (next.state === 'reconnecting' && isTurning) return queueMicrotask(() => connection.retry())
-  isTurning = false
-  connectivity(next)
-}
-
 async function watch() {
-  await ask().catch(() => {})
+  await play()
   setTimeout(watch, document.hidden ? HIDDEN_MILLIS : FRAME_MILLIS)
 }
 
@@ -112,8 +113,8 @@ byId('summary').before(
     'section',
     { id: 'stage', 'aria-label': 'Simulated cluster' },
     controls.time,
-    stage.element,
     message,
+    stage.element,
     chosen.element,
     controls.network,
     story,

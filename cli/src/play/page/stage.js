@@ -77,9 +77,7 @@ export class Stage {
 
   /** Gives a node the focus, and the place that the Tab key reaches. @param {number} index */
   #reach(index) {
-    this.#nodes[this.#reached]?.root.setAttribute('tabindex', '-1')
     this.#reached = index
-    this.#nodes[index]?.root.setAttribute('tabindex', '0')
     this.#nodes[index]?.root.focus()
   }
 
@@ -90,8 +88,9 @@ export class Stage {
     )
     const label = svg('text', { dy: '0.35em' })
     const title = svg('title', {})
+    const letter = svg('rect', { class: 'letter' })
     const body = svg('circle', { class: 'body' })
-    const root = svg('g', { role: 'button', tabindex: index ? -1 : 0 }, title, body, ...arcs, label)
+    const root = svg('g', { role: 'button' }, title, body, ...arcs, label, letter)
     root.addEventListener('click', () => {
       this.#reach(index)
       this.choose(root.dataset.name ?? '')
@@ -109,6 +108,9 @@ export class Stage {
     set(this.#cut, 'x2', `${cut ?? -9}`)
     while (this.#nodes.length > nodes.length) this.#nodes.pop()?.root.remove()
     while (this.#nodes.length < nodes.length) this.#nodes.push(this.#create(this.#nodes.length))
+    if (this.#reached >= nodes.length) this.#reached = 0
+    const sent = frame.deeds.find(({ spread }) => spread)
+    const receivers = new Set(sent?.spread?.reached)
     for (const [index, node] of nodes.entries()) {
       const drawn = this.#nodes[index]
       const place = places[index]
@@ -120,14 +122,17 @@ export class Stage {
       }
       const isLeader = index === leader
       const isVoter = index < setup.voters
-      const text = `${node.name}: ${describe(node, isLeader)}`
+      const hasLetter = receivers.has(index) || (sent?.do === 'broadcast' && sent.node === node.name)
+      const text = `${node.name}: ${describe(node, isLeader)}${hasLetter ? ', has the last broadcast' : ''}`
       root.style.transform = `translate(${place.x}px, ${place.y}px)`
       root.style.setProperty('--size', `${place.size}px`)
+      set(root, 'tabindex', index === this.#reached ? '0' : '-1')
       set(root, 'data-name', node.name)
       set(root, 'data-state', node.state)
       set(root, 'data-role', isLeader ? 'leader' : isVoter ? 'voter' : '')
       root.toggleAttribute('data-unplugged', node.unplugged)
       root.toggleAttribute('data-left', node.has_left)
+      root.toggleAttribute('data-letter', hasLetter)
       set(root, 'aria-pressed', `${node.name === chosen}`)
       set(root, 'aria-label', text)
       if (title.textContent !== text) title.textContent = text

@@ -1,9 +1,11 @@
 // What was done to the cluster, and how long it took to notice.
 
 import { fill, h } from './dom.js'
-import { list, time } from './words.js'
+import { count, list, time } from './words.js'
 
 const MOST_LINES = 30
+/** A broadcast that takes less time arrives everywhere between two frames. */
+const VISIBLE_MILLIS = 100
 
 /** @type {(deed: Deed) => string} */
 function sentence(deed) {
@@ -26,6 +28,8 @@ function sentence(deed) {
       return `${deed.node} is connected again`
     case 'leave':
       return `${deed.node} leaves`
+    case 'broadcast':
+      return `${deed.node} broadcasts "${deed.spread?.text}"`
     case 'split':
       return `The network splits: ${list(deed.nodes)} on one side`
     case 'heal':
@@ -40,8 +44,15 @@ function sentence(deed) {
 /** @type {(millis: number) => string} */
 const seconds = (millis) => `${(millis / 1000).toFixed(2)} s`
 
-/** Returns what followed, with the times. @type {(deed: Deed) => string} */
-export function results(deed) {
+/** Returns what followed, with the times. @type {(deed: Deed, nodes: number) => string} */
+export function results(deed, nodes) {
+  if (deed.spread) {
+    const { reached, last } = deed.spread
+    const share = `received by ${reached.length} of ${count(nodes - 1, 'other node')}`
+    if (!reached.length) return share
+    const isTooFast = reached.length === nodes - 1 && last < VISIBLE_MILLIS
+    return `${share} within ${seconds(last)}${isTooFast ? '. Raise the latency to watch it spread.' : ''}`
+  }
   if (deed.do === 'elected')
     return deed.without === null ? '' : `after ${seconds(deed.without)} without a leader`
   const { suspected, dead, known } = deed
@@ -57,15 +68,15 @@ export function results(deed) {
 }
 
 /** Writes the story, newest first. @param {HTMLElement} root @param {Frame} frame */
-export function writeStory(root, { deeds, wall, now }) {
+export function writeStory(root, { deeds, wall, now, nodes }) {
   const shown = deeds.slice(0, MOST_LINES)
-  fill(root, shown, () =>
+  fill(root, [shown, nodes.length], () =>
     shown.map((deed) =>
       h(
         'li',
         {},
         h('time', {}, time.text(wall - now + deed.at)),
-        h('span', {}, sentence(deed), h('small', {}, results(deed))),
+        h('span', {}, sentence(deed), h('small', {}, results(deed, nodes.length))),
       ),
     ),
   )

@@ -18,8 +18,8 @@ pub enum Medium {
     Memory,
     /// The top layer of a container, which is deleted with it.
     Container,
-    /// The root file system, if it is btrfs or ZFS. In a container, those take the place of the top layer.
-    RootVolume,
+    /// A disk that Linux has mounted as `/`. In a container, it takes the place of the top layer.
+    RootDisk,
     /// A server, or the host of a virtual machine. Other kernels may use the same files.
     Network,
 }
@@ -81,6 +81,15 @@ pub fn create_directory(path: &Path) -> io::Result<()> {
 /// `AlreadyExists`, or another error of the system.
 pub fn create_file(path: &Path) -> io::Result<File> {
     system::create_file(path)
+}
+
+/// Opens a file for writing without truncating it, and creates it if it is missing. It gets mode 0600, unless it
+/// belongs to another user or its file system has no modes.
+///
+/// # Errors
+/// The error of the system.
+pub fn open_private_file(path: &Path) -> io::Result<File> {
+    system::open_private_file(path)
 }
 
 /// Makes the names of a file in its directory survive a power cut.

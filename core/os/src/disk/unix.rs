@@ -1,11 +1,11 @@
 //! Linux and Apple's systems.
 
 use std::ffi::{CStr, CString, OsStr};
-use std::fs::{self, DirBuilder, File, TryLockError};
+use std::fs::{self, DirBuilder, File, Permissions, TryLockError};
 use std::io;
 use std::mem::MaybeUninit;
 use std::os::unix::ffi::OsStrExt;
-use std::os::unix::fs::{DirBuilderExt, MetadataExt, OpenOptionsExt};
+use std::os::unix::fs::{DirBuilderExt, MetadataExt, OpenOptionsExt, PermissionsExt};
 use std::path::{Path, PathBuf};
 
 use super::Medium;
@@ -33,7 +33,6 @@ pub(super) fn medium(path: &Path) -> io::Result<Medium> {
 fn medium_of(found: &libc::statfs, path: &Path) -> Medium {
     const TMPFS_RAMFS: [u32; 2] = [0x0102_1994, 0x8584_58f6];
     const OVERLAY_AUFS: [u32; 2] = [0x794c_7630, 0x6175_6673];
-    const BTRFS_ZFS: [u32; 2] = [0x9123_683e, 0x2fc1_2fc1];
     const FUSE: u32 = 0x6573_5546;
     const NETWORK: [u32; 15] = [
         0x0000_6969, // NFS
@@ -56,7 +55,6 @@ fn medium_of(found: &libc::statfs, path: &Path) -> Medium {
     match found.f_type as u32 {
         kind if TMPFS_RAMFS.contains(&kind) => Medium::Memory,
         kind if OVERLAY_AUFS.contains(&kind) => Medium::Container,
-        kind if BTRFS_ZFS.contains(&kind) && is_on_root(path) => Medium::RootVolume,
         kind if NETWORK.contains(&kind) => Medium::Network,
         FUSE => match mounted_type(path).as_deref() {
             Some("fuse.fuse-overlayfs") => Medium::Container,
@@ -64,15 +62,31 @@ fn medium_of(found: &libc::statfs, path: &Path) -> Medium {
             // Most others are remote: sshfs, virtiofs, GlusterFS, and buckets of object stores.
             _ => Medium::Network,
         },
+        _ if is_on_root(path) => Medium::RootDisk,
         _ => Medium::Disk,
     }
 }
 
-/// Each subvolume of btrfs and each dataset of ZFS has its own device number, so a volume differs from the root.
+/// Returns whether a path is on the mount of `/`. A volume can be on the same device as a container's root, so the
+/// devices are compared only if the mounts are unknown.
 #[cfg(target_os = "linux")]
 fn is_on_root(path: &Path) -> bool {
+    let root = Path::new("/");
     let device = |path: &Path| fs::metadata(path).map(|found| found.dev()).ok();
-    device(path) == device(Path::new("/"))
+    match (mount_id(path), mount_id(root)) {
+        (Some(own), Some(of_root)) => own == of_root,
+        _ => device(path) == device(root),
+    }
+}
+
+/// Returns the id of a path's mount, from proc_pid_fdinfo(5).
+#[cfg(target_os = "linux")]
+fn mount_id(path: &Path) -> Option<u64> {
+    use std::os::fd::AsRawFd;
+
+    let file = File::options().read(true).custom_flags(libc::O_PATH).open(path).ok()?;
+    let info = fs::read_to_string(format!("/proc/self/fdinfo/{}", file.as_raw_fd())).ok()?;
+    info.lines().find_map(|line| line.strip_prefix("mnt_id:"))?.trim().parse().ok()
 }
 
 /// Returns the name of the type of a file system, from proc_pid_mountinfo(5).
@@ -165,6 +179,12 @@ pub(super) fn create_file(path: &Path) -> io::Result<File> {
     File::options().write(true).create_new(true).mode(0o600).open(path)
 }
 
+pub(super) fn open_private_file(path: &Path) -> io::Result<File> {
+    let file = File::options().write(true).create(true).truncate(false).mode(0o600).open(path)?;
+    let _ = file.set_permissions(Permissions::from_mode(0o600)); // only the owner may change it
+    Ok(file)
+}
+
 pub(super) fn sync_names(file: &Path) -> io::Result<()> {
     crate::sync_folder(file.parent().unwrap_or(file))
 }
@@ -193,8 +213,8 @@ mod tests {
     #[test]
     fn the_type_and_the_mount_decide_the_medium() {
         for (kind, path, medium) in [
-            (libc::EXT4_SUPER_MAGIC, "/", Medium::Disk),
-            (libc::BTRFS_SUPER_MAGIC, "/", Medium::RootVolume),
+            (libc::EXT4_SUPER_MAGIC, "/", Medium::RootDisk),
+            (libc::BTRFS_SUPER_MAGIC, "/", Medium::RootDisk),
             (libc::BTRFS_SUPER_MAGIC, "/proc", Medium::Disk),
             (libc::NFS_SUPER_MAGIC, "/", Medium::Network),
             (libc::FUSE_SUPER_MAGIC, "/proc", Medium::Network),

@@ -50,6 +50,10 @@ pub(super) fn create_file(path: &Path) -> io::Result<File> {
 }
 
 /// A directory cannot be synced. Syncing a file writes the journal of NTFS, which has the file's names.
+pub(super) fn open_private_file(path: &Path) -> io::Result<File> {
+    File::options().write(true).create(true).truncate(false).open(path)
+}
+
 pub(super) fn sync_names(file: &Path) -> io::Result<()> {
     File::options().write(true).open(file)?.sync_all()
 }

@@ -3,24 +3,26 @@
 import { Connection, READ_MILLIS_FOR_MEMBER } from './connection.js'
 import { Details } from './details.js'
 import { Dialogs } from './dialogs.js'
-import { button, byId, fill, h, setText, visible } from './dom.js'
+import { button, byId, fill, h, ignoreRepeat, setText, visible } from './dom.js'
 import { matcher, readFilter, writeFilter } from './filter.js'
 import { groupings, label } from './grouping.js'
 import { tally } from './health.js'
 import { MemberList } from './members.js'
 import { Model } from './model.js'
-import { httpSource } from './source.js'
-import { writeSummary } from './summary.js'
+import { Reading } from './reading.js'
+import { httpSource, setToken } from './source.js'
+import { writeFacts, writeVerdict } from './summary.js'
 import { shareStreams } from './tabs.js'
 import { startTheme } from './theme.js'
 import { writeTiles } from './tiles.js'
 import { writeTimeline } from './timeline.js'
 import { writeVersions } from './versions.js'
 import { time } from './words.js'
+import { Work } from './work.js'
 
 const FRAME_MILLIS = 100
-/** Minimum interval between two requests for the health. */
-const HEALTH_MILLIS = 250
+/** Interval between two requests for the health and the work. */
+const POLL_MILLIS = 2000
 const TICK_MILLIS = 1000
 const REFRESH_MILLIS = 5000
 /** Suspected and dead members whose reasons are read for the first timeline. */
@@ -35,13 +37,13 @@ let clusterName = 'seafoam'
 /** Time of the data. */
 let seenAt = 0
 let timer = 0
-let isHealthStale = false
-let isReadingHealth = false
 
 const { body } = document
 const search = /** @type {HTMLInputElement} */ (byId('search'))
 const grouping = /** @type {HTMLSelectElement} */ (byId('by'))
 const dialogs = new Dialogs(/** @type {HTMLDialogElement} */ (byId('dialog')), source, model)
+const health = new Reading(source.findings, schedule)
+const work = new Work(dialogs.dialog, source, model, schedule)
 const members = new MemberList(byId('list'), open)
 const pause = byId('pause')
 const details = new Details(byId('details'), source, dialogs, () => open(''), forget)
@@ -60,24 +62,34 @@ const connection = new Connection(source, {
     if (next.state === 'no token') dialogs.token(next.reason)
     schedule()
   },
-  begin: () => model.heard.clear(),
-  snapshot(snapshot, hasStream) {
-    if (!hasStream) model.catchUp(snapshot)
-    model.replace(snapshot)
-    if (snapshot.quorum.state === 'fallback') readJobs()
-    readHealth()
-    seenAt = time.now()
-    schedule()
+  expect() {
+    const receive = model.expect()
+    return (snapshot) => {
+      const last = model.entries.at(-1)
+      receive(snapshot)
+      if (connectivity.state !== 'live' || model.entries.at(-1) !== last) outdate()
+      seenAt = time.now()
+      schedule()
+    }
   },
   event(event) {
+    const { leader } = model
     model.apply(event)
-    if (event.kind !== 'broadcast' && event.kind !== 'message') readHealth()
-    seenAt = time.now()
+    if (event.kind !== 'broadcast' && event.kind !== 'message') outdate()
+    if (model.leader && model.leader !== leader) connection.refresh().then(outdate)
     schedule()
     // The present state, with which a stream begins, ends with the quorum.
     if (!model.isRecalled && event.kind === 'validity') recall()
   },
+  heard() {
+    seenAt = time.now()
+  },
 })
+
+function outdate() {
+  health.outdate()
+  work.outdate()
+}
 
 /** Draws soon, also in a hidden tab, whose title shows what is wrong. */
 function schedule() {
@@ -86,7 +98,9 @@ function schedule() {
 
 function draw() {
   timer = 0
-  const { tone, title } = writeSummary(model, connectivity, seenAt, showStatus, open)
+  const { tone, title } = writeVerdict(model, health, connectivity, seenAt, showStatus)
+  writeFacts(model, work.jobs, open)
+  work.draw()
   body.dataset.tone = tone
   body.dataset.state = connectivity.state
   document.title = visible(tone === 'good' ? clusterName : `${title} · ${clusterName}`)
@@ -182,26 +196,6 @@ function open(name) {
   else members.focus(before)
 }
 
-/** Reads the health after a change. Changes during a request share the next one. */
-async function readHealth() {
-  isHealthStale = true
-  if (isReadingHealth) return
-  isReadingHealth = true
-  while (isHealthStale) {
-    isHealthStale = false
-    model.findings = await source.findings().catch(() => [])
-    schedule()
-    await new Promise((resolve) => setTimeout(resolve, HEALTH_MILLIS))
-  }
-  isReadingHealth = false
-}
-
-async function readJobs() {
-  const { jobs } = await source.work().catch(() => ({ jobs: [] }))
-  model.jobs = jobs.flatMap((job) => job.holders.map(({ name }) => `${job.name} on ${name}`))
-  schedule()
-}
-
 async function readConfig() {
   const config = await source.config().catch(() => null)
   clusterName = config?.cluster_name || clusterName
@@ -217,9 +211,9 @@ async function recall() {
   )
   /** When the members got their status. @type {Map<string, number>} */
   const times = new Map()
-  const asked = silent.slice(0, MOST_REASONS).map(async ({ name }) => {
-    const member = await source.member(name).catch(() => null)
-    if (member?.why) times.set(name, time.now() - member.why.since_millis)
+  const asked = silent.slice(0, MOST_REASONS).map(async (member) => {
+    const { why } = await source.member(member).catch(() => ({ why: null }))
+    if (why) times.set(member.name, (why.at ?? time.now()) - why.since_millis)
   })
   await Promise.all(asked)
   model.recall(times)
@@ -231,15 +225,27 @@ async function refresh() {
   setTimeout(refresh, Math.max(REFRESH_MILLIS, model.members.size * READ_MILLIS_FOR_MEMBER))
 }
 
+/** Takes the token out of the link that `seafoam page` opens. Returns whether it has one. */
+function takeToken() {
+  const token = new URLSearchParams(location.hash.slice(1)).get('token')
+  if (!token) return false
+  setToken(token)
+  history.replaceState(null, '', location.pathname + location.search)
+  return true
+}
+
+addEventListener('hashchange', () => takeToken() && location.reload())
+addEventListener('click', ignoreRepeat, true)
+addEventListener('keydown', ignoreRepeat, true)
 byId('menu').addEventListener('click', ({ target }) => {
   const { name } = /** @type {HTMLButtonElement} */ (target)
   byId('menu').hidePopover()
-  if (name) dialogs[/** @type {'broadcast' | 'tags' | 'keys' | 'resign' | 'work' | 'token'} */ (name)]()
+  if (name) dialogs[/** @type {'broadcast' | 'tags' | 'keys' | 'resign' | 'token'} */ (name)]()
 })
 byId('menu').addEventListener('beforetoggle', () => {
   byId('menu').querySelector('[name=resign]')?.toggleAttribute('disabled', !model.leads)
 })
-byId('show-work').addEventListener('click', () => dialogs.work())
+byId('show-work').addEventListener('click', () => work.open())
 byId('show-all').addEventListener('click', () => {
   change({ search: '', status: '', group: '' })
   members.focus('')
@@ -271,6 +277,7 @@ addEventListener('popstate', () => {
 })
 byId('retry').addEventListener('click', () => connection.retry())
 addEventListener('online', () => connection.retry())
+takeToken()
 startTheme(byId('theme'))
 follow()
 shareStreams((mayStream) => connection.allow(mayStream))
@@ -280,7 +287,11 @@ setInterval(() => {
   members.tick(model)
   schedule()
 }, TICK_MILLIS)
-
-export { connection, model, open, schedule, source }
+setInterval(() => {
+  if (connectivity.state === 'live') health.poll()
+  work.poll()
+}, POLL_MILLIS)
 
 setTimeout(refresh, REFRESH_MILLIS)
+
+export { connection, health, model, open, schedule }

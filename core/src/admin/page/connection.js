@@ -9,19 +9,10 @@ const POLL_MILLIS = 2000
 /** A larger cluster is read less often, so that the work for each second stays the same. */
 export const READ_MILLIS_FOR_MEMBER = 30
 
-/** Returns why the connection ended. @type {(error: unknown) => string} */
-function describe(error) {
-  if (error === undefined) return 'The node has ended the connection.'
-  // What `fetch` throws if there is no answer.
-  if (error instanceof TypeError) return 'The node does not answer.'
-  return error instanceof Error ? error.message : String(error)
-}
-
 export class Connection {
   #isLive = false
   #mayStream = true
-  /** Whether the stream ends because another tab needs its connection. */
-  #isYielding = false
+  #isRestarting = false
   /** Ends the present wait for the next attempt. */
   retry = () => {}
 
@@ -33,9 +24,9 @@ export class Connection {
 
   /** Returns the number of members. */
   async #read() {
-    this.listener.begin()
+    const receive = this.listener.expect()
     const snapshot = await this.source.snapshot()
-    this.listener.snapshot(snapshot, this.#isLive)
+    receive(snapshot)
     return snapshot.members.length
   }
 
@@ -43,28 +34,34 @@ export class Connection {
   allow(mayStream) {
     if (mayStream === this.#mayStream) return
     this.#mayStream = mayStream
-    if (mayStream) return this.retry()
-    this.#isYielding = true
-    this.source.stop()
+    this.restart()
   }
 
-  /** Polls as long as this tab has no stream, and then follows the stream to its end. */
+  /** Begins again immediately. That is no failure, and is not reported. */
+  restart() {
+    this.#isRestarting = true
+    this.source.stop()
+    this.retry()
+  }
+
+  /** Polls or follows the stream, until a failure or a restart. */
   async #follow() {
     const { listener } = this
-    for (let size = await this.#read(); !this.#mayStream; size = await this.#read()) {
-      this.#isYielding = false
+    while (!this.#isRestarting) {
+      const size = await this.#read()
+      if (this.#mayStream || this.#isRestarting) break
       listener.connectivity({ state: 'live', isPolling: true })
       await this.#pause(Math.max(POLL_MILLIS, size * READ_MILLIS_FOR_MEMBER))
     }
-    this.#isYielding = false
+    if (this.#isRestarting) return
     const opened = () => {
       this.#isLive = true
       listener.connectivity({ state: 'live' })
     }
-    await this.source.follow(opened, listener.event)
+    await this.source.follow(opened, listener.event, listener.heard)
   }
 
-  /** Reads the members again: events do not report round trips and forgotten members. */
+  /** Reads the members again: events do not report round trips, forgotten members and the time of an election. */
   async refresh() {
     // If it fails, the stream fails too, or the next time succeeds.
     if (this.#isLive) await this.#read().catch(() => {})
@@ -74,17 +71,16 @@ export class Connection {
     const { listener } = this
     let wait = SHORTEST_WAIT_MILLIS
     for (;;) {
+      this.#isRestarting = false
       const began = Date.now()
-      const error = await this.#follow().catch((reason) => reason)
+      const error = await this.#follow().catch((failure) => failure)
       this.#isLive = false
-      if (this.#isYielding) {
-        this.#isYielding = false
-        continue
-      }
+      if (this.#isRestarting) continue
+      const reason = error?.message ?? 'The node has ended the connection.'
       const status = error instanceof AnswerError ? error.status : 0
       if (status === 401 || status === 403) {
         const state = status === 401 ? 'no token' : 'refused'
-        listener.connectivity({ state, reason: describe(error), retryAt: 0 })
+        listener.connectivity({ state, reason, retryAt: 0 })
         await this.#pause()
         continue
       }
@@ -92,7 +88,7 @@ export class Connection {
       // Pages that lost the same node do not return all at once.
       const millis = wait * (0.75 + Math.random() / 2)
       const retryAt = time.now() + millis
-      listener.connectivity({ state: 'reconnecting', reason: describe(error), retryAt })
+      listener.connectivity({ state: 'reconnecting', reason, retryAt })
       await this.#pause(millis)
       wait = Math.min(wait * 2, LONGEST_WAIT_MILLIS)
     }

@@ -106,11 +106,11 @@ export class Details {
     const state = link ? `${member.status}, but it ${LINK[link]}` : member.status
     fill(this.#state, [member.status, state], () => [mark(member.status), state])
     const isGone = member.status === 'dead' || member.status === 'left'
-    fill(this.#actions, [name, isLocal, isGone, model.leads], () => [
+    fill(this.#actions, [name, member.address, isLocal, isGone, model.leads], () => [
       isLocal && button('Edit tags', () => dialogs.tags()),
-      !isLocal && button('Ping', () => this.#ping()),
+      !isLocal && button('Ping', () => this.#ping(member)),
       !isLocal && isGone && button('Forget', () => this.forget([name])),
-      !isLocal && !isGone && button('Send a message', () => dialogs.send(name)),
+      !isLocal && !isGone && button('Send a message', () => dialogs.send(member)),
       !isLocal && !isGone && model.leads && button('Hand over the lead', () => dialogs.transfer(name)),
     ])
     const stuck = member.stuck_groups ?? []
@@ -130,23 +130,26 @@ export class Details {
     this.#explain(member, model.local)
   }
 
-  async #ping() {
+  /** @param {Member} member */
+  async #ping(member) {
     setText(this.#result, 'Pinging')
-    const answer = await this.source.actions.ping(this.name).catch((error) => error)
+    const answer = await this.source.actions.ping(member).catch((error) => error)
+    if (member.name !== this.name) return
     setText(
       this.#result,
-      answer instanceof Error ? `No answer: ${answer.message}` : `Answered in ${roundTrip(answer.millis)}`,
+      answer instanceof Error ? answer.message : `Answered in ${roundTrip(answer.millis)}`,
     )
   }
 
   /** @param {Member} member @param {string} local */
-  async #explain({ name, status, generation, incarnation }, local) {
+  async #explain(member, local) {
+    const { name, status, generation, incarnation } = member
     const state = `${name} ${status} ${generation} ${incarnation}`
     if (state === this.#explained) return
     this.#explained = state
     fill(this.#why, null, () => [])
     if (status !== 'suspected' && status !== 'dead') return
-    const answer = await this.source.member(name).catch((error) => error)
+    const answer = await this.source.member(member).catch((error) => error)
     // The answer may be late: to another member, or to a state that is over.
     if (state !== this.#explained) return
     this.#why.dataset.tone = status === 'dead' ? 'bad' : 'warn'

@@ -1,10 +1,9 @@
 // Everything that changes the cluster. Each action says what it will do before it is confirmed.
 
-import { button, h, setText, whileBusy } from './dom.js'
+import { button, h, setText } from './dom.js'
 import { tally } from './health.js'
 import { AnswerError, setToken } from './source.js'
-import { count, list, tagList } from './words.js'
-import { showWork } from './work.js'
+import { count, list, short, tagList } from './words.js'
 
 const MOST_TAG_BYTES = 512
 const MOST_MESSAGE_BYTES = 65_536
@@ -32,22 +31,38 @@ export class Dialogs {
     const result = h('p', { role: 'status' })
     const submit = h('button', { class: 'primary', hidden: !confirm }, confirm)
     const close = button(confirm ? 'Cancel' : 'Close', () => this.dialog.close())
-    const send = async () => {
+    /** The button is disabled during the action, and after its success until the input changes. It keeps the focus. @param {Event} event */
+    const submitted = async (event) => {
+      event.preventDefault()
+      if (submit.ariaDisabled) return
+      submit.ariaDisabled = 'true'
+      delete result.dataset.tone
       setText(result, 'Working')
       const answer = await act().catch((error) => error)
+      // Another dialog may have replaced this one.
+      if (!result.isConnected) return
       if (typeof answer !== 'string' && !(answer instanceof Error)) return this.dialog.close()
-      result.dataset.tone = answer instanceof Error ? 'bad' : 'good'
-      setText(result, answer instanceof Error ? answer.message : answer)
+      const isFailure = answer instanceof Error
+      result.dataset.tone = isFailure ? 'bad' : 'good'
+      setText(result, isFailure ? answer.message : answer)
       setText(close, 'Close')
+      if (isFailure) submit.ariaDisabled = null
     }
-    const submitted = (/** @type {Event} */ event) => {
-      event.preventDefault()
-      whileBusy(submit, send)
+    const edited = () => {
+      if (result.dataset.tone) submit.ariaDisabled = null
     }
     const heading = h('h2', { id: 'dialog-title' }, title)
     const footer = h('footer', {}, close, submit)
     this.dialog.replaceChildren(
-      h('form', { submit: submitted }, heading, h('p', {}, explanation), ...fields, result, footer),
+      h(
+        'form',
+        { submit: submitted, input: edited },
+        heading,
+        h('p', {}, explanation),
+        ...fields,
+        result,
+        footer,
+      ),
     )
     if (!this.dialog.open) this.dialog.showModal()
   }
@@ -79,11 +94,11 @@ export class Dialogs {
     })
   }
 
-  /** @param {string} name */
-  send(name) {
-    this.#write('Message', name, MOST_MESSAGE_BYTES, async (text) => {
-      await this.source.actions.send(name, text)
-      return `${name} has received it.`
+  /** @param {Member} member */
+  send(member) {
+    this.#write('Message', short(member.name), MOST_MESSAGE_BYTES, async (text) => {
+      await this.source.actions.send(member, text)
+      return `${member.name} has received it.`
     })
   }
 
@@ -95,7 +110,9 @@ export class Dialogs {
   /** @param {string} name */
   transfer(name) {
     const effect = `${this.model.local} stops leading, and ${name} takes over.`
-    this.#ask('Hand over the lead', effect, `Let ${name} lead`, () => this.source.actions.transfer(name))
+    this.#ask('Hand over the lead', effect, `Let ${short(name)} lead`, () =>
+      this.source.actions.transfer(name),
+    )
   }
 
   /** @param {string[]} names of dead members, or of members that left @param {() => unknown} done */
@@ -104,7 +121,8 @@ export class Dialogs {
     this.#ask('Forget', effect, `Forget ${count(names.length, 'member')}`, async () => {
       const failures = []
       for (const name of names) {
-        const answer = await this.source.actions.forget(name).catch((error) => error)
+        const member = this.model.members.get(name)
+        const answer = member && (await this.source.actions.forget(member).catch((error) => error))
         // 404: it is forgotten already.
         if (answer instanceof Error && !(answer instanceof AnswerError && answer.status === 404))
           failures.push(answer)
@@ -139,21 +157,14 @@ export class Dialogs {
     this.#ask('Keys', text, '', async () => {}, h('ul', {}, ...list))
   }
 
-  work() {
-    showWork(this.dialog, this.source)
-  }
-
-  token(reason = 'Actions and payloads can need a token.') {
-    const field = h('input', {
-      type: 'password',
-      required: true,
-      pattern: '[!-~]+',
-      autocomplete: 'off',
-      'aria-label': 'Token',
-    })
-    const explanation = `${reason} It is in admin_token_file, or "seafoam keys token" prints it. This tab keeps it until you close it.`
+  token(reason = 'Enter the token of this node. "seafoam page" opens the page with it.') {
+    const field = h('input', { type: 'password', required: true, autocomplete: 'off', 'aria-label': 'Token' })
+    const explanation = `${reason} This tab keeps it until you close it.`
     const use = async () => {
-      setToken(field.value.trim())
+      const token = field.value.trim()
+      if (!/^[!-~]+$/.test(token)) throw new Error('A token is one word in ASCII. Copy it again.')
+      await this.source.actions.check(token)
+      setToken(token)
       location.reload()
     }
     this.#ask('Token', explanation, 'Continue', use, field)

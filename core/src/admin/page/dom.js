@@ -67,13 +67,17 @@ export function keepFocus(root, change) {
   next?.focus({ preventScroll: true })
 }
 
-/** Disables a button while `work` runs. It keeps the focus, which `disabled` would take. @type {(button: HTMLElement, work: () => Promise<void>) => Promise<void>} */
-export async function whileBusy(button, work) {
-  if (button.ariaDisabled) return
-  button.ariaDisabled = 'true'
-  await work().finally(() => {
-    button.ariaDisabled = null
-  })
+/**
+ * Cancels the second click of a double click on a button, and the repeats of a held Enter key. They would
+ * repeat an action, or press the button that has taken its place.
+ * @param {MouseEvent | KeyboardEvent} event
+ */
+export function ignoreRepeat(event) {
+  const isRepeat = 'key' in event ? event.repeat && event.key === 'Enter' : event.detail > 1
+  if (!isRepeat || !(event.target instanceof Element && event.target.closest('button:not([data-repeats])')))
+    return
+  event.preventDefault()
+  event.stopPropagation()
 }
 
 /** @type {WeakMap<Element, string>} */

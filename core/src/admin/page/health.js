@@ -28,8 +28,8 @@ function present({ check, state, title, detail }, model) {
   }
 }
 
-/** Returns the findings of the endpoint, worst first. @type {(model: Model) => Headline[]} */
-export function headlines(model) {
-  const all = model.findings.map((finding) => present(finding, model))
+/** Returns the findings of the endpoint, worst first. @type {(findings: Finding[], model: Model) => Headline[]} */
+export function headlines(findings, model) {
+  const all = findings.map((finding) => present(finding, model))
   return [...all.filter(({ tone }) => tone === 'bad'), ...all.filter(({ tone }) => tone !== 'bad')]
 }

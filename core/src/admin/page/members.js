@@ -1,6 +1,6 @@
 // The list of members. Each member keeps its row, and only what changed is written.
 
-import { fill, h, keepFocus, mark, setText } from './dom.js'
+import { fill, h, keepFocus, mark, setText, visible } from './dom.js'
 import { byName, groupOf } from './grouping.js'
 import { datacenter, duration, list, NO_DATACENTER, role, roundTrip, tagList, time, uptime } from './words.js'
 
@@ -165,7 +165,7 @@ export class MemberList {
     if (element.dataset.rank !== rank) element.dataset.rank = rank
     fill(cells.name, [status, isLocal], () => [
       mark(status),
-      h('b', { title: name }, h('span', { dir: 'ltr' }, name)),
+      h('b', {}, name),
       isLocal && h('small', {}, 'this node'),
     ])
     writeTimes(row, member, model)
@@ -177,6 +177,7 @@ export class MemberList {
     if (about?.program) tags.unshift(about.program)
     if (isTroubled && number !== NO_DATACENTER) tags.unshift(datacenter(number))
     if (stuck.length) tags.unshift(`not read: ${list(stuck)}`)
+    cells.tags.title = visible(tags.join('\n'))
     fill(cells.tags, tags, () => tags.map((tag) => h('span', {}, tag)))
   }
 

@@ -6,19 +6,18 @@ import { describe, HANDOVER_MILLIS, time } from './words.js'
 const TOGETHER_MILLIS = 3000
 const MOST_ENTRIES = 400
 const RECENT_START_MILLIS = 3_600_000
+/** Subjects of events, beside the names of members. */
+const LEADER = Symbol()
+const QUORUM = Symbol()
 
 export class Model {
   local = ''
-  /** Whether the local node leads. */
-  leads = false
   /** @type {Map<string, Member>} */
   members = new Map()
   /** @type {Leader | null} */
   leader = null
   /** When the last leader stopped leading, or 0. */
   vacantAt = 0
-  /** Empty while the health is unknown. @type {Finding[]} */
-  findings = []
   /** @type {Quorum | null} */
   quorum = null
   /** Links that work in one direction only, by the member at the other end. @type {Map<string, Direction>} */
@@ -29,46 +28,74 @@ export class Model {
   entries = []
   /** Members that changed. The view empties it. @type {Set<string>} */
   changed = new Set()
-  /** Members with an event that is newer than the next snapshot. @type {Set<string>} */
-  heard = new Set()
   /** Whether the timeline has what happened before the page was opened. */
   isRecalled = false
-  /** The running jobs, in fallback mode. @type {string[]} */
-  jobs = []
   #lastId = 0
+  /** Whether one leader serves all datacenters. */
+  #isOneScope = false
+  /** Numbers the events and the requests for snapshots in their order. */
+  #order = 0
+  #snapshotOrder = 0
+  /** The last event about each subject. @type {Map<string | symbol, number>} */
+  #eventOrder = new Map()
 
-  /** @param {Snapshot} snapshot */
-  replace({ local, members, links, leader, since, leads, quorum }) {
+  /** A node that has left learns nothing more. */
+  get hasLeft() {
+    return this.members.get(this.local)?.status === 'left'
+  }
+
+  get leads() {
+    return this.leader?.name === this.local
+  }
+
+  /**
+   * Call this before a snapshot is requested, and pass the snapshot to the result. A snapshot counts as
+   * old as its request: it replaces nothing that a later event or a later snapshot has reported.
+   * @returns {(snapshot: Snapshot) => void}
+   */
+  expect() {
+    const order = ++this.#order
+    return (snapshot) => {
+      if (order < this.#snapshotOrder) return
+      this.#snapshotOrder = order
+      for (const [subject, at] of this.#eventOrder) if (at < order) this.#eventOrder.delete(subject)
+      this.#replace(snapshot, (subject) => !this.#eventOrder.has(subject))
+    }
+  }
+
+  /** Forgets everything, including the snapshots that are on their way. */
+  reset() {
+    const changed = new Set([...this.changed, ...this.members.keys()])
+    Object.assign(this, new Model(), { changed })
+    this.#snapshotOrder = ++this.#order
+  }
+
+  /**
+   * Applies the differences like events, so that the timeline has them too.
+   * @param {Snapshot} snapshot @param {(subject: string | symbol) => boolean} isNewest
+   */
+  #replace({ local, members, links, leader, since, quorum }, isNewest) {
+    const isFirst = !this.local
+    this.local = local
     const names = new Set(members.map(({ name }) => name))
     for (const name of this.members.keys()) {
-      if (names.has(name) || this.heard.has(name)) continue
+      if (names.has(name) || !isNewest(name)) continue
       for (const known of [this.members, this.links, this.since]) known.delete(name)
       this.changed.add(name)
     }
-    for (const member of members) {
-      const { name } = member
-      if (this.heard.has(name)) continue
-      this.#put(member)
-      this.links.delete(name)
+    for (const node of members.filter(({ name }) => isNewest(name))) {
+      const { name, status } = node
+      this.#apply({ kind: 'status', node, status, previous: 'unknown', source: local })
       const link = Object.hasOwn(links, name) && links[name]
       if (link) this.links.set(name, link)
+      else this.links.delete(name)
     }
-    this.local = local
-    this.leads = leads
-    this.quorum = quorum
-    if (this.leader && !leader) this.vacantAt = time.now()
-    if (leader?.name !== this.leader?.name) this.leader = leader && { name: leader.name, term: null, since }
-  }
-
-  /** Adds to the timeline what has changed while no event stream was open. @param {Snapshot} snapshot */
-  catchUp({ local, members, leader, quorum }) {
-    if (!this.quorum) return
-    for (const node of members)
-      this.apply({ kind: 'status', node, status: node.status, previous: 'unknown', source: local })
-    this.apply({ kind: 'validity', validity: quorum })
-    if (leader?.name !== this.leader?.name)
-      this.#tell({ kind: 'leader', leader, term: 0, scope: null }, time.now())
-    this.heard.clear()
+    if (isNewest(QUORUM)) this.#apply({ kind: 'validity', validity: quorum })
+    if (isNewest(LEADER)) {
+      this.#apply({ kind: 'leader', leader, term: null, scope: null })
+      if (this.leader) this.leader.since = since
+    }
+    if (isFirst) this.entries = []
   }
 
   /** @param {Member} member */
@@ -76,18 +103,39 @@ export class Model {
     // Events have neither the groups nor the process.
     const { groups, stuck_groups, about, generation } = this.members.get(member.name) ?? {}
     const kept = { groups, stuck_groups, about: generation === member.generation ? about : null }
-    this.members.set(member.name, { ...kept, readAt: time.now(), ...member })
+    this.members.set(member.name, { ...kept, readAt: time.now(), ...member, rank: this.#rank(member) })
     this.changed.add(member.name)
   }
 
+  /** Returns the rank that agrees with `leader`. Another datacenter can have its own leader. @param {Member} member */
+  #rank({ name, rank, datacenter, is_lighthouse }) {
+    if (name === this.leader?.name) return 'leader'
+    const home = this.members.get(this.local)?.datacenter
+    if (rank !== 'leader' || (!this.#isOneScope && datacenter !== home)) return rank
+    return is_lighthouse ? 'lighthouse' : 'normal'
+  }
+
+  /** Applies an event of the stream. @param {ClusterEvent} event */
+  apply(event, now = event.at ?? time.now()) {
+    if ('node' in event && event.node) this.#eventOrder.set(event.node.name, ++this.#order)
+    if (event.kind === 'validity') this.#eventOrder.set(QUORUM, ++this.#order)
+    if (event.kind === 'leader') {
+      this.#eventOrder.set(LEADER, ++this.#order)
+      this.#isOneScope = event.scope === null
+    }
+    this.#apply(event, now)
+  }
+
   /**
-   * Applies an event, and adds it to the timeline if it says something new. A new stream begins with
+   * Applies a change, and adds it to the timeline if it says something new. A new stream begins with
    * the present state, most of which is known.
    * @param {ClusterEvent} event
    */
-  apply(event, now = event.at ?? time.now()) {
+  #apply(event, now = time.now()) {
+    if (event.kind === 'leader' && this.hasLeft) return
     const before = 'node' in event ? this.members.get(event.node?.name) : undefined
     if (this.#update(event, before, now)) this.#tell(event, now, before)
+    if (this.leader && this.hasLeft) this.#lead({ leader: null, term: null, scope: null }, now)
   }
 
   /** @param {ClusterEvent} event @param {number} at @param {Member} [before] */
@@ -119,7 +167,6 @@ export class Model {
   #update(event, before, now) {
     if ('node' in event && event.node) {
       const { name } = event.node
-      this.heard.add(name)
       this.#put(event.node)
       if (event.kind === 'link') {
         this.links.set(name, event.direction)
@@ -139,22 +186,17 @@ export class Model {
     return true
   }
 
-  /** @param {Extract<ClusterEvent, { kind: 'leader' }>} event @param {number} now */
+  /** @param {Omit<ClusterEvent & { kind: 'leader' }, 'kind'>} event @param {number} now */
   #lead({ leader, term, scope }, now) {
-    for (const member of this.members.values()) {
-      const isOther = member.rank === 'leader' && member.name !== leader?.name
-      if (isOther && (scope === null || member.datacenter === scope)) {
-        this.#put({ ...member, rank: member.is_lighthouse ? 'lighthouse' : 'normal' })
-      }
-    }
-    if (leader) this.#put(leader)
     // A node follows the leader of its own datacenter if each has one.
     if (scope !== null && scope !== this.members.get(this.local)?.datacenter) return true
-    const isNew = this.leader?.name !== leader?.name || (this.leader?.term ?? term) !== term
-    const since = isNew ? now : (this.leader?.since ?? null)
-    if (this.leader && !leader) this.vacantAt = now
-    this.leader = leader && { name: leader.name, term, since }
-    this.leads = leader?.name === this.local
+    const known = this.leader
+    const isNew = known?.name !== leader?.name || (term !== null && (known?.term ?? term) !== term)
+    if (known && !leader) this.vacantAt = now
+    // The election may be long past, as after a partition. Only a snapshot has its time.
+    if (isNew) this.leader = leader && { name: leader.name, term, since: null }
+    else if (known) known.term ??= term
+    for (const member of this.members.values()) if (member.rank !== this.#rank(member)) this.#put(member)
     return isNew
   }
 

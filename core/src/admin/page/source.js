@@ -1,10 +1,9 @@
 // The admin endpoint of a node as a source of data.
 
 const ANSWER_MILLIS = 15_000
-/** The endpoint sends a comment every 10 s, so a silent stream is broken. */
-const SILENCE_MILLIS = 25_000
-/** The kinds without payloads, which need no key. */
-const PUBLIC = '&kinds=status,node,validity,leader,conflict,link,merged,datacenter,lagged,closed'
+/** The endpoint sends a comment each second, so a silent stream is broken. */
+const SILENCE_MILLIS = 4000
+const DOWN = 'The node does not answer. Check that it runs, or open the page of another member.'
 
 /** The endpoint refused a request. */
 export class AnswerError extends Error {
@@ -15,10 +14,29 @@ export class AnswerError extends Error {
   }
 }
 
+const down = () => Promise.reject(new Error(DOWN))
+
+/** Other first words can be names. @param {string} text */
+const sentence = (text) =>
+  text.replace(/^t(?=h(e|ere|is) )|^n(?=o )/, (first) => first.toUpperCase()).replace(/\.?$/, '.')
+
 /** The token for the endpoint, kept until the tab closes. */
 const TOKEN = 'seafoam-token'
 /** @type {(token: string) => void} */
 export const setToken = (token) => sessionStorage.setItem(TOKEN, token)
+
+/** Returns why a token is needed, and where to get it. @type {(answer: Response, token: string | null) => string} */
+function tokenAdvice({ headers }, token) {
+  // Only the tokens that are derived from a key have a realm, and expire.
+  const hasKey = headers.get('WWW-Authenticate')?.includes('realm')
+  const wrong = hasKey
+    ? 'is wrong, or has expired with a restart of the node or a change of keys'
+    : 'is wrong'
+  const remedy = hasKey
+    ? 'Run "seafoam page", or enter what "seafoam keys token" prints.'
+    : "Enter the content of the node's admin_token_file."
+  return `${token ? `The token ${wrong}.` : 'This node asks for its token.'} ${remedy}`
+}
 
 /**
  * Returns a function that takes the text of an event stream in pieces and reports each event.
@@ -40,30 +58,35 @@ export function streamParser(report) {
   }
 }
 
-/** @type {(name: string) => string} */
-const path = (name) => `members/${encodeURIComponent(name)}`
+/** A browser resolves the names `.` and `..` in a path, however they are encoded. @type {(member: Member) => string} */
+const path = ({ name, address }) => `members/${encodeURIComponent(/^\.\.?$/.test(name) ? address : name)}`
+
+/** @type {(url: string, options: RequestInit, token?: string | null) => Promise<Response>} */
+async function ask(url, options, token = sessionStorage.getItem(TOKEN)) {
+  // Behind a proxy, the endpoint recognises its own page by this header.
+  const headers = { 'X-Requested-With': 'seafoam', ...(token && { Authorization: `Bearer ${token}` }) }
+  const answer = await fetch(url, { cache: 'no-store', headers, ...options }).catch(() => null)
+  if (answer?.ok) return answer
+  if (answer?.status === 401)
+    throw new AnswerError(
+      401,
+      tokenAdvice(answer, token) + (options.method ? ' Use Actions, Enter token.' : ''),
+    )
+  const body = await answer?.json().catch(() => null)
+  // A proxy reports a node that is down with a page of its own.
+  if (!answer || (answer.status > 500 && !body))
+    throw new Error(options.method ? `${DOWN} It is unknown whether the action took effect.` : DOWN)
+  throw new AnswerError(
+    answer.status,
+    sentence(body?.error?.message || `the endpoint answered ${answer.status}`),
+  )
+}
 
 /** @type {(base: string) => Source} */
 export function httpSource(base) {
-  /** @type {(path: string, options?: RequestInit) => Promise<Response>} */
-  async function ask(path, options = {}) {
-    const token = sessionStorage.getItem(TOKEN)
-    // Behind a proxy, the endpoint recognises its own page by this header.
-    const headers = { 'X-Requested-With': 'seafoam', ...(token && { Authorization: `Bearer ${token}` }) }
-    const answer = await fetch(base + path, { cache: 'no-store', headers, ...options })
-    if (answer.ok) return answer
-    if (answer.status === 401) {
-      const reason = token ? 'The token is wrong.' : 'This node asks for its token.'
-      throw new AnswerError(401, options.method ? `${reason} Enter it under Actions.` : reason)
-    }
-    const body = await answer.json().catch(() => null)
-    /** @type {string} */
-    const said = body?.error?.message || `the endpoint answered ${answer.status}`
-    throw new AnswerError(answer.status, said.charAt(0).toUpperCase() + said.slice(1).replace(/\.?$/, '.'))
-  }
   /** @type {(path: string, options?: RequestInit) => Promise<any>} */
   const json = async (path, options) =>
-    (await ask(path, { signal: AbortSignal.timeout(ANSWER_MILLIS), ...options })).json()
+    (await ask(base + path, { signal: AbortSignal.timeout(ANSWER_MILLIS), ...options })).json().catch(down)
   /** @type {(path: string, body?: string) => Promise<any>} */
   const post = (path, body = '') => json(path, { method: 'POST', body })
 
@@ -71,10 +94,7 @@ export function httpSource(base) {
     async snapshot() {
       // First, because it can take a second.
       const { local, members, links, groups, stuck_groups } = await json('members')
-      const [{ leader, since, is_leader: leads }, quorum] = await Promise.all([
-        json('leader'),
-        json('quorum'),
-      ])
+      const [{ leader, since }, quorum] = await Promise.all([json('leader'), json('quorum')])
       // A member can have the name of a property that each object has.
       const stuck = new Map(Object.entries(stuck_groups))
       const sets = Object.keys(groups).map((name) => ({ name, names: new Set(groups[name]) }))
@@ -82,45 +102,47 @@ export function httpSource(base) {
         member.groups = sets.filter(({ names }) => names.has(member.name)).map(({ name }) => name)
         member.stuck_groups = stuck.get(member.name) ?? []
       }
-      return { local, members, links, leader, since, leads, quorum }
+      return { local, members, links, leader, since, quorum }
     },
-    async follow(opened, report) {
+    async follow(opened, report, heard) {
       const silence = new AbortController()
-      const stop = () => silence.abort(new Error('The event stream was silent for too long.'))
+      const stop = () => silence.abort()
       this.stop = stop
       let timer = setTimeout(stop, SILENCE_MILLIS)
-      const open = (kinds = '') => ask(`events?initial=true${kinds}`, { signal: silence.signal })
       try {
-        const answer = await open().catch((it) => (it.status === 401 ? open(PUBLIC) : Promise.reject(it)))
+        const answer = await ask(`${base}events?initial=true`, { signal: silence.signal })
         opened()
         const parse = streamParser(report)
         const reader = answer.body?.pipeThrough(new TextDecoderStream()).getReader()
-        for (let part = await reader?.read(); part && !part.done; part = await reader?.read()) {
+        const read = () => reader?.read().catch(down)
+        for (let part = await read(); part && !part.done; part = await read()) {
           clearTimeout(timer)
           timer = setTimeout(stop, SILENCE_MILLIS)
           parse(part.value)
+          heard()
         }
       } finally {
         clearTimeout(timer)
       }
     },
     stop() {},
-    member: (name) => json(path(name)),
+    member: (member) => json(path(member)),
     findings: async () => (await json('status?cached=true')).headlines,
     config: () => json('config'),
-    work: () => json('work?limit=200'),
+    work: () => json('work?limit=200&timeout=2'),
     tasks: () => json('tasks'),
     locks: () => json('locks'),
     maps: () => json('maps'),
     actions: {
-      ping: (name) => post(`${path(name)}/ping`),
-      send: (name, text) => post(`${path(name)}/send`, text),
-      forget: (name) => post(`${path(name)}/forget`),
+      ping: (member) => post(`${path(member)}/ping`),
+      send: (member, text) => post(`${path(member)}/send`, text),
+      forget: (member) => post(`${path(member)}/forget`),
       broadcast: (text) => post('broadcast?receipt=5', text),
       resign: () => post('leader/resign'),
       transfer: (name) => post(`leader/transfer?to=${encodeURIComponent(name)}`),
       tag: (changes) => json('tags', { method: 'PATCH', body: JSON.stringify(changes) }),
       keys: () => json('keys'),
+      check: (token) => ask(`${base}config`, { signal: AbortSignal.timeout(ANSWER_MILLIS) }, token),
     },
   }
 }

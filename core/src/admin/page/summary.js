@@ -17,7 +17,9 @@ function interruption(connectivity, { local, entries }, seenAt) {
   const old = seenAt ? ` What you see is the state of ${clock(seenAt)}.` : ''
   const detail = `${reason}${old} Next attempt at ${clock(retryAt)}.`
   const title =
-    entries.at(-1)?.kind === 'closed' ? `${local} has closed` : `No connection to ${local || 'the node'}`
+    entries.at(-1)?.kind === 'closed'
+      ? `${short(local)} has closed`
+      : `No connection to ${short(local) || 'the node'}`
   return { tone: 'warn', title, detail }
 }
 
@@ -25,37 +27,45 @@ function interruption(connectivity, { local, entries }, seenAt) {
 const fact = (label, value, ...more) =>
   h('div', {}, h('dt', {}, label), h('dd', {}, value), h('dd', {}, ...more))
 
-/** @type {(element: Element, model: Model, open: Open) => void} */
-function writeFacts(element, { leader, quorum, jobs }, open) {
-  if (!quorum) return
-  const { state, seen, needed, missing } = quorum
-  const at = leader?.since
+/** @type {(model: Model, jobs: string[], open: Open) => void} */
+export function writeFacts({ leader, quorum, hasLeft }, jobs, open) {
+  if (hasLeft) quorum = null
   const link = (/** @type {string} */ name) => button(short(name), () => open(name), 'link')
-  fill(element, [leader?.name, quorum, jobs], () => {
-    if (state === 'fallback' && jobs.length) return [fact('Jobs', `${jobs.length} running`, list(jobs, 3))]
-    if (state === 'fallback') return [fact('Leader', 'none'), fact('Quorum', 'not used', 'no voters')]
-    const absent = missing.flatMap((name, index) => [index ? ', ' : 'missing: ', link(name)])
+  /** @type {(quorum: Quorum) => Node} */
+  function basis({ state, seen, needed, missing }) {
+    if (state === 'fallback' && jobs.length) return fact('Jobs', `${jobs.length} running`, list(jobs, 3))
+    if (state === 'fallback') return fact('Quorum', 'not used', 'no voters')
     const marks = [...seen.map(() => mark('alive')), ...missing.map(() => mark('dead'))]
+    if ([...seen, ...missing].includes(ARBITER)) return fact('Quorum', 'by the arbiter', ...marks)
+    const absent = missing.flatMap((name, index) => [index ? ', ' : 'missing: ', link(name)])
     const voters = `${seen.length} of ${count(marks.length, 'voter')}`
-    return [
-      fact('Leader', leader ? link(leader.name) : 'nobody', h('span', { id: 'tenure' })),
-      [...seen, ...missing].includes(ARBITER)
-        ? fact('Quorum', 'by the arbiter', ...marks)
-        : fact('Quorum', voters, ...marks, ...(absent.length ? absent : [`${needed} needed`])),
-    ]
-  })
-  if (state === 'fallback') return
-  setText(byId('tenure'), at ? `since ${clock(at).slice(0, -3)} (${duration(time.now() - at)})` : '')
+    return fact('Quorum', voters, ...marks, ...(absent.length ? absent : [`${needed} needed`]))
+  }
+  fill(byId('facts'), [leader?.name, quorum, jobs], () =>
+    quorum
+      ? [fact('Leader', leader ? link(leader.name) : 'nobody', h('span', { id: 'tenure' })), basis(quorum)]
+      : [],
+  )
+  const at = leader?.since
+  if (quorum)
+    setText(byId('tenure'), at ? `since ${clock(at).slice(0, -3)} (${duration(time.now() - at)})` : '')
+}
+
+/** @type {(health: Reading<Finding[]>, model: Model) => Headline[]} */
+function verdicts({ value, isCurrent }, model) {
+  if (!isCurrent || !value) return []
+  if (value instanceof Error) return [{ tone: 'warn', title: 'The health is unknown', detail: value.message }]
+  return headlines(value, model)
 }
 
 /**
- * Writes the top of the page, and returns its headline.
- * @param {Model} model @param {Connectivity} connectivity @param {number} seenAt
- * @param {(status: Status) => void} filter @param {Open} open
+ * Writes the verdict, and returns its headline.
+ * @param {Model} model @param {Reading<Finding[]>} health @param {Connectivity} connectivity @param {number} seenAt
+ * @param {(status: Status) => void} filter
  */
-export function writeSummary(model, connectivity, seenAt, filter, open) {
+export function writeVerdict(model, health, connectivity, seenAt, filter) {
   const stopped = interruption(connectivity, model, seenAt)
-  const found = stopped ? [] : headlines(model)
+  const found = stopped ? [] : verdicts(health, model)
   const first = stopped ?? found.shift() ?? { tone: 'quiet', title: 'Waiting for the node', detail: '' }
   /** @type {(headline: Headline) => Node} */
   const title = ({ title: text, status }) =>
@@ -68,6 +78,5 @@ export function writeSummary(model, connectivity, seenAt, filter, open) {
       h('p', { class: 'also' }, mark(each.tone), title(each), h('span', {}, each.detail)),
     ),
   ])
-  writeFacts(byId('facts'), model, open)
   return first
 }

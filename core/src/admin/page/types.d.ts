@@ -45,6 +45,8 @@ interface About {
 }
 
 interface Why {
+  /** In a simulated cluster, the time from which the ages count back. */
+  at?: number
   since_millis: number
   source: string
   witnesses: string[]
@@ -86,8 +88,6 @@ interface Snapshot {
   leader: Member | null
   /** Start of its tenure, in milliseconds since the epoch, if it is known. */
   since: number | null
-  /** Whether the node that answers holds the lease. */
-  leads: boolean
   quorum: Quorum
 }
 
@@ -96,7 +96,7 @@ type ClusterEvent = { at?: number } & (
   | { kind: 'status'; node: Member; status: Status; previous: Status; source: string }
   | { kind: 'broadcast'; origin: Member; index: number; label: string; bytes: string; text?: string }
   | { kind: 'message'; sender: Member; bytes: string; text?: string }
-  | { kind: 'leader'; leader: Member | null; term: number; scope: number | null }
+  | { kind: 'leader'; leader: Member | null; term: number | null; scope: number | null }
   | { kind: 'validity'; validity: Quorum }
   | { kind: 'node'; node: Member }
   | { kind: 'conflict'; node: Member; other_address: string }
@@ -180,13 +180,14 @@ interface Source {
   snapshot(): Promise<Snapshot>
   /**
    * Reports the present state and every later event. Calls `opened` when the first byte can arrive.
+   * Calls `heard` after each piece of the stream, also if it is only a keep-alive.
    * Resolves when the stream ends, and rejects if it fails.
    */
-  follow(opened: () => void, report: (event: ClusterEvent) => void): Promise<void>
+  follow(opened: () => void, report: (event: ClusterEvent) => void, heard: () => void): Promise<void>
   /** Ends the stream that is followed. */
   stop(): void
   /** Returns one member, with the reason if it is suspected or dead. */
-  member(name: string): Promise<Member & { why: Why | null }>
+  member(member: Member): Promise<Member & { why: Why | null }>
   findings(): Promise<Finding[]>
   config(): Promise<Record<string, string>>
   /** Asks the members for their keys and jobs. */
@@ -198,9 +199,9 @@ interface Source {
 }
 
 interface Actions {
-  ping(name: string): Promise<{ millis: number }>
-  send(name: string, text: string): Promise<unknown>
-  forget(name: string): Promise<unknown>
+  ping(member: Member): Promise<{ millis: number }>
+  send(member: Member, text: string): Promise<unknown>
+  forget(member: Member): Promise<unknown>
   /** Waits some seconds for the confirmations of the members. */
   broadcast(text: string): Promise<Receipt>
   resign(): Promise<unknown>
@@ -208,6 +209,8 @@ interface Actions {
   /** Changes the named tags. null removes one. */
   tag(changes: Record<string, string | null>): Promise<Record<string, string>>
   keys(): Promise<Key[]>
+  /** Rejects if the endpoint does not accept this token. */
+  check(token: string): Promise<unknown>
 }
 
 /** How a line or a headline is shown. */
@@ -284,6 +287,7 @@ type Connectivity =
 
 type Model = import('./model.js').Model
 type Dialogs = import('./dialogs.js').Dialogs
+type Reading<T> = import('./reading.js').Reading<T>
 type Child = Node | string | false | null | undefined
 /** Opens the details of a member. */
 type Open = (name: string) => void
@@ -291,10 +295,11 @@ type Words = Omit<Entry, 'id' | 'at' | 'kind'>
 
 /** What a connection reports. */
 interface Listener {
+  /** The node has shown that the state is still current. */
+  heard(): void
   connectivity(connectivity: Connectivity): void
-  /** A snapshot is about to be requested. */
-  begin(): void
-  snapshot(snapshot: Snapshot, hasStream: boolean): void
+  /** Called before a snapshot is requested. The result gets the snapshot. */
+  expect(): (snapshot: Snapshot) => void
   event(event: ClusterEvent): void
 }
 

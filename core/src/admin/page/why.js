@@ -63,7 +63,7 @@ function doubt({ own_health: health, helpers_silent: silent }, local) {
  * Returns why a member is suspected or dead. `local` is the node that answers.
  * @type {(member: Member, why: Why, local: string, now?: number) => Explanation}
  */
-export function explain(member, why, local, now = time.now()) {
+export function explain(member, why, local, now = why.at ?? time.now()) {
   const hint = verdict([why.own_hint, ...why.witness_hints])
   const keys = hint !== 'gone' && hint !== 'silent' && member.key_mismatch
   const [cause = '', advice = ''] = keys

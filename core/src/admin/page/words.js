@@ -175,7 +175,7 @@ export function describe(event, before) {
         `Datacenter ${event.number} is ${event.lost ? 'lost' : 'back'}`,
       )
     case 'lagged':
-      return line('warn', [], `This page was too slow and missed ${count(event.missed, 'event')}`)
+      return event.missed ? line('warn', [], `This page missed ${count(event.missed, 'event')}`) : null
     case 'closed':
       return line('bad', [], `This node has closed${event.error ? `: ${event.error.message}` : ''}`)
     default:

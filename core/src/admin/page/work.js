@@ -1,83 +1,91 @@
-// Who works on which keys and jobs. The node asks other members for this, so it loads on demand.
+// Who works on which keys, jobs, tasks and locks. The node asks others for this, so it is read only while it is shown.
 
-import { button, h, whileBusy } from './dom.js'
-import { lockTable, mapTable, taskTable } from './tasks.js'
-import { count, duration, list } from './words.js'
+import { READ_MILLIS_FOR_MEMBER } from './connection.js'
+import { button, fill, h } from './dom.js'
+import { Reading } from './reading.js'
+import { lockTable, mapTable, problem, taskTable, workTables } from './tables.js'
 
-/** Opens the view and loads it. @type {(dialog: HTMLDialogElement, source: Source) => void} */
-export function showWork(dialog, source) {
-  const content = h('div', { id: 'work', tabindex: 0 }, 'Asking the members')
-  const load = () =>
-    whileBusy(refresh, async () => {
-      const work = source.work().then(parts, (error) => [problem(error.message)])
-      const lists = [
-        listing('tasks', source.tasks(), taskTable),
-        listing('locks', source.locks(), lockTable),
-        listing('maps', source.maps(), mapTable),
-      ]
-      content.replaceChildren(...(await Promise.all([work, ...lists])).flat())
-    })
-  const refresh = button('Refresh', load)
-  const close = button('Close', () => dialog.close())
-  dialog.replaceChildren(h('h2', { id: 'dialog-title' }, 'Work'), content, h('footer', {}, close, refresh))
-  dialog.showModal()
-  load()
+/**
+ * Returns one part of the view. It shows an old value only with a warning.
+ * @template T
+ * @param {string} title @param {Reading<T>} reading @param {(value: T) => HTMLElement[]} render
+ */
+function part(title, reading, render) {
+  const element = h('section')
+  function draw() {
+    const { value, isCurrent } = reading
+    let [state, body] = [' (asking)', /** @type {HTMLElement[]} */ ([])]
+    if (value instanceof Error) [state, body] = [' (unknown)', [problem(value.message)]]
+    else if (value) [state, body] = [isCurrent ? '' : ' (out of date)', render(value)]
+    const all = [h('h3', {}, title + state), ...body]
+    element.toggleAttribute('data-old', !isCurrent && !(value instanceof Error))
+    // An unchanged text keeps its selection.
+    const texts = all.map(({ textContent }) => textContent)
+    fill(element, texts, () => all)
+  }
+  return { reading, element, draw }
 }
 
-/** @type {<T>(what: string, request: Promise<T[]>, render: (all: T[]) => HTMLElement) => Promise<HTMLElement[]>} */
-const listing = (what, request, render) =>
-  request.then(
-    (all) => (all.length ? [render(all)] : []),
-    (error) => [h('small', {}, `No list of ${what}: ${error.message}`)],
-  )
+export class Work {
+  #content = h('div', { id: 'work', tabindex: 0 })
 
-/** @type {(text: string) => HTMLElement} */
-const problem = (text) => h('p', { 'data-tone': 'bad' }, text)
+  /** @param {HTMLDialogElement} dialog @param {Source} source @param {Model} model @param {() => void} changed */
+  constructor(dialog, source, model, changed) {
+    this.dialog = dialog
+    this.model = model
+    // A survey asks every member.
+    this.survey = new Reading(source.work, changed, () => model.members.size * READ_MILLIS_FOR_MEMBER)
+    this.parts = [
+      part('Jobs and keys', this.survey, workTables),
+      part('Scheduled tasks', new Reading(source.tasks, changed), taskTable),
+      part('Locks', new Reading(source.locks, changed), lockTable),
+      part('Shared maps', new Reading(source.maps, changed), (maps) => mapTable(maps, model.local)),
+    ]
+    this.#content.append(...this.parts.map(({ element }) => element))
+  }
 
-/** @type {(report: WorkReport) => HTMLElement[]} */
-function parts({ groups, jobs, unanswered, failing }) {
-  const all = groups.map(group)
-  const rows = jobs.map((job) => ({ ...job, key: job.name })).sort((a, b) => +!a.idle - +!b.idle)
-  if (rows.length) all.unshift(h('section', {}, h('h3', {}, 'Jobs'), table('Job', rows)))
-  const failures = failing.map(({ state, title, detail, fix }) =>
-    h('p', { 'data-tone': state === 'problem' ? 'bad' : 'warn' }, `${title}. ${detail} ${fix}`),
-  )
-  all.unshift(...failures)
-  if (!all.length) all.push(h('p', {}, 'No member reports shared keys or jobs.'))
-  if (unanswered.length) all.unshift(problem(`No answer from ${list(unanswered, 5)}.`))
-  return all
-}
+  get #isOpen() {
+    return this.dialog.open && this.#content.isConnected
+  }
 
-/** @type {(group: GroupWork) => HTMLElement} */
-function group({ name, is_exclusive, key_count, idle_count, duplicate_count, workers, keys }) {
-  const shares = workers.map(
-    ({ name, held_count, state }) => `${name} has ${held_count}${state === 'ready' ? '' : ` (${state})`}`,
-  )
-  return h(
-    'section',
-    {},
-    h('h3', {}, `${name}: ${count(key_count, is_exclusive ? 'exclusive key' : 'shared key')}`),
-    idle_count > 0 && problem(`${idle_count} without a known worker`),
-    duplicate_count > 0 && problem(`${duplicate_count} with several workers`),
-    h('p', {}, list(shares, 12)),
-    table('Key', keys),
-    key_count > keys.length && h('small', {}, `and ${key_count - keys.length} more`),
-  )
-}
+  /** The readings that are shown. Without voters, the top of the page names the jobs. */
+  get #shown() {
+    if (document.hidden) return []
+    if (this.#isOpen) return this.parts.map(({ reading }) => reading)
+    return this.model.quorum?.state === 'fallback' ? [this.survey] : []
+  }
 
-/** @type {(title: string, keys: KeyWork[]) => HTMLElement} */
-function table(title, keys) {
-  /** @type {(tag: 'td' | 'th', texts: string[]) => HTMLElement} */
-  const row = (tag, texts) => h('tr', {}, ...texts.map((text) => h(tag, {}, text)))
-  const rows = keys.flatMap(({ key, holders, idle }) =>
-    idle
-      ? h(
-          'tr',
-          { 'data-tone': 'bad' },
-          h('td', {}, key),
-          h('td', { colspan: 3 }, idle.reason === 'unknown' ? idle.message : `none: ${idle.message}`),
-        )
-      : holders.map((it) => row('td', [key, it.name, `${it.token ?? ''}`, duration(it.since_millis)])),
-  )
-  return h('table', {}, row('th', [title, 'Worker', 'Token', 'Since']), ...rows)
+  /** The jobs that are known to run, with their members. */
+  get jobs() {
+    const { value, isCurrent } = this.survey
+    if (!isCurrent || !value || value instanceof Error) return []
+    return value.jobs.flatMap((job) => job.holders.map(({ name }) => `${job.name} on ${name}`))
+  }
+
+  open() {
+    const footer = h(
+      'footer',
+      {},
+      button('Close', () => this.dialog.close()),
+    )
+    this.dialog.replaceChildren(h('h2', { id: 'dialog-title' }, 'Work'), this.#content, footer)
+    this.dialog.showModal()
+    this.poll()
+    this.draw()
+  }
+
+  outdate() {
+    for (const reading of this.#shown) reading.outdate()
+  }
+
+  poll() {
+    for (const { reading } of this.parts) {
+      if (this.#shown.includes(reading)) reading.poll()
+      else reading.drop()
+    }
+  }
+
+  draw() {
+    if (this.#isOpen) for (const { draw } of this.parts) draw()
+  }
 }

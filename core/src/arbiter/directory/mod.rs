@@ -30,9 +30,10 @@ use seafoam_proto::unstable::first_record;
 use super::{RecordWrite, Snapshot, Store, StoreFuture};
 use crate::Settings;
 use crate::log::logged;
-use crate::system::executor::waiting_for_disk;
+use crate::system::executor::waiting_for_disk_often;
 use crate::system::{user_dir, wall_millis};
 use place::Root;
+pub(crate) use place::prefer_root_in;
 pub(crate) use presence::Presence;
 use record::RecordFiles;
 
@@ -146,7 +147,7 @@ impl Directory {
         access: impl FnOnce(&RecordFiles) -> io::Result<T> + Send + 'static,
     ) -> Result<T, String> {
         let (store, files) = (self.clone(), RecordFiles(self.records().join(name)));
-        let result = waiting_for_disk(move || {
+        let result = waiting_for_disk_often(move || {
             let result = access(&files);
             // This comes last, so that a record that was deleted with its store never counts as missing.
             if read_id(store.path())?.1 != Some(store.id()) {

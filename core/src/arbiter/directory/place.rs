@@ -97,9 +97,18 @@ fn open_for_state_dir(
     }
 }
 
-/// Only one node at a time uses a `state_dir`, so the name of the draft is fixed.
+/// Selects the root inside `state_dir` for all its users, unless one of them has selected the user's directory.
+pub(crate) fn prefer_root_in(state_dir: &Path) -> Result<(), String> {
+    let failed = |error: io::Error| format!("state_dir = {:?}: {error}", state_dir.display());
+    if state_dir.join(USED_ROOT).try_exists().map_err(failed)? {
+        return Ok(());
+    }
+    user_dir::create(&state_dir.join(OWN_ROOT))
+}
+
+/// Concurrent calls of `seafoam once` can share a `state_dir`, so each process has its own draft.
 fn write_note(note: &Path, root: &Path) -> io::Result<()> {
-    let draft = note.with_extension("new");
+    let draft = note.with_extension(std::process::id().to_string());
     let _ = fs::remove_file(&draft); // a killed process may have left it
     let mut file = disk::create_file(&draft)?;
     file.write_all(root.to_string_lossy().as_bytes())?;

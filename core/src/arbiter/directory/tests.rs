@@ -579,7 +579,7 @@ mod processes {
             let error = user_dir::lasting().unwrap_err();
             assert!(error.contains(why) && error.contains(home.to_str().unwrap()), "{error}");
         };
-        if user_dir::medium(&root) == Ok(Medium::Disk) {
+        if matches!(user_dir::medium(&root), Ok(Medium::Disk | Medium::RootDisk)) {
             let store = Directory::open(&settings).unwrap();
             assert_eq!(store.path().parent(), Some(&*home.join("seafoam")));
             assert_eq!(store.why_temporary(), None);
@@ -611,6 +611,26 @@ mod processes {
         chown("/tmp/seafoam-0", Some(0), None).unwrap();
         mount("-o remount,ro", Path::new("/tmp"));
         assert_eq!(root_of_store(), Path::new("/var/tmp/seafoam-0"));
+    }
+
+    #[test]
+    fn in_a_container_only_a_volume_lasts() {
+        let name = format!("/var/lib/seafoam-test-{}", std::process::id());
+        let Some(root) = with_own_mounts(&name) else { return };
+        if !crate::system::container::is_inside() {
+            mount("-t tmpfs tmpfs", Path::new("/run"));
+            fs::write("/run/.containerenv", "").unwrap();
+        }
+        if user_dir::medium(Path::new("/var/lib")) != Ok(Medium::RootDisk)
+            || user_dir::medium(&root) == Ok(Medium::Memory)
+        {
+            return writeln!(io::stderr(), "skipped: this test needs a root on a disk").unwrap();
+        }
+        let error = user_dir::lasting().unwrap_err();
+        assert!(error.contains("is on the container's own file system"), "{error}");
+        // As with the storage driver `vfs`, the volume can be on the same device as the root.
+        mount(&format!("--bind {}", root.display()), Path::new("/var/lib"));
+        assert!(user_dir::lasting().unwrap().starts_with("/var/lib"));
     }
 
     #[test]

@@ -78,3 +78,15 @@ fn a_node_that_is_suspended_while_it_joins_is_no_obstacle() {
     let _slot = NamedSocket::listen(&Names::new(&machine.settings, 1).slot(SLOTS.start)).unwrap();
     assert!(machine.join(&[], 1).is_ok());
 }
+
+#[test]
+fn a_node_that_gets_no_mark_of_its_user_fails() {
+    let mut settings = Machine::new("marks").settings;
+    settings.keys = keys(&[1]);
+    let prefix = format!("{}/runs-{:016x}", Names::new(&settings, 0).prefix, 0);
+    let occupy = |slot| NamedSocket::listen(&format!("{prefix}/{slot}")).unwrap();
+    let mut others: Vec<_> = (0..SLOTS.len()).map(occupy).collect();
+    assert!(users::UserMark::take(&settings).err().unwrap().contains("restart the node"));
+    others.pop();
+    assert!(users::UserMark::take(&settings).unwrap().is_some());
+}

@@ -13,8 +13,8 @@ use seafoam_proto::hash;
 use super::{conflict, describe, digest_of, first_occupied, first_vacant, name_of};
 use crate::Settings;
 
-/// If all are taken, a further node needs none.
-const SLOTS: Range<u16> = 0..128;
+/// As many as a store has nodes.
+const SLOTS: Range<u16> = 0..512;
 
 /// Lets the other processes of the cluster tell whether this node runs as their user.
 pub(crate) struct UserMark {
@@ -22,14 +22,29 @@ pub(crate) struct UserMark {
 }
 
 impl UserMark {
-    /// Returns `None` if the node needs no mark, or the system refuses it.
-    pub(crate) fn take(settings: &Settings) -> Option<Self> {
-        let names = UserNames::of(settings)?;
+    /// Returns `None` if the node needs no mark.
+    ///
+    /// # Errors
+    /// The system refuses the mark. The node must then never use its store, because a process of another user
+    /// cannot notice this one, and may have granted the same claims.
+    pub(crate) fn take(settings: &Settings) -> Result<Option<Self>, String> {
+        let Some(names) = UserNames::of(settings) else { return Ok(None) };
         let take = |slot| {
             let user = NamedSocket::mark(&names.user(slot))?;
             Ok(Self { _names: [NamedSocket::listen(&names.slot(slot))?, user] })
         };
-        first_vacant(SLOTS, take).ok().flatten()
+        let cause = match first_vacant(SLOTS, take) {
+            Ok(Some(mark)) => return Ok(Some(mark)),
+            Ok(None) => format!(
+                "{} nodes of the cluster ran on this machine, which is the limit",
+                SLOTS.len()
+            ),
+            Err(error) => error.to_string(),
+        };
+        Err(format!(
+            "at its start, this node could not make itself known to the processes of other users, so both could \
+             get the same job, lock, task or claim: {cause}. Remove that cause, and restart the node"
+        ))
     }
 }
 

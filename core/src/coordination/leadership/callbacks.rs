@@ -4,18 +4,19 @@
 use std::fmt;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Arc;
+use std::thread::{self, ThreadId};
 use std::time::{Duration, Instant};
 
 use seafoam_proto::unstable::HoldKey;
 
-use crate::events::callbacks::spawn_for_callbacks;
+use crate::events::callbacks::{is_this_callback_thread, spawn_for_callbacks};
 use crate::log::logged;
 use crate::shared::Shared;
+use crate::shared::dispatch::Work;
 use crate::shared::holders::Sign;
 use crate::shared::pending::Pending;
 use crate::sync::{Condvar, Mutex};
 use crate::system::fork::Home;
-use crate::system::thread_mark::ThreadMark;
 use crate::{Error, ErrorCode, Lease, Result, limits};
 
 type Elected = Box<dyn FnMut(&Lease) + Send>;
@@ -49,7 +50,7 @@ struct State {
     woken: bool,
     /// Whether the thread has ended and dropped the callbacks.
     ended: bool,
-    thread: Option<ThreadMark>,
+    thread: Option<ThreadId>,
 }
 
 /// Keeps a pair of leadership callbacks installed until it is dropped.
@@ -105,8 +106,7 @@ impl LeadershipCallbacks {
 
     /// Returns whether the current thread runs one of the callbacks.
     pub(crate) fn is_own_thread(&self) -> bool {
-        let here = Some(ThreadMark::current());
-        self.all.lock().iter().any(|pair| pair.state.lock().thread == here)
+        self.all.lock().iter().any(|pair| is_this_callback_thread(pair.state.lock().thread))
     }
 }
 
@@ -117,9 +117,11 @@ impl Pair {
 
     /// Calls `elected` and `lost` alternately, until the pair is removed or the cluster closes.
     fn call_in_turn(self: Arc<Self>, shared: &Arc<Shared>, mut elected: Elected, mut lost: Lost) {
-        self.state.lock().thread = Some(ThreadMark::current());
+        self.state.lock().thread = Some(thread::current().id());
         let mut after = 0;
-        while let Some(next) = self.wait(|| shared.elected(&self.key, after)) {
+        while !self.state.lock().stopped
+            && let Some(next) = self.wait(|| shared.elected(&self.key, after))
+        {
             let lease = match next {
                 Ok(lease) => lease,
                 Err(error) if error.code() == ErrorCode::Closed => break,
@@ -129,17 +131,18 @@ impl Pair {
                 }
             };
             after = lease.term;
-            let is_called = self.call("elected", || elected(&lease));
-            if !is_called && matches!(self.key, HoldKey::Job(_)) {
-                // The application does not know that it leads, so the job must move on.
-                drop(shared.step_down(&self.key, after));
-            }
-            if self.wait(|| shared.deposed(&self.key, after)).is_none() {
-                break;
-            }
-            self.call("lost", || lost(after));
+            shared.dispatch(&Work::Hold(self.key.clone(), after), || {
+                let is_called = self.call("elected", || elected(&lease));
+                if !is_called && matches!(self.key, HoldKey::Job(_)) {
+                    // The application does not know that it leads, so the job must move on.
+                    drop(shared.step_down(&self.key, after));
+                }
+                if self.wait(|| shared.deposed(&self.key, after)).is_some() {
+                    self.call("lost", || lost(after));
+                }
+            });
+            shared.note_work(&self.key, after, Sign::OneReturned);
         }
-        shared.note_work(&self.key, after, Sign::ThreadReturned);
         // Drop the callbacks before `ended` is set, because they can contain values of the program.
         if catch_unwind(AssertUnwindSafe(move || drop((elected, lost)))).is_err() {
             logged!(Error, "a value captured by a callback panicked when it was dropped");
@@ -155,7 +158,7 @@ impl Pair {
     fn wait<T>(self: &Arc<Self>, start: impl Fn() -> Pending<T>) -> Option<Result<T>> {
         loop {
             match self.result(&start())? {
-                Err(error) if error.code() == ErrorCode::Busy => std::thread::sleep(BUSY_PAUSE),
+                Err(error) if error.code() == ErrorCode::Busy => thread::sleep(BUSY_PAUSE),
                 result => return Some(result),
             }
         }
@@ -180,7 +183,9 @@ impl Pair {
                 }
                 state = self.state.lock();
             } else {
-                (state, _) = self.changed.wait_until(state, Instant::now() + limits::WAIT);
+                let deadline = Instant::now() + limits::WAIT;
+                (state, _) =
+                    seafoam_os::without_signals(|| self.changed.wait_until(state, deadline));
             }
         }
     }
@@ -223,7 +228,7 @@ impl Drop for LeadershipHandle {
         let deadline = Instant::now() + limits::CALLBACK_WAIT;
         let mut state = self.pair.state.lock();
         // A callback that removes its own pair must not wait for itself.
-        while !state.ended && state.thread != Some(ThreadMark::current()) {
+        while !state.ended && !is_this_callback_thread(state.thread) {
             let timed_out;
             (state, timed_out) = self.pair.changed.wait_until(state, deadline);
             if timed_out {

@@ -96,7 +96,7 @@ impl Job {
     /// running.
     #[must_use]
     pub fn is_leader(&self) -> bool {
-        self.cluster.shared.check_lease(&self.key()).is_some()
+        self.cluster.shared.lease(&self.key()).is_some()
     }
 
     /// Returns the term and the remaining time of this node's hold on the job.
@@ -112,7 +112,7 @@ impl Job {
     /// `closed`, `forked`.
     pub fn lease(&self) -> Result<Option<Lease>> {
         let shared = &self.cluster.shared;
-        shared.check().map(|()| shared.check_lease(&self.key()))
+        shared.check().map(|()| shared.lease(&self.key()))
     }
 
     /// Waits until this node leads the job in a term higher than `after_term`, and returns its

@@ -7,9 +7,7 @@ mod tenures;
 mod until_lost;
 
 use std::fmt;
-use std::future::poll_fn;
 use std::sync::Arc;
-use std::task::Poll;
 use std::time::Duration;
 
 use seafoam_proto::unstable::HoldKey;
@@ -19,7 +17,6 @@ use crate::coordination::usage::Feature;
 use crate::shared::Shared;
 use crate::shared::holders::Sign;
 use crate::shared::pending::Pending;
-use crate::system::thread_mark::ThreadOrTask;
 use crate::{Error, ErrorCode, Lease, Node, Result};
 
 pub(crate) use callbacks::LeadershipCallbacks;
@@ -92,7 +89,7 @@ impl Cluster {
     /// result is false if the cluster is not running.
     #[must_use]
     pub fn is_leader(&self) -> bool {
-        self.shared.check_lease(&HoldKey::Lead).is_some()
+        self.shared.lease(&HoldKey::Lead).is_some()
     }
 
     /// Returns the lease of this node at this instant, with its term.
@@ -102,7 +99,7 @@ impl Cluster {
     /// # Errors
     /// `closed`, `forked`.
     pub fn lease(&self) -> Result<Option<Lease>> {
-        self.shared.check().map(|()| self.shared.check_lease(&HoldKey::Lead))
+        self.shared.check().map(|()| self.shared.lease(&HoldKey::Lead))
     }
 
     /// Returns the leader that was last announced.
@@ -154,7 +151,8 @@ impl Cluster {
     }
 
     /// Waits until this node leads in a term higher than `after_term`, and returns its lease. Pass
-    /// 0 for any term, or the last term to wait for the next tenure.
+    /// 0 for any term, or the last term to wait for the next tenure. Call
+    /// [`step_down`](Self::step_down) when the work of a tenure has stopped.
     ///
     /// # Errors
     /// `not_valid`, at once, if this node can never lead, because it lacks voters or
@@ -248,8 +246,6 @@ impl Leadership {
                 result => break result?,
             }
         };
-        let task = poll_fn(|context| Poll::Ready(ThreadOrTask::task(context.waker()))).await;
-        self.cluster.shared.set_task(&self.key, lease.term, task);
         Ok(self.begin(lease))
     }
 
@@ -284,7 +280,7 @@ impl fmt::Debug for Leadership {
 ///
 /// Dropping a tenure gives up the lead without waiting for the confirmation, unless
 /// [`keep`](Self::keep) was called. [`Cluster::leave`] ends the tenure, and waits until it is dropped:
-/// drop it before the same task awaits `leave`.
+/// drop it before you wait for `leave`.
 #[must_use = "dropping it gives up the lead"]
 pub struct Tenure {
     cluster: Cluster,
@@ -307,7 +303,6 @@ impl Tenure {
     /// Returns the lease at this instant, or `None` if this tenure has ended.
     #[must_use]
     pub fn lease(&self) -> Option<Lease> {
-        self.cluster.shared.note_work(&self.key, self.term, Sign::Watches);
         self.cluster.shared.lease(&self.key).filter(|lease| lease.term == self.term)
     }
 
@@ -344,14 +339,14 @@ impl Tenure {
     /// Those of [`Cluster::step_down`].
     pub fn resign(mut self) -> Pending<()> {
         self.resigns_on_drop = false;
-        self.cluster.shared.step_down(&self.key, self.term)
+        self.cluster.shared.give_back(&self.key, self.term, Sign::OneReturned)
     }
 
     /// Drops this value without giving up the lead. [`Cluster::leave`] does not wait for work that
     /// continues afterwards.
     pub fn keep(mut self) {
         self.resigns_on_drop = false;
-        self.cluster.shared.note_work(&self.key, self.term, Sign::Returned);
+        self.cluster.shared.note_work(&self.key, self.term, Sign::OneReturned);
     }
 
     fn error(&self) -> Error {
@@ -369,7 +364,7 @@ impl Drop for Tenure {
     fn drop(&mut self) {
         if self.resigns_on_drop {
             // The call has taken effect. Dropping its result only skips the confirmation.
-            drop(self.cluster.shared.step_down(&self.key, self.term));
+            drop(self.cluster.shared.give_back(&self.key, self.term, Sign::OneReturned));
         }
     }
 }

@@ -23,7 +23,7 @@ pub enum TryLock {
 /// A lock that this process holds. Keeps the cluster open.
 ///
 /// Dropping it releases the lock without waiting. [`Cluster::leave`](crate::Cluster::leave) waits for that, so
-/// drop it first.
+/// drop it first. Only [`release`](Self::release) reports whether the lock was lost.
 #[derive(Debug)]
 #[must_use = "dropping it releases the lock"]
 pub struct Lock {
@@ -61,6 +61,9 @@ impl Lock {
     }
 
     /// Releases the lock. Completes when others can acquire it, or after 2 s if that cannot be recorded.
+    ///
+    /// # Errors
+    /// `not_leader` if the lock was lost, so that another holder may have begun; `forked`.
     pub fn release(self) -> Pending<bool> {
         self.runner.end(None)
     }
@@ -83,10 +86,10 @@ async fn acquire(runner: Runner) -> Result<TryLock> {
     Ok(TryLock::Held(runner.holder().unwrap_or_default()))
 }
 
-/// Returns the error of a block that has not held its lock until its end.
+/// Returns the error of work that has not held its lock until its end.
 pub(super) fn lost_lock(name: &str) -> Error {
     let text = format!(
-        "the lock {name:?} was lost before its block ended, so another holder may have begun: it \
+        "the lock {name:?} was lost before its work ended, so another holder may have begun: it \
          has expired or was released, or the cluster was closed"
     );
     Error::not_leader(text)
@@ -144,16 +147,16 @@ impl Cluster {
 
     /// Acquires a lock if it is free, without waiting for its holder.
     ///
-    /// If the lock is held, the result names the member that holds it. The name of a lock has 1 to
-    /// 1024 bytes. While a lock is held, no other call can acquire it, not even a call in the same
-    /// process. The lock has a lease, which the node renews until the lock is released. If the
-    /// process dies, the lease expires.
+    /// The name of a lock has 1 to 1024 bytes. While a lock is held, no other call can acquire it,
+    /// not even a call in the same process. The lock has a lease, which the node renews until the
+    /// lock is released. If the process dies, the lease expires. If the lock was lost before its
+    /// release, the release fails with `not_leader`.
     ///
     /// If you set a minimum hold time, the lock stays held for that long, even if it is released or
     /// its process exits. If you set a maximum hold time, the lock has no lease: it stays held even
     /// if its process exits, and expires after that time.
     ///
-    /// Note: Dropping the [`Lock`] releases it.
+    /// Note: If the lock is held, the result names the member that holds it. Dropping the [`Lock`] releases it.
     ///
     /// # Errors
     /// `timeout` if the cluster could not decide in time (by default 5 s) whether this call gets

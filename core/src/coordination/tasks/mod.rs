@@ -79,6 +79,8 @@ impl CloseOnDrop {
 
 /// Polls `work` until it completes or the run is lost.
 async fn while_held<T>(run: &Run, work: impl Future<Output = T>) -> Option<T> {
+    let mut work = pin!(work);
+    let work = poll_fn(|context| run.dispatch(|| work.as_mut().poll(context)));
     run_until_lost(run.watch(), || run.is_held(), work).await.ok().flatten()
 }
 

@@ -21,7 +21,7 @@ impl Hub {
     /// Notes that a callback has handled the events that it has read.
     pub(crate) fn end_turn<E>(&self, queue: &Queue<E>, now: Instant) {
         let mut queues = self.queues.lock();
-        self.finish(&mut queues, queue, now);
+        Self::finish(&mut queues, queue, now);
         self.end_waits(&mut queues);
     }
 
@@ -40,19 +40,15 @@ impl Hub {
         }
     }
 
-    /// Ends the turn of a callback. Reports a loss if another callback has received a later event
-    /// about the same member during its call.
-    fn finish<E>(&self, queues: &mut Queues, queue: &Queue<E>, now: Instant) {
+    /// Ends the turn of a callback.
+    fn finish<E>(queues: &mut Queues, queue: &Queue<E>, now: Instant) {
         queues.turns.advance(now);
         // Events that were put back belong to the read that continues now.
         let Some(own) = queues.reader(queue).filter(|_| queue.inner.lock().returned.is_empty())
         else {
             return;
         };
-        if queues.turns.finish(own) {
-            let what = "a change of a member, because it took too long for an earlier one";
-            self.log.mark(|| queues.pass_on_loss(1, what));
-        }
+        queues.turns.finish(own);
         queues.forget_delivered();
     }
 
@@ -71,7 +67,7 @@ impl Hub {
         let mut queues = self.queues.lock();
         let (allowed, missed) = loop {
             let now = clock();
-            self.finish(&mut queues, queue, now);
+            Self::finish(&mut queues, queue, now);
             let missed = queue.inner.lock().missed;
             // A subscription that has been removed takes no turns, and is read to its end.
             let Some(own) = queues.reader(queue) else { break (most, missed) };

@@ -178,19 +178,20 @@ fn a_departure_does_not_wait_for_a_call_about_its_member_after_close() {
 }
 
 #[test]
-fn a_call_that_outlasts_the_wait_for_its_member_is_reported_as_a_loss() {
+fn a_death_waits_for_a_call_about_its_member_however_long_it_runs() {
     let hub = Arc::new(Hub::default());
     let [changes, statuses, losses] = [EventKind::Node, EventKind::Status, EventKind::Lagged]
         .map(|kind| callback(&hub, &[kind], LOOP));
     hub.publish([change(), status(NodeStatus::Dead)]);
     assert_eq!(kinds(&changes), [EventKind::Node]); // and it blocks
     let (start, mut read) = (Instant::now(), Vec::<Arc<Event>>::new());
-    let waited = (1..1000).map(|step| STEP * step).find(|waited| {
-        hub.drain_in_turn(&statuses.queue, &mut read, 1, || start + *waited) == Ok(1)
-    });
-    assert!(waited.is_some_and(|waited| waited <= MEMBER_PATIENCE), "{waited:?}");
-    assert_eq!(kinds(&losses), [], "a reload must follow the call");
-    assert_eq!((kinds(&changes), kinds(&losses)), (vec![], vec![EventKind::Lagged]));
+    for step in 1..1000 {
+        assert_eq!(hub.drain_in_turn(&statuses.queue, &mut read, 1, || start + STEP * step), Ok(0));
+    }
+    assert_eq!(
+        [&changes, &statuses, &losses].map(kinds),
+        [vec![], vec![EventKind::Status], vec![]]
+    );
 }
 
 #[test]

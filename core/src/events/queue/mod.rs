@@ -16,12 +16,11 @@ use crate::events::wakeups::wake_soon;
 use crate::shared::cancellation::Canceller;
 use crate::sync::{Condvar, Mutex, MutexGuard};
 use crate::system::fork::Home;
-use crate::system::thread_mark::{ThreadMark, ThreadOrTask};
 use crate::{Error, Event, EventKind, EventKinds, GroupEvent, NodeStatus, Result, limits};
 pub(super) use by_turn::Place;
 pub(crate) use encoded::Batch;
 use encoded::Batches;
-pub(crate) use requests::Scheduler;
+pub(crate) use requests::{Expiry, Scheduler};
 
 /// A type of events that a queue can hold.
 pub trait EventType: Sized + Send + Sync + 'static {
@@ -49,9 +48,13 @@ pub trait EventType: Sized + Send + Sync + 'static {
     fn with_previous(&self, _previous: NodeStatus) -> Option<Self> {
         None
     }
+    /// Returns the id of the event if a member waits for a response to it.
+    fn request_id(&self) -> Option<u64> {
+        None
+    }
     /// Returns whether a member waits for a response to this event.
     fn is_request(&self) -> bool {
-        false
+        self.request_id().is_some()
     }
     /// Returns the event if the engine can reuse its memory.
     fn reusable(_this: Arc<Self>) -> Option<Arc<Event>> {
@@ -113,8 +116,11 @@ impl EventType for GroupEvent {
         matches!(self, Self::Closed { .. })
     }
 
-    fn is_request(&self) -> bool {
-        matches!(self, Self::Request { .. } | Self::SubjectRequest { .. })
+    fn request_id(&self) -> Option<u64> {
+        let (Self::Request { id, .. } | Self::SubjectRequest { id, .. }) = self else {
+            return None;
+        };
+        Some(*id)
     }
 
     fn state_key(&self) -> Option<StateKey> {
@@ -138,8 +144,12 @@ pub(crate) struct Queue<E = Event> {
     pub(crate) home: Home,
     /// Set for the queues of groups, which lose nothing: their senders wait for the reader.
     on_read: Option<OnRead>,
+    /// Set if the queue can have requests.
+    expiry: Option<Expiry>,
     /// Set if the events are the results of a call.
     pub(crate) canceller: Option<Canceller>,
+    /// Whether the events are the parts of a response, so that a `Closed` without an error means "complete".
+    pub(super) has_parts: bool,
     /// Whether callbacks get the events. Each read then passes the hub.
     pub(super) feeds_callbacks: AtomicBool,
     lost: Arc<AtomicU64>,
@@ -191,8 +201,6 @@ pub(crate) struct Inner<E = Event> {
     pub(crate) is_probed: bool,
     /// The tasks that wait for an event.
     wakers: Vec<Waker>,
-    /// The threads that wait for an event.
-    pub(crate) blocked: Vec<ThreadMark>,
     pub(crate) wake: Option<Wake>,
     /// Whether readers were woken and have not emptied the queue since. They are woken once each
     /// time it becomes non-empty.
@@ -220,7 +228,6 @@ impl<E> Inner<E> {
             end_reported: false,
             is_probed: false,
             wakers: Vec::new(),
-            blocked: Vec::new(),
             wake: None,
             woken: false,
         }
@@ -235,11 +242,14 @@ impl<E> Inner<E> {
         self.len() == 0 && self.missed == 0 && self.closed.is_none()
     }
 
-    /// Returns the threads and tasks that wait in `serve`. Any other reader may want only the next event.
-    pub(crate) fn waiting(&self) -> impl Iterator<Item = ThreadOrTask> {
-        let threads = self.blocked.iter().cloned().map(ThreadOrTask::Thread);
-        let tasks = self.wakers.iter().map(ThreadOrTask::task);
-        threads.chain(tasks).filter(|_| self.scheduler.is_some())
+    /// Returns whether the last event is queued or has been read.
+    pub(crate) const fn has_last_event(&self) -> bool {
+        self.closed.is_some() || self.ended
+    }
+
+    /// Returns the number of events that were read, or `None` if the last one has arrived.
+    pub(crate) fn count_read(&self) -> Option<u64> {
+        (!self.has_last_event()).then(|| self.next - self.len() as u64)
     }
 
     /// Wakes a task when the next event arrives. The queue must be empty.
@@ -272,13 +282,13 @@ impl<E> Inner<E> {
     }
 
     /// Returns the cost of the events that were read since the last report, or 0 while it is too
-    /// small to report.
-    fn freed(&mut self) -> usize {
+    /// small to report. The sender waits when the cost reaches `window`.
+    fn freed(&mut self, window: usize) -> usize {
         let cost = self.cost();
         let freed = self.unreported.saturating_sub(cost);
         // Each report takes the engine's lock, so small amounts add up first. An empty queue
         // reports the rest, because no further read may follow.
-        let is_worth_reporting = cost == 0 || freed >= limits::SUBSCRIPTION_BYTES / 4;
+        let is_worth_reporting = cost == 0 || freed >= window / 4;
         // While the application leaves the group, the engine needs each read as a sign of progress.
         if !is_worth_reporting && self.closed.is_none() {
             return 0;
@@ -441,7 +451,9 @@ impl<E: EventType> Queue<E> {
         Self {
             home: Home::here(),
             on_read: None,
+            expiry: None,
             canceller: None,
+            has_parts: false,
             feeds_callbacks: AtomicBool::new(false),
             lost,
             inner: Mutex::new(Inner::new(kinds, capacity)),
@@ -455,10 +467,17 @@ impl<E: EventType> Queue<E> {
         Self { on_read, ..Self::new(EventKinds::ALL, limits::STATES, Arc::default()) }
     }
 
+    /// Creates the queue for the parts of a response.
+    pub(crate) fn for_parts(on_read: OnRead, canceller: Canceller) -> Self {
+        Self { canceller: Some(canceller), has_parts: true, ..Self::lossless(Some(on_read)) }
+    }
+
     /// Reports what the reader has freed. Must be called after each read.
     pub(crate) fn after_read(&self, mut inner: MutexGuard<'_, Inner<E>>) {
         let Some(on_read) = &self.on_read else { return };
-        let freed = inner.freed();
+        let window =
+            if self.has_parts { limits::STREAM_WINDOW_BYTES } else { limits::SUBSCRIPTION_BYTES };
+        let freed = inner.freed(window);
         let is_end = inner.ended && !inner.end_reported;
         inner.end_reported = inner.ended;
         let is_probed = mem::take(&mut inner.is_probed);
@@ -509,7 +528,7 @@ impl<E: EventType> Queue<E> {
                 has_added = true;
             }
         }
-        if has_added {
+        if has_added && !inner.is_empty() {
             self.unlock_and_wake(inner);
         }
     }
@@ -533,7 +552,9 @@ impl<E: EventType> Queue<E> {
         }
         let number = inner.next;
         inner.next += 1;
-        inner.note_arrival(&event, number);
+        if !inner.note_arrival(&event, number) {
+            return;
+        }
         match event.state_key() {
             Some(key) => {
                 inner.states.push_back((number, key, event));

@@ -6,6 +6,8 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::thread::{self, JoinHandle};
 
+use seafoam_os::without_signals;
+
 use super::link::CacheLink;
 use crate::cluster::Cluster;
 use crate::log::logged;
@@ -65,11 +67,12 @@ impl Invalidator {
     /// Removes an entry in this process immediately, and then in the others.
     ///
     /// The call completes when the others are found and have received the message, or are too slow: within 1 s,
-    /// or 4 s after the node's start. The message is sent even if the result is dropped, and processes that are
+    /// or 5 s after the first invalidator was created. The message is sent even if the result is dropped, and processes that are
     /// found later get it too.
     ///
     /// # Errors
-    /// `busy` if the message cannot be confirmed because too many are queued; `closed`, `forked`.
+    /// `timeout` if the node has not found its cluster by then; `busy` if the message cannot be confirmed because
+    /// too many are queued; `closed`, `forked`.
     pub fn invalidate(&self, key: &str) -> Pending<()> {
         self.cache.invalidate(Some(key))
     }
@@ -106,7 +109,7 @@ impl Cache {
             match next {
                 Some(invalidation) => self.apply(invalidation.key.as_deref()),
                 None => {
-                    let _ = self.link.readable().wait(); // `take` has the same errors
+                    let _ = without_signals(|| self.link.readable().wait()); // `take` has the same errors
                 }
             }
         }

@@ -26,6 +26,14 @@ struct Slot {
     wake: Arc<Notify>,
 }
 
+impl Slot {
+    fn prepare_leave(&self) {
+        if let Some(exchange) = &mut *self.exchange.lock() {
+            exchange.hand_over(|_| true);
+        }
+    }
+}
+
 /// Advances the exchange on the engine's thread, and ends it with the cluster.
 struct Task(Arc<Slot>);
 
@@ -81,6 +89,9 @@ impl CacheLink {
         let slot = cluster.shared.caches.get_or_init(|| {
             let slot = Arc::new(Slot::default());
             spawn(shared, Task(Arc::clone(&slot)).run());
+            let weak = Arc::downgrade(&slot);
+            let prepare = move || weak.upgrade().iter().for_each(|slot| slot.prepare_leave());
+            shared.leaving.prepare_caches.get_or_init(|| Box::new(prepare));
             slot
         });
         let slot = Arc::clone(slot).downcast::<Slot>().map_err(|_| defect())?;

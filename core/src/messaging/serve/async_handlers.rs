@@ -7,9 +7,11 @@ use std::pin::{Pin, pin};
 use std::sync::Arc;
 use std::task::Poll;
 
+use super::Request;
 use super::outcome::{Handled, PANICKED};
 use crate::api::event::GroupEvent;
 use crate::api::node::Node;
+use crate::messaging::group::Group;
 use crate::messaging::presence::PresenceEntry;
 
 /// The result of an async handler, in which `?` works with any error that can move between threads.
@@ -19,12 +21,13 @@ type Response = Pin<Box<dyn Future<Output = AsyncHandlerResult<Vec<u8>>> + Send>
 /// Returns `None` for the kinds of events that it does not handle.
 type Handler = Box<dyn Fn(&GroupEvent) -> Option<Response> + Send + Sync>;
 
-/// The functions that [`Group::serve_async`](crate::Group::serve_async) calls. Each is optional, and
+/// The functions that [`Group::serve_async`] calls. Each is optional, and
 /// returns a future that owns its data.
 #[derive(Default)]
 #[must_use]
 pub struct AsyncHandlers {
     handlers: Vec<Handler>,
+    any_request: Option<Box<dyn Fn(Request) -> Response + Send + Sync>>,
     pub(super) stop_on_error: bool,
 }
 
@@ -94,6 +97,15 @@ impl AsyncHandlers {
             };
             Some(Box::pin(handler(Arc::clone(sender), Arc::clone(subject), Arc::clone(bytes))))
         })
+    }
+
+    /// Computes the response to each request that has no other handler, with or without a subject. It can stream
+    /// the response with [`Request::send_part_async`]. The sender gets the text of an error.
+    pub fn on_any_request<F>(self, handler: impl Fn(Request) -> F + Send + Sync + 'static) -> Self
+    where
+        F: Future<Output = AsyncHandlerResult<Vec<u8>>> + Send + 'static,
+    {
+        Self { any_request: Some(Box::new(move |request| Box::pin(handler(request)))), ..self }
     }
 
     /// Handles each watched entry that is new or changed (true), or gone (false).
@@ -191,9 +203,11 @@ impl AsyncHandlers {
     }
 
     /// Runs the last handler that was set for this kind of event. A panic counts as a failure.
-    pub(super) async fn handle(&self, event: &GroupEvent) -> Handled {
+    pub(super) async fn handle(&self, group: &Group, event: &GroupEvent) -> Handled {
         let mut handling = pin!(async {
             let response = self.handlers.iter().rev().find_map(|handler| handler(event));
+            let response =
+                response.or_else(|| Some(self.any_request.as_ref()?(Request::of(group, event)?)));
             let Some(response) = response else { return Ok(None) };
             response.await.map(Some).map_err(|error| error.to_string())
         });

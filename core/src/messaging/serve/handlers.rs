@@ -3,7 +3,7 @@
 use std::fmt;
 use std::sync::Arc;
 
-use super::serve_on_threads;
+use super::{Request, serve_on_threads};
 use crate::api::error::Result;
 use crate::api::event::GroupEvent;
 use crate::api::node::Node;
@@ -17,6 +17,7 @@ pub type HandlerResult<T = ()> = Result<T, Box<dyn std::error::Error>>;
 type Ordered<'a> = Box<dyn FnMut(&GroupEvent) -> HandlerResult<Option<Vec<u8>>> + 'a>;
 type Responder<'a> = Box<dyn Fn(&Node, &[u8]) -> HandlerResult<Vec<u8>> + Sync + 'a>;
 type SubjectResponder<'a> = Box<dyn Fn(&Node, &str, &[u8]) -> HandlerResult<Vec<u8>> + Sync + 'a>;
+type AnyResponder<'a> = Box<dyn Fn(&Request) -> HandlerResult<Vec<u8>> + Sync + 'a>;
 
 /// The functions that [`Group::serve`] calls. Each is optional, and can borrow from the caller.
 #[derive(Default)]
@@ -25,6 +26,7 @@ pub struct Handlers<'a> {
     ordered: Vec<Ordered<'a>>,
     request: Option<Responder<'a>>,
     subject_request: Option<SubjectResponder<'a>>,
+    any_request: Option<AnyResponder<'a>>,
     stop_on_error: bool,
 }
 
@@ -67,6 +69,15 @@ impl<'a> Handlers<'a> {
         handler: impl Fn(&Node, &str, &[u8]) -> HandlerResult<Vec<u8>> + Sync + 'a,
     ) -> Self {
         Self { subject_request: Some(Box::new(handler)), ..self }
+    }
+
+    /// Computes the response to each request that has no other handler, with or without a subject. Through the
+    /// [`Request`], it can stream the response and notice a cancellation. The sender gets the text of an error.
+    pub fn on_any_request(
+        self,
+        handler: impl Fn(&Request) -> HandlerResult<Vec<u8>> + Sync + 'a,
+    ) -> Self {
+        Self { any_request: Some(Box::new(handler)), ..self }
     }
 
     /// Handles each [watched](Group::watch_presence) entry that is new or changed (true), or gone (false).
@@ -143,8 +154,8 @@ impl Group {
     /// Calls handlers for the events of the group, on this thread, until the group or the cluster ends.
     ///
     /// The handlers run one after the other. A request waits at most 20 ms for a slow handler, and then
-    /// gets one of up to 64 other threads. An error or a panic costs only its event: it is logged and
-    /// counted.
+    /// gets one of up to 64 other threads, as it always does for [`stream`](Self::stream) and in a group that shares keys. A handler that
+    /// waits for a response or for its reader does not count. An error or a panic costs only its event: it is logged and counted.
     ///
     /// To end the call, [`leave`](Self::leave) on any thread. It then handles what still arrives, and returns
     /// when all handlers have. In async code, use [`serve_async`](Self::serve_async).
@@ -164,7 +175,8 @@ impl Group {
     /// `not_available` with the handler's error after [`Handlers::stop_on_error`]; the reason if the cluster
     /// closes itself; `busy` if the system provides no thread; `forked`.
     pub fn serve(&self, handlers: Handlers<'_>) -> Result<()> {
-        let Handlers { mut ordered, request, subject_request, stop_on_error } = handlers;
+        let Handlers { mut ordered, request, subject_request, any_request, stop_on_error } =
+            handlers;
         let respond = |event: &Arc<GroupEvent>| match (&**event, &request, &subject_request) {
             (GroupEvent::Request { sender, bytes, .. }, Some(request), _) => {
                 request(sender, bytes).map(Some).map_err(|error| error.to_string())
@@ -172,7 +184,15 @@ impl Group {
             (GroupEvent::SubjectRequest { sender, subject, bytes, .. }, _, Some(request)) => {
                 request(sender, subject, bytes).map(Some).map_err(|error| error.to_string())
             }
-            _ => Ok(None),
+            _ => {
+                let respond =
+                    |handler: &AnyResponder<'_>| Some(handler(&Request::of(self, event)?));
+                any_request
+                    .as_ref()
+                    .and_then(respond)
+                    .transpose()
+                    .map_err(|error| error.to_string())
+            }
         };
         let mut handle = |event: &Arc<GroupEvent>| {
             // A later handler for a kind of event replaces an earlier one.

@@ -4,6 +4,8 @@ mod async_handlers;
 mod dispatcher;
 mod handlers;
 mod outcome;
+mod request;
+mod running;
 mod schedule;
 mod tasks;
 mod threads;
@@ -13,6 +15,7 @@ pub use dispatcher::Dispatcher;
 pub(crate) use dispatcher::Serving;
 pub use handlers::{HandlerResult, Handlers};
 pub use outcome::Handled;
+pub use request::Request;
 pub use schedule::Concurrency;
 pub use threads::serve_on_threads;
 

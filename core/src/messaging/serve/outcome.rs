@@ -6,6 +6,7 @@ use crate::events::queue::EventType;
 use crate::messaging::group::Group;
 
 pub(super) const PANICKED: &str = "the handler has panicked";
+pub(super) const STOPPED: &str = "it has stopped serving";
 
 /// The response to an event, `None` if it has no handler, or the reason why its handler has failed.
 pub type Handled = Result<Option<Vec<u8>>, String>;
@@ -37,6 +38,9 @@ pub(super) fn complete(group: &Group, event: &GroupEvent, handled: Handled) -> R
         .map_err(|reason| {
             let origin = event.node().map_or("", |node| &node.name);
             let line = dispatcher.fail(event.kind().word(), origin, id, &reason);
+            if line.is_empty() {
+                return Error::not_available(reason); // the handler has stopped because it was cancelled
+            }
             let line = format!("{line}: {reason}");
             dispatcher.log_failure(&line);
             Error::not_available(line)

@@ -5,10 +5,11 @@
 //! request stays in the queue until everything before it is handled, and a batch has only as many events as
 //! the handlers finish in [`BATCH_TIME`].
 
-use std::collections::{HashMap, VecDeque};
+use std::collections::{HashSet, VecDeque};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use super::running::Running;
 use crate::api::event::GroupEvent;
 use crate::events::queue::{EventType, Inner};
 use crate::limits;
@@ -25,6 +26,9 @@ pub(super) const CHECK_INTERVAL: Duration = Duration::from_millis(4);
 const SLOW_EVENTS: usize = 2;
 /// Number of checks in a row that must find slow handlers before a request overtakes them.
 const SLOW_CHECKS: usize = 3;
+/// Number of requests in progress from which blocked handlers are replaced only while no handler finishes. The
+/// awaited responses may be unrelated to the handlers, and each request can have a thread.
+const MANY_REQUESTS: usize = 1024;
 
 /// How a language runs the handlers of requests.
 #[derive(Clone, Copy, Debug)]
@@ -32,7 +36,8 @@ const SLOW_CHECKS: usize = 3;
 pub struct Concurrency {
     /// Whether the loop over the events waits for the handler of a request.
     pub is_inline: bool,
-    /// Maximum number of requests in progress.
+    /// Maximum number of requests in progress. Each request of this node that awaits its response, and each
+    /// handler that waits for the reader of its stream, allows one more.
     pub requests: usize,
     /// Total size of the requests in progress from which no further one starts.
     pub bytes: usize,
@@ -61,9 +66,11 @@ pub(super) struct Schedule {
     progress: usize,
     /// The end of the queue at each of the last checks that found slow handlers.
     slow_checks: VecDeque<u64>,
-    /// The size of each request in progress, by its id.
-    running: HashMap<u64, usize>,
-    running_bytes: usize,
+    pub(super) running: Running,
+    /// Whether a request has finished since blocked handlers were last replaced.
+    has_finished: bool,
+    /// The requests that must not run inline, because other events cannot wait for them.
+    aside: HashSet<u64>,
     /// Requests that wait only for the limits of `concurrency`. The engine counts them as unread, which
     /// applies backpressure to their senders.
     due: VecDeque<Arc<GroupEvent>>,
@@ -78,8 +85,9 @@ impl Schedule {
             batch_limit: 1,
             progress: 0,
             slow_checks: VecDeque::new(),
-            running: HashMap::new(),
-            running_bytes: 0,
+            running: Running::default(),
+            has_finished: false,
+            aside: HashSet::new(),
             due: VecDeque::new(),
         }
     }
@@ -107,36 +115,76 @@ impl Schedule {
         while !queue.is_empty() {
             let leading = queue.leading_requests().take(most_requests);
             // Requests start in order, so none may pass those that wait for the limits.
-            let requests =
-                leading.take_while(|request| self.due.is_empty() && self.start(request)).count();
+            let requests = leading
+                .take_while(|request| {
+                    self.due.is_empty() && !self.is_aside(request) && self.start(request)
+                })
+                .count();
             let count = queue.count_before_request(requests, most.min(requests + self.batch_limit));
             if count > 0 {
                 self.batch = Some(Batch { since: now, ordered: count - requests });
                 self.progress = self.progress.saturating_add(count);
                 return count;
             }
-            // The first event is a request that cannot start. It must not hold up the others.
+            // The first event is a request that cannot start here. It must not hold up the others.
             self.due.extend(queue.remove_leading_request());
         }
         0
     }
 
+    /// Notes that a request which is about to be queued must not run inline.
+    pub(super) fn set_aside(&mut self, id: u64) {
+        if self.concurrency.is_inline {
+            self.aside.insert(id);
+        }
+    }
+
+    fn is_aside(&self, request: &GroupEvent) -> bool {
+        request.request_id().is_some_and(|id| self.aside.contains(&id))
+    }
+
+    /// Takes a request that no event precedes, if waking the loop over the events would only pass it on.
+    pub(super) fn take_directly(&mut self, request: &Arc<GroupEvent>) -> bool {
+        let is_taken = self.batch.is_none() && self.is_aside(request);
+        if is_taken {
+            self.due.push_back(Arc::clone(request));
+        }
+        is_taken
+    }
+
+    fn has_free_place(&self) -> bool {
+        let Concurrency { requests, bytes, .. } = self.concurrency;
+        let regular = self.running.len() - self.running.replacements();
+        regular < requests && self.running.bytes() < bytes
+    }
+
+    /// Returns whether the handlers hang: those that were told to stop hold all places. Fewer prove nothing,
+    /// because an idle generator notices its stop only at its next part.
+    pub(super) fn hangs(&self) -> bool {
+        self.running.is_all_stopped() && !self.has_free_place()
+    }
+
     /// Counts a request as in progress. Returns false if the limits do not allow that.
     fn start(&mut self, request: &GroupEvent) -> bool {
-        let Concurrency { requests, bytes, .. } = self.concurrency;
-        let fits = self.running.len() < requests && self.running_bytes < bytes;
-        if fits
-            && let GroupEvent::Request { id, .. } | GroupEvent::SubjectRequest { id, .. } = request
-        {
-            self.running.insert(*id, request.payload_bytes());
-            self.running_bytes += request.payload_bytes();
+        let fits = self.has_free_place();
+        if fits {
+            self.add_running(request, false);
         }
         fits
     }
 
-    /// Does nothing if the id is not that of a request in progress.
+    fn add_running(&mut self, request: &GroupEvent, is_replacement: bool) {
+        if let Some(id) = request.request_id() {
+            self.running.add(id, request.payload_bytes(), is_replacement);
+        }
+    }
+
+    /// Forgets a request that has ended or was dropped. Does nothing for other ids.
     pub(super) fn finish(&mut self, id: u64) {
-        self.running_bytes -= self.running.remove(&id).unwrap_or(0);
+        self.has_finished |= self.running.remove(id);
+        if !self.aside.is_empty() {
+            self.aside.remove(&id);
+        }
     }
 
     /// Returns a request that can start beside the loop over the events.
@@ -145,8 +193,41 @@ impl Schedule {
         if self.start(&request) { self.due.pop_front() } else { None }
     }
 
+    /// Starts requests in place of the handlers that may be blocked, and returns them.
+    ///
+    /// `awaited` is the number of this node's requests that have no response yet. Each can block a handler, and
+    /// its response can depend on a request that waits here, so no fixed limit would be safe. The newest requests
+    /// start, because those that blocked handlers have sent are newer than the backlog. That keeps the number of
+    /// threads low, while the regular places go to the oldest requests.
+    pub(super) fn replace_blocked(&mut self, awaited: usize) -> Vec<Arc<GroupEvent>> {
+        let blocked = (awaited + self.running.count_stalled()).min(self.running.len());
+        let mut count = blocked.saturating_sub(self.running.replacements()).min(self.due.len());
+        if std::mem::take(&mut self.has_finished) {
+            count = count.min(MANY_REQUESTS.saturating_sub(self.running.len()));
+        }
+        let started: Vec<_> = self.due.drain(self.due.len() - count..).collect();
+        started.iter().for_each(|request| self.add_running(request, true));
+        started
+    }
+
+    /// Returns whether a request waits only for the limits.
+    pub(super) fn has_due(&self) -> bool {
+        !self.due.is_empty()
+    }
+
+    /// Removes a request that waits only for the limits.
+    pub(super) fn remove_due(&mut self, id: u64) -> Option<Arc<GroupEvent>> {
+        // Ids rise in the order of arrival.
+        let index = self.due.binary_search_by_key(&Some(id), |request| request.request_id());
+        self.due.remove(index.ok()?)
+    }
+
+    pub(super) fn take_due(&mut self) -> impl Iterator<Item = Arc<GroupEvent>> {
+        self.due.drain(..)
+    }
+
     pub(super) fn has_requests(&self) -> bool {
-        !self.running.is_empty() || !self.due.is_empty()
+        self.running.len() > 0 || self.has_due()
     }
 
     /// Forgets the earlier checks and the progress since then, after a time in which nothing waited for the handlers.
@@ -289,6 +370,62 @@ mod tests {
                 .queue
                 .push(std::iter::repeat_n(Arc::new(GroupEvent::Message { sender, bytes }), 9));
             assert_eq!([(); 3].map(|()| served.read().len()), [1, size, size]);
+        }
+    }
+
+    fn with_backlog(count: u64) -> Schedule {
+        let mut schedule = Schedule::new(Concurrency::THREADS, Instant::now());
+        let sender = node("a", NodeStatus::Alive);
+        schedule.due.extend((1..=count).map(|id| {
+            Arc::new(GroupEvent::Request { sender: Arc::clone(&sender), id, bytes: [].into() })
+        }));
+        while schedule.next_overdue().is_some() {}
+        schedule
+    }
+
+    #[test]
+    fn each_awaited_response_starts_the_newest_request() {
+        let mut schedule = with_backlog(200);
+        let mut replace = |awaited| {
+            schedule.replace_blocked(awaited).iter().map(letter).collect::<Vec<_>>().join(" ")
+        };
+        assert_eq!([0, 2, 2, 3].map(&mut replace), ["", "199 200", "", "198"]);
+        schedule.finish(200);
+        assert_eq!(schedule.next_overdue(), None);
+        schedule.finish(1);
+        assert_eq!(schedule.next_overdue().and_then(|request| request.request_id()), Some(65));
+    }
+
+    #[test]
+    fn many_blocked_handlers_are_replaced_only_while_none_finishes() {
+        let mut schedule = with_backlog(5000);
+        while schedule.running.len() < 2 * MANY_REQUESTS {
+            assert_eq!(schedule.replace_blocked(5000).len(), 64);
+        }
+        schedule.finish(5000);
+        assert_eq!([(); 2].map(|()| schedule.replace_blocked(5000).len()), [0, 64]);
+    }
+
+    #[test]
+    fn a_request_that_is_set_aside_never_runs_on_the_serving_thread() {
+        let mut served = Served::new(Concurrency::THREADS, "1m2");
+        served.schedule.set_aside(1);
+        assert_eq!([served.read(), served.overdue(), served.read()], ["m", "1", "2"]);
+    }
+
+    #[test]
+    fn handlers_hang_only_if_those_in_all_places_ignore_their_stop() {
+        for concurrency in [Concurrency::THREADS, Concurrency::TASKS] {
+            let mut schedule = Schedule::new(concurrency, Instant::now());
+            let places = concurrency.requests as u64;
+            let first_hang = (1..=places).find(|id| {
+                schedule.running.add(*id, 0, false);
+                schedule.running.cancel(*id);
+                schedule.hangs()
+            });
+            assert_eq!(first_hang, Some(places));
+            schedule.finish(1);
+            assert!(!schedule.hangs());
         }
     }
 

@@ -2,13 +2,15 @@
 
 use std::collections::BTreeSet;
 use std::future::poll_fn;
+use std::pin::pin;
 use std::sync::Arc;
+use std::task::Poll;
 use std::time::{Duration, Instant};
 
 use tokio::runtime::Handle;
 use tokio::task::{JoinSet, yield_now};
 
-use super::outcome::complete;
+use super::outcome::{STOPPED, complete};
 use super::{AsyncHandlers, BATCH, Concurrency};
 use crate::api::error::{Error, Result};
 use crate::api::event::GroupEvent;
@@ -23,12 +25,14 @@ impl Group {
     /// Calls async handlers for the events of the group, until the group or the cluster ends. It needs a
     /// tokio runtime; with another one, read [`events`](Self::events).
     ///
-    /// Each request gets a task, and waits at most 20 ms for earlier handlers. The other handlers run one
-    /// after the other. An error or a panic costs only its event: it is logged and counted.
+    /// Each request gets a task, and waits at most 20 ms for earlier handlers. Its future is dropped when the
+    /// caller cancels, times out or is gone. The other handlers run one after the other.
+    /// An error or a panic costs only its event: it is logged and counted.
     ///
     /// To end the call, [`leave`](Self::leave) the group or the cluster. It then handles what still arrives,
-    /// and gives the requests in progress 10 s. Dropping the future leaves the group, cancels the handlers,
-    /// and rejects their requests. A last task then passes the remaining keys to `on_work` as removed.
+    /// and waits for the requests in progress, up to `work_timeout_millis`. Dropping the future leaves the
+    /// group, cancels the handlers, and rejects their requests. A last task then passes the remaining keys
+    /// to `on_work` as removed. Exclusive keys stay with this node until that call has returned.
     ///
     /// ```no_run
     /// # async fn echo(group: seafoam::Group) -> seafoam::Result<()> {
@@ -70,14 +74,19 @@ struct Ending<'server> {
 
 impl Drop for Ending<'_> {
     fn drop(&mut self) {
-        self.server.group.dispatcher().end(self.has_failed);
+        let dispatcher = self.server.group.dispatcher();
+        dispatcher.end_loop(self.has_failed);
         // The keys move to other members, so work that the handler has spawned must stop.
         let removed: Arc<[_]> = self.server.keys.lock().iter().cloned().collect();
-        if !removed.is_empty() {
-            let event = GroupEvent::Work { id: 0, added: Arc::default(), removed };
-            let server = Arc::clone(self.server);
-            self.runtime.spawn(async move { server.handle(&event).await });
+        if removed.is_empty() {
+            return dispatcher.note_work_stopped();
         }
+        let event = GroupEvent::Work { id: 0, added: Arc::default(), removed };
+        let server = Arc::clone(self.server);
+        self.runtime.spawn(async move {
+            let _logged = server.handle(&event).await;
+            server.group.dispatcher().note_work_stopped();
+        });
     }
 }
 
@@ -134,7 +143,7 @@ impl Server {
             return false;
         };
         while tasks.try_join_next().is_some() {} // frees the finished tasks
-        let request = OpenRequest { server: Arc::clone(self), id: Some(id) };
+        let request = OpenRequest { server: Arc::clone(self), id: Some(id), has_begun: false };
         tasks.spawn(request.respond(Arc::clone(event)));
         true
     }
@@ -145,7 +154,7 @@ impl Server {
         if let GroupEvent::Work { added, .. } = event {
             self.keys.lock().extend(added.iter().cloned());
         }
-        let handled = self.handlers.handle(event).await;
+        let handled = self.handlers.handle(&self.group, event).await;
         if let GroupEvent::Work { added, removed, .. } = event {
             let mut keys = self.keys.lock();
             for key in removed.iter() {
@@ -157,24 +166,42 @@ impl Server {
     }
 }
 
-/// Rejects a request if its task is cancelled, so that the sender does not wait for its timeout.
+/// Rejects a request if its task or its handler is cancelled, so that the sender does not wait for its timeout.
 struct OpenRequest {
     server: Arc<Server>,
     /// `None` after the response.
     id: Option<u64>,
+    has_begun: bool,
 }
 
 impl OpenRequest {
     async fn respond(mut self, event: Arc<GroupEvent>) {
-        let _logged = self.server.handle(&event).await;
-        self.id = None;
+        let Some(id) = self.id else { return };
+        self.has_begun = true;
+        let mut handling = pin!(self.server.handle(&event));
+        // A handler that never awaits does not pay for the check.
+        let has_responded = poll_fn(|context| match handling.as_mut().poll(context) {
+            Poll::Ready(_logged) => Poll::Ready(true),
+            Poll::Pending => self
+                .server
+                .group
+                .dispatcher()
+                .poll_cancellation(id, context.waker())
+                .map(|()| false),
+        });
+        if has_responded.await {
+            self.id = None;
+        }
     }
 }
 
 impl Drop for OpenRequest {
     fn drop(&mut self) {
-        if let Some(id) = self.id {
-            self.server.group.dispatcher().reject(id, Some("the handler was cancelled"));
+        let dispatcher = self.server.group.dispatcher();
+        match self.id {
+            Some(id) if self.has_begun => dispatcher.reject(id, Some("the handler was cancelled")),
+            Some(id) => dispatcher.decline(id, STOPPED),
+            None => {}
         }
     }
 }

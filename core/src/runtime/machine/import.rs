@@ -11,7 +11,7 @@ use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 use seafoam_proto::hash;
 use seafoam_proto::unstable::{Merged, RecordImport};
 
-use crate::arbiter::directory::Directory;
+use crate::arbiter::directory::{Directory, prefer_root_in};
 use crate::arbiter::{Record, RecordWrite, Store};
 use crate::runtime::state::read_machine_term;
 use crate::runtime::{claims, keys};
@@ -84,6 +84,10 @@ pub async fn import_state_dir(mut settings: Settings) -> crate::Result<PathBuf> 
     }
     if let Some(path) = &settings.state_dir {
         user_dir::create(Path::new(path)).map_err(Error::not_valid)?;
+        // Without a name, only `state_dir` identifies the calls that share their claims, even across users.
+        if settings.store_dir.is_none() && settings.check_identity("a claim").is_err() {
+            prefer_root_in(Path::new(path)).map_err(Error::not_valid)?;
+        }
     }
     let directory = Directory::open(&settings).map_err(Error::not_valid)?;
     import(&directory, &settings).await.map_err(Error::not_valid)?;

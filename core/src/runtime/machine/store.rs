@@ -17,7 +17,7 @@ use crate::arbiter::{RecordWrite, Snapshot, Store, StoreFuture};
 use crate::shared::Shared;
 use crate::shared::machine::JoinableStore;
 use crate::sync::Mutex;
-use crate::system::executor::waiting_for_disk;
+use crate::system::executor::waiting_for_disk_often;
 use crate::system::wall_millis;
 
 pub(super) struct MachineStore(Arc<Access>);
@@ -26,7 +26,7 @@ struct Access {
     shared: Arc<Shared>,
     /// With the keys that the node had at its start.
     settings: Settings,
-    _user_mark: Option<UserMark>,
+    user_mark: Result<Option<UserMark>, String>,
     /// Held while one of the next two fields is set. The engine's thread never takes it, because that waits for the disk.
     opening: Mutex<()>,
     directory: OnceLock<Directory>,
@@ -49,7 +49,7 @@ impl MachineStore {
         settings.keys = shared.engine.lock().ring().list();
         Self(Arc::new(Access {
             shared: Arc::clone(shared),
-            _user_mark: UserMark::take(&settings),
+            user_mark: UserMark::take(&settings),
             settings,
             opening: Mutex::default(),
             directory: OnceLock::new(),
@@ -78,7 +78,7 @@ impl MachineStore {
         step: fn(&Access) -> Result<T, String>,
     ) -> Result<T, String> {
         let access = Arc::clone(&self.0);
-        let result = waiting_for_disk(move || Ok(step(&access))).await;
+        let result = waiting_for_disk_often(move || Ok(step(&access))).await;
         result.map_err(|error| format!("the store of this machine cannot be used: {error}"))?
     }
 }
@@ -94,6 +94,7 @@ impl Access {
 
     /// Opens the directory, and checks that the other processes of the cluster use the same one. The caller has `opening`.
     fn open(&self) -> Result<Neighbours, String> {
+        self.user_mark.as_ref().map_err(String::clone)?;
         reject_other_users(&self.settings)?;
         let directory = match self.directory.get() {
             Some(directory) => directory.clone(),

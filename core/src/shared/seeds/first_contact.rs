@@ -1,21 +1,29 @@
 //! The time until a node has joined its cluster, or knows that it is the first member.
 //!
-//! Failed discovery is not an empty cluster. Whether the addresses come from seeds, DNS or the arbiter, the first
-//! search continues until the evidence about them is conclusive, and a message before that causes a warning.
+//! Failed discovery is not an empty cluster. A node that has found no member starts a cluster alone only if
+//!
+//! - its arbiter lists its address, so that later nodes find it, and shows no other running leader; or
+//! - it has no arbiter, and is a voter, is one of its own seeds, or has no seeds.
+//!
+//! Seeds that refuse the connection do not suffice: they can be restarting, while other members run.
 
 use std::collections::BTreeSet;
+use std::net::SocketAddr;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-use super::{Finding, SeedAddress};
-use crate::log::{flush_log, logged};
-use crate::shared::Shared;
+use seafoam_proto::Time;
 use seafoam_proto::unstable::SeedEvidence;
 
-/// Maximum time that a call waits until the logger has the warning about a lost message. A
-/// short-lived sender may exit immediately afterwards.
-const FLUSH_TIME: Duration = Duration::from_millis(50);
+use super::{Finding, SeedAddress};
+use crate::shared::Shared;
+use crate::shared::search::Found;
+use crate::sync::Mutex;
+
+/// Ends the explanation for a node whose seeds lead to no member.
+const OWN_SEED_REMEDY: &str =
+    "if this node may start the cluster alone, add its own address to initial_hosts";
 
 /// Progress towards the first contact with a seed. A node without seeds and arbiter has the default.
 #[derive(Default)]
@@ -24,12 +32,9 @@ pub(crate) struct FirstContact {
     is_open: AtomicBool,
     /// Whether the seeds or the arbiter may lead to members that the node has not reached.
     is_in_doubt: AtomicBool,
-    /// Whether a message can still cause the warning.
-    may_warn: AtomicBool,
-    /// Whether the application has sent a message while `may_warn` was set.
-    has_sent: AtomicBool,
-    /// Whether that was a message to a group, and the node knew no other member.
-    has_sent_alone: AtomicBool,
+    /// Why the node may not start a cluster alone. It is stored, because the callers that report it must not lock
+    /// the engine.
+    obstacle: Mutex<Option<String>>,
 }
 
 impl FirstContact {
@@ -38,13 +43,8 @@ impl FirstContact {
         self.is_open.load(Ordering::Acquire)
     }
 
-    pub(crate) fn is_in_doubt(&self) -> bool {
+    fn is_in_doubt(&self) -> bool {
         self.is_in_doubt.load(Ordering::Acquire)
-    }
-
-    /// Returns whether new evidence about the seeds can still change anything.
-    pub(crate) fn needs_review(&self) -> bool {
-        self.is_open() || self.is_in_doubt() || self.may_warn.load(Ordering::Acquire)
     }
 }
 
@@ -57,21 +57,109 @@ impl Shared {
         self.seeds.first_contact.is_open.store(!seeds.is_empty(), Ordering::Release);
         let has_source = !seeds.is_empty() || self.engine.lock().has_arbiter();
         self.seeds.first_contact.is_in_doubt.store(has_source, Ordering::Release);
-        self.seeds.first_contact.may_warn.store(has_source, Ordering::Release);
-        self.review_seeds();
+        self.advance_search();
+    }
+
+    /// Returns whether new evidence about the seeds or the members can still change anything.
+    pub(crate) fn needs_evidence(&self) -> bool {
+        let state = &self.seeds.first_contact;
+        !self.search.has_ended() || state.is_open() || state.is_in_doubt()
+    }
+
+    /// Returns whether the node should contact seeds and stored peers. One that leaves does so only
+    /// while messages can still wait for the search.
+    pub(crate) fn seeks_members(&self) -> bool {
+        !self.waiters.leaves() || self.backlog.is_open()
+    }
+
+    /// Ends the first search if the evidence allows that, and fails the messages that have waited too long. Returns
+    /// when it must run again even without new evidence. Must run without locks.
+    pub(crate) fn advance_search(&self) -> Time {
+        let obstacle = self.review_seeds();
+        if self.search.has_ended() {
+            return Time::NEVER;
+        }
+        let age = self.now().since(Time::ZERO);
+        // The seeds of a node that waits for its name respond, but it adds no members.
+        let obstacle = self.name_wait().or(obstacle);
+        self.search.set_may_be_first(age, obstacle.is_none());
+        self.review_stranding(obstacle.is_none(), age);
+        *self.seeds.first_contact.obstacle.lock() = obstacle;
+        if self.judge_search(|awaits_seeds, found| self.search.may_end(awaits_seeds, found)) {
+            self.end_search();
+            self.check_waiters().deliver();
+            return Time::NEVER;
+        }
+        let limit = self.search.next_limit(age).map_or(Time::NEVER, |limit| Time::ZERO + limit);
+        limit.min(self.expire_backlog())
+    }
+
+    /// Records whether this node is *stranded*: it knows no member, and may not be the first.
+    fn review_stranding(&self, may_be_first: bool, age: Duration) {
+        // Read before the members, because an exchange adds its members before it ends.
+        // The write that lists this node in the arbiter gets as much time as a seed.
+        let awaits_seeds = self.awaits_seeds() || self.engine.lock().has_arbiter();
+        let is_stranded = !may_be_first && self.view.read().healthy_count() <= 1;
+        if is_stranded {
+            self.search.note_stranded(awaits_seeds, age);
+        }
+        let mut engine = self.engine.lock();
+        // Another thread may have ended the search.
+        if self.backlog.is_open() {
+            engine.set_stranded(is_stranded);
+        }
+    }
+
+    /// Returns whether this node has failed to find its cluster, and would take itself for the owner of every key.
+    ///
+    /// An application may ask for an owner right after the start, so a search that is still on time does not count.
+    pub(crate) fn misses_cluster(&self) -> bool {
+        self.search.is_overdue() && self.view.read().healthy_count() <= 1
+    }
+
+    /// Returns whether a seed or the arbiter may still lead to members.
+    fn awaits_seeds(&self) -> bool {
+        self.search.awaits_seeds() || self.seeds.first_contact.is_in_doubt()
+    }
+
+    /// Ends the first search, and sends the messages that have waited for it. Must run without locks.
+    pub(in crate::shared) fn end_search(&self) {
+        if !self.search.has_ended() {
+            self.send_backlog();
+            self.search.end();
+        }
+    }
+
+    /// Returns whether the seeds, the arbiter and multicast have responded, or have had their time. This can become
+    /// false again during an exchange in the first seconds.
+    pub(crate) fn has_waited_for_members(&self) -> bool {
+        self.judge_search(|awaits_seeds, found| self.search.has_waited(awaits_seeds, found))
+    }
+
+    /// Applies a rule to the members found so far, and to whether a seed may still respond.
+    fn judge_search(&self, rule: impl FnOnce(bool, &Found<'_>) -> bool) -> bool {
+        let now = self.now();
+        // Read before the members, because an exchange adds its members before it ends.
+        let awaits_seeds = self.awaits_seeds();
+        let view = self.view.read();
+        let Some(me) = view.find(&self.name, now) else { return false };
+        let (age, generation) = (now.since(Time::ZERO), me.generation);
+        let oldest = &|| {
+            let healthy = view.nodes().filter(|node| node.is_healthy());
+            healthy.map(|node| node.generation).fold(generation, u64::min)
+        };
+        rule(awaits_seeds, &Found { age, generation, members: view.healthy_count(), oldest })
     }
 
     /// Passes the evidence about the seeds on to the engine. A conclusion is final: losing the
-    /// seeds later is an ordinary partition.
-    fn review_seeds(&self) {
+    /// seeds later is an ordinary partition. Returns why this node may not start a cluster alone.
+    fn review_seeds(&self) -> Option<String> {
         let state = &self.seeds.first_contact;
-        if !state.needs_review() {
-            return;
-        }
         let addresses = self.seeds.all_addresses().into_iter();
-        let members = {
+        let (members, has_arbiter) = {
             let engine = self.engine.lock();
-            addresses.filter(|at| engine.knows_at(*at)).collect()
+            let members = addresses.filter(|at| engine.knows_at(*at)).collect();
+            (members, engine.has_arbiter())
         };
         let evidence = self.seeds.evidence(&members);
         let is_conclusive = SeedEvidence::is_conclusive(evidence.iter().copied());
@@ -84,7 +172,12 @@ impl Shared {
             engine.unreached_seeds().is_none()
         });
         let are_seeds_settled = are_seeds_settled == Some(true);
-        let is_listing_clear = self.arbiter_doubt().is_none();
+        let (listing, why_not_first) = {
+            let engine = self.engine.lock();
+            (engine.listed_members(), engine.why_not_first())
+        };
+        let arbiter_doubt = listing.map_or_else(Some, |listed| self.doubt_about(listed));
+        let is_listing_clear = arbiter_doubt.is_none();
         let has_others = self.view.read().healthy_count() > 1;
         // Without seeds, only the arbiter's list can show that the members found so far are the
         // cluster.
@@ -98,25 +191,25 @@ impl Shared {
                 self.feed(seafoam_proto::Engine::end_arbiter_search);
             }
         }
-        // A message to a group without members is lost, even though the node has joined since.
-        if has_joined && state.has_sent_alone.load(Ordering::Acquire) {
-            self.warn_once(|| {
-                "it has joined only afterwards: wait until the group is ready".to_owned()
-            });
+        if has_arbiter {
+            let why = why_not_first?;
+            let doubt = arbiter_doubt.filter(|doubt| *doubt != why);
+            let seeds = (!evidence.is_empty()).then(|| self.explain_seeds());
+            let parts: Vec<_> = [Some(why), doubt, seeds].into_iter().flatten().collect();
+            return Some(parts.join("; "));
         }
-        // A seed that refuses the connection can be a server that restarts, so the warning remains.
-        let is_only_seed = evidence.iter().all(|seed| *seed == SeedEvidence::OwnAddress);
-        if has_joined || (is_only_seed && is_listing_clear) {
-            state.may_warn.store(false, Ordering::Release);
-        }
+        let is_own_seed = evidence.contains(&SeedEvidence::OwnAddress) || self.is_listed_voter();
+        (!is_own_seed && !evidence.is_empty())
+            .then(|| format!("{}; {OWN_SEED_REMEDY}", self.explain_seeds()))
     }
 
-    /// Returns why the arbiter may list members that this node has not reached.
-    fn arbiter_doubt(&self) -> Option<String> {
-        let listed = match self.engine.lock().listed_members() {
-            Ok(listed) => listed,
-            Err(reason) => return Some(reason),
-        };
+    /// Returns whether the voter list names this node. The voters are seeds, but a node does not contact its own entry.
+    fn is_listed_voter(&self) -> bool {
+        self.settings.read().lighthouse_entries().iter().any(|entry| *entry.name == *self.name)
+    }
+
+    /// Returns why the addresses that the arbiter lists may have members that this node has not reached.
+    fn doubt_about(&self, listed: Vec<SocketAddr>) -> Option<String> {
         let (own, members) = (self.advertised(), self.healthy_addresses());
         let address = |at| SeedAddress { at, finding: (at == own).then_some(Finding::Own) };
         let addresses: Vec<_> = listed.into_iter().map(address).collect();
@@ -130,67 +223,11 @@ impl Shared {
         Some(self.seeds.describe((&name, &[*open]), own, &members))
     }
 
-    /// Handles new evidence about a seed.
-    pub(crate) fn on_seed_evidence(&self) {
-        self.review_seeds();
-        if self.is_settled() {
-            self.warn_once(|| self.explain_search());
-        }
-    }
-
-    /// Notes that the application has sent a message, and warns if the first search has ended without
-    /// reaching a seed. Must run without the engine's lock.
-    pub(crate) fn note_send(&self) {
-        if self.seeds.first_contact.may_warn.load(Ordering::Relaxed) {
-            self.seeds.first_contact.has_sent.store(true, Ordering::Release);
-            let is_alone = self.view.read().healthy_count() == 1;
-            if is_alone && self.engine.lock().has_sent_to_group() {
-                self.seeds.first_contact.has_sent_alone.store(true, Ordering::Release);
-            }
-            if self.is_settled() {
-                self.report_lost_messages();
-            }
-        }
-    }
-
-    /// Warns if the application has sent a message and no seed was reached, and waits briefly for
-    /// the logger. Must run without the engine's lock.
-    pub(crate) fn report_lost_messages(&self) {
-        if self.seeds.first_contact.has_sent.load(Ordering::Acquire) {
-            self.review_seeds();
-            if self.warn_once(|| self.explain_search()) {
-                flush_log(FLUSH_TIME);
-            }
-        }
-    }
-
-    /// Logs the warning about a lost message, if the application has sent one and the warning is
-    /// still due. Returns whether it did.
-    fn warn_once(&self, reason: impl Fn() -> String) -> bool {
-        let FirstContact { may_warn, has_sent, .. } = &self.seeds.first_contact;
-        let warns = has_sent.load(Ordering::Acquire) && may_warn.swap(false, Ordering::AcqRel);
-        if warns {
-            self.log.mark(|| {
-                logged!(
-                    Warn,
-                    "{}: has sent a message without having reached a seed, so members that it does \
-                     not know miss the message: {}",
-                    self.name,
-                    reason()
-                );
-            });
-        }
-        warns
-    }
-
-    /// Describes the state of the arbiter and of each seed. Must run without locks.
-    fn explain_search(&self) -> String {
-        let has_seeds = !self.seeds.evidence(&BTreeSet::new()).is_empty();
-        match self.arbiter_doubt() {
-            Some(doubt) if has_seeds => format!("{doubt}; {}", self.explain_seeds()),
-            Some(doubt) => doubt,
-            None => self.explain_seeds(),
-        }
+    /// Returns why the first search has not ended.
+    pub(in crate::shared) fn explain_search(&self) -> String {
+        let obstacle = self.seeds.first_contact.obstacle.lock().clone();
+        let why = obstacle.as_deref().unwrap_or("members can still respond");
+        format!("this node has not found its cluster: {why}")
     }
 
     /// Returns why this node stays outside the cluster, if another process has its name.

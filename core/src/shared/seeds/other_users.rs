@@ -21,7 +21,7 @@ const REPORT_TIME: Duration = Duration::from_secs(70);
 pub(crate) struct OtherUsers {
     /// The last user whose process was meant to be a member, and the time of that contact.
     pub(crate) last: Mutex<Option<(User, Instant)>>,
-    /// Whether the first search has ended. `is_settled` can become false again during an exchange.
+    /// Whether `has_waited_for_members` has been true. It can become false again during an exchange.
     pub(crate) is_established: AtomicBool,
     pub(crate) warning: LogLimiter,
     /// Whether the log has mentioned an unrelated node of another user.

@@ -4,17 +4,15 @@
 
 use std::collections::BTreeMap;
 use std::fmt::Write;
-use std::io;
 
-use json_event_parser::{JsonEvent, SliceJsonParser, WriterJsonSerializer};
+use serde::{Deserialize, Serialize};
+use serde_json::{Value, json};
 
 use crate::{Record, RecordWrite};
 
 /// The annotation with the value of the record. No field of a Lease can hold it.
 const ANNOTATION: &str = "seafoam-record";
 const MANAGED_BY: &str = "app.kubernetes.io/managed-by";
-/// The lists in the metadata that an update would erase. The server keeps `managedFields` by itself.
-const LISTS: [&str; 2] = ["finalizers", "ownerReferences"];
 /// Maximum length of the part of a cluster's name that is used.
 const NAME_BYTES: usize = 63;
 
@@ -38,116 +36,55 @@ pub(super) fn prefix_of(cluster: &str) -> String {
 
 /// The metadata that others can add to a Lease. An update replaces the whole object, and a patch would need a
 /// further permission.
-#[derive(Clone, PartialEq, Eq, Debug, Default)]
+/// The server keeps `managedFields` by itself.
+#[derive(Clone, PartialEq, Eq, Debug, Default, Deserialize, Serialize)]
+#[serde(default, rename_all = "camelCase")]
 pub(super) struct Metadata {
     labels: BTreeMap<String, String>,
     /// Without the record.
     annotations: BTreeMap<String, String>,
-    /// The JSON of each of [`LISTS`] that exists.
-    lists: BTreeMap<String, String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    finalizers: Option<Value>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    owner_references: Option<Value>,
 }
 
 /// Returns the body that creates or replaces a Lease.
-pub(super) fn encode(name: &str, write: &RecordWrite, metadata: Metadata) -> io::Result<String> {
-    let Metadata { mut labels, mut annotations, lists } = metadata;
-    labels.entry(MANAGED_BY.to_owned()).or_insert_with(|| "seafoam".to_owned());
-    annotations.insert(ANNOTATION.to_owned(), write.value.clone());
-    let (name, labels, annotations) = (quoted(name)?, object(&labels)?, object(&annotations)?);
-    let lists: Vec<_> = lists.iter().map(|(key, list)| format!(r#""{key}":{list},"#)).collect();
-    let lists = lists.concat();
-    let holder = quoted(write.holder.as_deref().unwrap_or_default())?;
+pub(super) fn encode(name: &str, write: &RecordWrite, mut metadata: Metadata) -> String {
+    metadata.labels.entry(MANAGED_BY.to_owned()).or_insert_with(|| "seafoam".to_owned());
+    metadata.annotations.insert(ANNOTATION.to_owned(), write.value.clone());
+    let mut metadata = json!(metadata);
+    metadata["name"] = name.into();
     // The uid makes an update of a deleted Lease fail. With only resourceVersion, the server recreates it.
-    let condition = match write.expected.as_ref().and_then(|version| version.split_once('/')) {
-        Some((uid, version)) => {
-            format!(r#""uid":{},"resourceVersion":{},"#, quoted(uid)?, quoted(version)?)
-        }
-        None => String::new(),
-    };
-    Ok(format!(
-        r#"{{"apiVersion":"coordination.k8s.io/v1","kind":"Lease","metadata":{{"name":{name},{condition}{lists}"labels":{labels},"annotations":{annotations}}},"spec":{{"holderIdentity":{holder}}}}}"#
-    ))
+    if let Some((uid, version)) =
+        write.expected.as_ref().and_then(|version| version.split_once('/'))
+    {
+        metadata["uid"] = uid.into();
+        metadata["resourceVersion"] = version.into();
+    }
+    let lease = json!({
+        "apiVersion": "coordination.k8s.io/v1",
+        "kind": "Lease",
+        "metadata": metadata,
+        "spec": {"holderIdentity": write.holder.as_deref().unwrap_or_default()},
+    });
+    lease.to_string()
 }
 
 /// Returns the record and the metadata of a Lease, or `None` if the JSON is not an object of the
 /// API.
 pub(super) fn decode(json: &[u8]) -> Option<(Record, Metadata)> {
-    let Document { mut texts, lists } = parse(json)?;
-    let version =
-        format!("{}/{}", texts.get("metadata uid")?, texts.get("metadata resourceVersion")?);
-    let value = texts.remove(&format!("metadata annotations {ANNOTATION}")).unwrap_or_default();
-    let below = |prefix: &str| {
-        let entries = texts
-            .iter()
-            .filter_map(|(path, text)| Some((path.strip_prefix(prefix)?.to_owned(), text.clone())));
-        entries.collect()
-    };
-    let (labels, annotations) = (below("metadata labels "), below("metadata annotations "));
-    Some((Record::new(version, value), Metadata { labels, annotations, lists }))
+    let lease: Value = serde_json::from_slice(json).ok()?;
+    let all = &lease["metadata"];
+    let version = format!("{}/{}", all["uid"].as_str()?, all["resourceVersion"].as_str()?);
+    let mut metadata = Metadata::deserialize(all).ok()?;
+    let value = metadata.annotations.remove(ANNOTATION).unwrap_or_default();
+    Some((Record::new(version, value), metadata))
 }
 
 /// Returns the message of an object of the kind Status.
 pub(super) fn message_of(json: &[u8]) -> Option<String> {
-    parse(json)?.texts.remove("message")
-}
-
-fn quoted(text: &str) -> io::Result<String> {
-    let mut writer = WriterJsonSerializer::new(Vec::new());
-    writer.serialize_event(JsonEvent::String(text.into()))?;
-    String::from_utf8(writer.finish()?).map_err(io::Error::other)
-}
-
-fn object(entries: &BTreeMap<String, String>) -> io::Result<String> {
-    let entries =
-        entries.iter().map(|(key, text)| Ok(format!("{}:{}", quoted(key)?, quoted(text)?)));
-    Ok(format!("{{{}}}", entries.collect::<io::Result<Vec<_>>>()?.join(",")))
-}
-
-/// The parts of a response that are used.
-struct Document {
-    /// The texts by their paths, whose parts are separated by spaces.
-    texts: BTreeMap<String, String>,
-    lists: BTreeMap<String, String>,
-}
-
-/// Consumes the next value, and returns its JSON.
-fn take_value(events: &mut SliceJsonParser<'_>) -> Option<String> {
-    let (mut writer, mut depth) = (WriterJsonSerializer::new(Vec::new()), 0);
-    loop {
-        let event = events.next()?.ok()?;
-        depth += i32::from(matches!(event, JsonEvent::StartObject | JsonEvent::StartArray));
-        depth -= i32::from(matches!(event, JsonEvent::EndObject | JsonEvent::EndArray));
-        writer.serialize_event(event).ok()?;
-        if depth == 0 {
-            return String::from_utf8(writer.finish().ok()?).ok();
-        }
-    }
-}
-
-/// Collects the strings of a JSON document down to the depth of an annotation, and the [`LISTS`].
-#[allow(clippy::wildcard_enum_match_arm)] // other values are of no interest
-fn parse(json: &[u8]) -> Option<Document> {
-    let (mut texts, mut lists) = (BTreeMap::new(), BTreeMap::new());
-    let (mut path, mut events) = (Vec::<String>::new(), SliceJsonParser::new(json));
-    while let Some(event) = events.next() {
-        match event.ok()? {
-            JsonEvent::ObjectKey(name)
-                if path.len() == 2 && path[0] == "metadata" && LISTS.contains(&&*name) =>
-            {
-                lists.insert(name.into_owned(), take_value(&mut events)?);
-            }
-            // The path has the current key of each open container.
-            JsonEvent::StartObject | JsonEvent::StartArray => path.push(String::new()),
-            JsonEvent::EndObject | JsonEvent::EndArray => {
-                path.pop();
-            }
-            JsonEvent::ObjectKey(name) => *path.last_mut()? = name.into_owned(),
-            JsonEvent::String(text) if path.len() <= 3 => {
-                texts.insert(path.join(" "), text.into_owned());
-            }
-            _ => {}
-        }
-    }
-    Some(Document { texts, lists })
+    serde_json::from_slice::<Value>(json).ok()?["message"].as_str().map(str::to_owned)
 }
 
 #[cfg(test)]

@@ -248,7 +248,7 @@ impl Kubernetes {
             None => (Method::POST, Some(Metadata::default())),
         };
         let Some(metadata) = metadata else { return Ok(None) };
-        let body = lease::encode(&format!("{}{name}", self.prefix), write, metadata)?;
+        let body = lease::encode(&format!("{}{name}", self.prefix), write, metadata);
         let response = self.call(method, name, body).await?;
         match response.status() {
             StatusCode::CONFLICT => Ok(None),

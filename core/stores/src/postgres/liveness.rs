@@ -60,7 +60,9 @@ pub(super) fn is_full(error: &io::Error) -> bool {
 pub(super) fn as_rejection(failure: &LoginFailure) -> Option<&io::Error> {
     match failure {
         LoginFailure::Mismatch(error) => Some(error),
-        LoginFailure::Tls(error) => Some(error).filter(|error| !is_outage(error)),
+        LoginFailure::Handshake(error) | LoginFailure::TlsNotAdmitted(error) => {
+            Some(error).filter(|error| !is_outage(error))
+        }
         // After a fallback to plain text, the second attempt decides.
         LoginFailure::Password(error) | LoginFailure::Other(error) => Some(error).filter(|error| {
             error.to_string().rsplit("; without TLS: ").next().is_some_and(is_rejection)
@@ -91,7 +93,9 @@ mod tests {
             let failure = LoginFailure::from(io::Error::other(text));
             assert_eq!(as_rejection(&failure).is_some(), is_rejected, "{text}");
         }
-        assert!(as_rejection(&LoginFailure::Tls(ErrorKind::InvalidData.into())).is_some());
-        assert!(as_rejection(&LoginFailure::Tls(ErrorKind::ConnectionReset.into())).is_none());
+        assert!(as_rejection(&LoginFailure::Handshake(ErrorKind::InvalidData.into())).is_some());
+        assert!(
+            as_rejection(&LoginFailure::Handshake(ErrorKind::ConnectionReset.into())).is_none()
+        );
     }
 }

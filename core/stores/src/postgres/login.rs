@@ -22,8 +22,10 @@ pub(super) type Password<'a> = Result<&'a str, &'a io::Error>;
 
 /// A failed login, by what another attempt could change.
 pub(super) enum LoginFailure {
-    /// The handshake has failed, or the server admits no such connection. No password was sent.
-    Tls(io::Error),
+    /// The TLS handshake has failed.
+    Handshake(io::Error),
+    /// The server has completed the handshake, but does not admit this login with TLS. No password was sent.
+    TlsNotAdmitted(io::Error),
     Password(io::Error),
     /// The settings of this node cannot satisfy the server, or forbid what it offers.
     Mismatch(io::Error),
@@ -38,7 +40,8 @@ impl From<io::Error> for LoginFailure {
 
 impl From<LoginFailure> for io::Error {
     fn from(failure: LoginFailure) -> Self {
-        let (LoginFailure::Tls(error)
+        let (LoginFailure::Handshake(error)
+        | LoginFailure::TlsNotAdmitted(error)
         | LoginFailure::Password(error)
         | LoginFailure::Mismatch(error)
         | LoginFailure::Other(error)) = failure;
@@ -90,7 +93,11 @@ impl Login<'_> {
         let error = io::Error::other(failure.to_string());
         let is_excluded = failure.has_code(INVALID_AUTHORIZATION);
         // `pg_hba.conf` may admit the same login without TLS.
-        Err(if is_excluded && self.is_encrypted { LoginFailure::Tls(error) } else { error.into() })
+        Err(if is_excluded && self.is_encrypted {
+            LoginFailure::TlsNotAdmitted(error)
+        } else {
+            error.into()
+        })
     }
 
     async fn authenticate(&mut self, request: &Message) -> Result<(), LoginFailure> {

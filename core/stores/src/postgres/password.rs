@@ -3,16 +3,17 @@
 use std::io;
 use std::path::Path;
 
+use seafoam_proto::api::text::decoded;
 use zeroize::Zeroizing;
 
 use super::url::Host;
-use crate::files::read_text;
+use crate::files::read;
 
 /// Reads `arbiter_password_file`. Its mode is not checked, because Kubernetes and Docker mount secrets
 /// as readable by every user of the container.
 pub(super) fn from_file(path: &Path) -> io::Result<Zeroizing<String>> {
     let failed = |why: String| io::Error::other(format!("arbiter_password_file: {why}"));
-    let text = read_text(path).map_err(|error| failed(error.to_string()))?;
+    let text = decoded(&read(path).map_err(|error| failed(error.to_string()))?);
     let password = text.trim_end_matches(['\r', '\n']);
     if password.is_empty() || password.contains(['\n', '\0']) {
         return Err(failed(format!("{} must have one line with the password", path.display())));
@@ -28,7 +29,7 @@ pub(super) fn from_passfile(
     user: &str,
 ) -> io::Result<Zeroizing<String>> {
     let failed = |why: &str| io::Error::other(format!("{}: {why}", path.display()));
-    let text = read_text(path)?;
+    let text = decoded(&read(path)?);
     if cfg!(unix) {
         seafoam_os::check_private(&seafoam_os::open_at_once(path)?).map_err(|why| failed(&why))?;
     }

@@ -10,7 +10,6 @@
 use std::collections::VecDeque;
 use std::task::{Context, Poll, ready};
 
-use seafoam_proto::unstable::CompactSort;
 use tokio::sync::oneshot;
 use tokio::time::Instant;
 
@@ -201,7 +200,7 @@ impl Pipeline {
                     self.waiting.push_back(request);
                 }
             }
-            requests.compact_sort_by_key(|request| request.order.clone());
+            requests.sort_by_key(|request| request.order.clone());
         }
         requests
     }

@@ -10,6 +10,7 @@
 use std::future::poll_fn;
 use std::io;
 use std::pin::{Pin, pin};
+use std::sync::atomic::Ordering;
 use std::task::{Context, Poll, Waker, ready};
 use std::time::Duration;
 
@@ -32,16 +33,20 @@ const UNOBSERVED_WAIT: Duration = Duration::from_secs(30);
 /// leaves during a query, and a full server may not accept another.
 const NEEDLESS_LOGIN: Duration = Duration::from_millis(250);
 
-/// Begins each transaction. A statement that waits for the table occupies a server connection of the
-/// application's pooler, so it gives up quickly.
-const TIMEOUTS: &str =
-    "SELECT set_config('lock_timeout', '20ms', true), set_config('statement_timeout', '5s', true)";
-/// Lets each statement see what was committed before it. Unlike `SET TRANSACTION`, this needs no `BEGIN`, and it
+/// A statement that waits for a table occupies a server connection of the application's pooler, so it gives up
+/// quickly.
+pub(super) const TABLE_TIMEOUT: &str = "set_config('lock_timeout', '20ms', true)";
+/// Applies from the next statement on.
+const STATEMENT_TIMEOUT: &str = "set_config('statement_timeout', '5s', true)";
+/// Each statement of a write must see what was committed before it. A query cannot change the isolation level, so
+/// this fails with [`OTHER_ISOLATION`] unless the transaction has that level already.
+const REQUIRE_READ_COMMITTED: &str = "set_config('transaction_isolation', 'read committed', true)";
+/// Begins each write if the sessions have another default. Unlike `SET TRANSACTION`, this needs no `BEGIN`, and it
 /// ends with the transaction too.
 const READ_COMMITTED: &str = "SET transaction_isolation = 'read committed'";
 /// Precedes each write. The commit must be durable. The keepalives free the locks of a client that vanishes
 /// in the middle of a large value, which no timeout interrupts.
-pub(super) const WRITE_SETTINGS: &str = "SELECT set_config('tcp_keepalives_idle', '10', true), \
+pub(super) const WRITE_SETTINGS: &str = "set_config('tcp_keepalives_idle', '10', true), \
     set_config('tcp_keepalives_interval', '2', true), \
     CASE WHEN current_setting('synchronous_commit') = 'off' \
     THEN set_config('synchronous_commit', 'on', true) END";
@@ -56,6 +61,7 @@ const RUNNING_WRITES: &str = "SELECT \
 
 /// A proxy that seemed to be a direct connection has lost a prepared statement.
 const UNKNOWN_STATEMENT: &str = "26000";
+const OTHER_ISOLATION: &str = "25001";
 
 pub(super) struct Pool {
     pub(super) connector: Connector,
@@ -154,33 +160,51 @@ impl Pool {
 
     /// Runs a transaction that changes nothing. Returns the rows of its last statement.
     pub(super) async fn read(&self, statements: &[Statement<'_>]) -> Result<Vec<Row>, Failure> {
-        self.run(&[&[(TIMEOUTS, &[][..])], statements].concat(), Effect::Read).await
+        let settings = format!("SELECT {TABLE_TIMEOUT}, {STATEMENT_TIMEOUT}");
+        self.run(&[&[(&*settings, &[][..])], statements].concat(), Effect::Read).await
     }
 
     /// Runs a transaction that must be safe to retry, because the server may have closed an idle connection.
     pub(super) async fn write(&self, statements: &[Statement<'_>]) -> Result<Vec<Row>, Failure> {
-        self.write_as(statements, Effect::Write).await
+        self.write_as(&[], statements, Effect::Write).await
     }
 
     /// Runs a write like [`write`](Self::write), possibly in one transaction with other such
     /// writes. `record` is the first record whose row or names it locks. The writes of one
     /// transaction get the same version, so they must concern different rows.
+    ///
+    /// The server evaluates the expressions of `preparation` in order, after the settings and before `statement` takes
+    /// its snapshot.
     pub(super) async fn write_shared(
         &self,
         record: &str,
-        statements: &[Statement<'_>],
+        preparation: &[&str],
+        statement: Statement<'_>,
     ) -> Result<Vec<Row>, Failure> {
-        self.write_as(statements, Effect::SharedWrite(record)).await
+        self.write_as(preparation, &[statement], Effect::SharedWrite(record)).await
     }
 
+    /// All settings share one statement. None outlasts the transaction, because a session may be shared.
     async fn write_as(
         &self,
+        preparation: &[&str],
         statements: &[Statement<'_>],
         effect: Effect<'_>,
     ) -> Result<Vec<Row>, Failure> {
         self.check_earlier_writes().await?;
-        let settings = [(READ_COMMITTED, &[][..]), (TIMEOUTS, &[]), (WRITE_SETTINGS, &[])];
-        self.run(&[&settings[..], statements].concat(), effect).await
+        let common = [REQUIRE_READ_COMMITTED, TABLE_TIMEOUT, STATEMENT_TIMEOUT, WRITE_SETTINGS];
+        let settings = format!("SELECT {}", [&common[..], preparation].concat().join(", "));
+        let all = [&[(READ_COMMITTED, &[][..]), (&*settings, &[])][..], statements].concat();
+        let has_other_isolation = &self.connector.has_other_isolation;
+        if !has_other_isolation.load(Ordering::Relaxed) {
+            match self.run(&all[1..], effect).await {
+                Err(failure) if failure.has_code(OTHER_ISOLATION) => {
+                    has_other_isolation.store(true, Ordering::Relaxed);
+                }
+                result => return result,
+            }
+        }
+        self.run(&all, effect).await
     }
 
     async fn run(

@@ -81,11 +81,11 @@ fn a_sole_voter_does_not_vote_while_another_user_runs_at_its_entry() {
 #[test]
 fn users_share_a_cluster_with_a_key_or_with_insecure() {
     let Some(net) = Network::new() else { return };
-    for setting in [KEY, ("insecure", "true")] {
+    for (setting, status) in [(KEY, " 401 "), (("insecure", "true"), " 200 ")] {
         let nodes = [role(ANN, &[SHOP, setting, ADMIN]), role(BOB, &[SHOP, setting])];
         let nodes = nodes.map(|role| running(&net, &role));
         assert_eq!(nodes[0].meets(2).nodes, nodes[1].meets(2).nodes);
-        assert!(response(&net, BOB, "GET /members").contains(" 200 "));
+        assert!(response(&net, BOB, "GET /members").contains(status));
     }
 }
 

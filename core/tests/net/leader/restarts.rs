@@ -4,7 +4,7 @@
 
 use super::lease;
 use crate::net_support::{cluster_name, config, crash, free_ports, leave, ready, start};
-use seafoam::{Cluster, Config, ErrorCode};
+use seafoam::{Cluster, Config, ErrorCode, REMEMBER_FOREVER};
 use std::time::Duration;
 
 /// Starts a sole voter whose entry is its own address. Returns it, and the configuration of a successor
@@ -22,7 +22,7 @@ fn sole_voter() -> (Cluster, Config) {
 fn the_successor_of_a_running_sole_voter_closes_with_a_conflict() {
     let (old, successor) = sole_voter();
     let new = start(successor);
-    assert!(!matches!(new.claim("task").wait(), Ok(true)));
+    assert!(!matches!(new.claim("task", REMEMBER_FOREVER).wait(), Ok(true)));
     let error = new.ready(9, false, Duration::from_secs(20)).wait().unwrap_err();
     assert_eq!(error.code(), ErrorCode::Conflict, "{error}");
     crash(old);
@@ -32,7 +32,10 @@ fn the_successor_of_a_running_sole_voter_closes_with_a_conflict() {
 fn with_wait_for_name_the_successor_leads_after_its_predecessor() {
     let (old, successor) = sole_voter();
     let new = start(successor.wait_for_name(true));
-    let error = new.claim_with("task", None, Some(Duration::from_millis(2500))).wait().unwrap_err();
+    let error = new
+        .claim_with("task", Some(REMEMBER_FOREVER), Some(Duration::from_millis(2500)))
+        .wait()
+        .unwrap_err();
     assert!(error.message().contains("frees the name a"), "{error}");
     assert!(!new.is_leader());
     let term = lease(&old).term;
@@ -56,6 +59,6 @@ fn a_process_with_another_port_of_the_range_takes_the_place_of_the_voter() {
     leave(&old);
     crash(old);
     lease(&new);
-    assert_eq!(new.claim("task").wait(), Ok(true));
+    assert_eq!(new.claim("task", REMEMBER_FOREVER).wait(), Ok(true));
     crash(new);
 }

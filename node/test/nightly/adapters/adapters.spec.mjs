@@ -44,7 +44,7 @@ vitest.test('two limiters share a count, and failures reach the application', as
       limit: 2,
       windowMs: 3_600_000,
       passOnStoreError,
-      store: new RateLimitStore(),
+      store: new RateLimitStore({ prefix: 'both:' }),
     })
     app.get(path, limiter, (_, response) => response.end())
   }

@@ -9,7 +9,6 @@ use crate::coordination::lead::{cannot_lead, find_successor};
 use crate::coordination::will::Will;
 use crate::limits;
 use crate::membership::members::{Member, MemberId, SELF};
-use crate::support::compact_sort::CompactSort;
 use crate::time::Time;
 use crate::wire::Status;
 
@@ -84,7 +83,7 @@ impl<'a> StoreCandidates<'a> {
         let mut first = Vec::with_capacity(STANDBYS + 1);
         for (id, member) in self.successors() {
             first.push((candidate_key(self.ctx, member), id));
-            first.compact_sort();
+            first.sort();
             first.truncate(STANDBYS);
         }
         first.into_iter().map(|(_, id)| id).collect()

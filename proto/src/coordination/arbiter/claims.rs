@@ -1,8 +1,13 @@
 //! Claims that the store decides.
 //!
-//! 1. The caller reads the record of the name, and adds a row with its own number unless one exists.
+//! 1. The caller reads the record of the name, and adds a row with its own number unless one exists. With
+//!    rows, a new call skips the read: the store adds the row if the name is vacant, and otherwise returns it.
 //! 2. It has won when it knows that this write succeeded: by the response, or by reading the row.
 //! 3. It then confirms the row. If the call has failed instead, it removes the row.
+//!
+//! A new row lasts for no longer than [`limits::CLAIM_ATTEMPT`], so that the row of a caller that crashes
+//! expires. With a longer `remember`, the caller prolongs its row, and only that write wins. Its claim
+//! then lasts even if it is never confirmed.
 //!
 //! Other callers lose against a confirmed row. They wait for an unconfirmed one, because its call can
 //! still fail, unless that caller has exited or has not been a healthy member for a lease. Without peers,
@@ -16,31 +21,40 @@ use std::time::Duration;
 use super::bucket::{self, BUCKETS, Bucket, BucketRow, ROW_BYTES, ROWS};
 use super::budget::{self, Budget, Delay, Demand, first_due};
 use super::registers::WIDTH;
-use super::rows::claims::Excerpt;
+use super::rows::claims::{ClockSample, Excerpt};
 use super::rows::table::RowOutcome;
 use super::rows::{MARKER, Moved};
 use super::store::{Access, Lane, ReadTime, Record, RecordWrite, Snapshot, StoreResponse};
 use crate::api::error::{Error, Result};
 use crate::context::Context;
-use crate::coordination::claims::{cancelled, check_call, not_decided, not_decided_before_leave};
+use crate::coordination::claims::{
+    cancelled, check_call, full, not_decided, not_decided_before_leave,
+};
 use crate::coordination::store_policy::StorePolicy;
 use crate::coordination::tasks::registers::Finding;
-use crate::hash;
 use crate::ids::Ticket;
-use crate::support::compact_sort::CompactSort;
 use crate::support::invariant::Invariant;
 use crate::support::paged::{PagedMap, PagedSet};
 use crate::time::Time;
 use crate::timers::CoordinationTimer;
 use crate::wire::ClaimKey;
+use crate::{hash, limits};
 
 /// Bounds of the pause after a conflict, a failure or an unconfirmed row. It doubles each time.
 const FIRST_PAUSE: Duration = Duration::from_millis(10);
 const LONGEST_PAUSE: Duration = Duration::from_secs(1);
 /// Time that a caller has to confirm or remove its row before a node without peers takes it for crashed.
-const SETTLEMENT_TIME: Duration = Duration::from_secs(600);
+const SETTLEMENT_TIME: Duration = limits::CLAIM_SETTLEMENT;
 /// The index of the one queue that all moved records share.
 const ALL_ROWS: u8 = BUCKETS;
+
+#[derive(Clone, Copy)]
+struct WrittenRow {
+    expires: u64,
+    lifetime: Duration,
+    /// When the store's clock was read for it.
+    began: Time,
+}
 
 struct StoreClaimCall {
     ticket: Ticket,
@@ -49,26 +63,35 @@ struct StoreClaimCall {
     remember: Duration,
     began: Time,
     timeout: Duration,
-    /// The expiry in the last row that it has tried to write, and when the store's clock was read for it.
-    written: Option<(u64, Time)>,
+    /// The last row that it has tried to write.
+    written: Option<WrittenRow>,
     /// The call whose unconfirmed row is in the way, and since when its node has been missing.
     rival: Option<(u64, Time)>,
     delay: Option<Delay>,
 }
 
 impl StoreClaimCall {
-    /// Returns whether a row is the one that this call has written, within half of `remember`. A
-    /// later win could outlast the row, and a second caller could win too.
+    /// Returns whether a row is the one that this call has written for all of `remember`, and within half of
+    /// that time. Otherwise the win could outlast the row, and a second caller could win too.
     fn has_won(&self, now: Time, caller: u64, row: Option<&BucketRow>) -> bool {
-        self.written.is_some_and(|(expires, began)| {
+        self.written.is_some_and(|WrittenRow { expires, lifetime, began }| {
             row == Some(&BucketRow { expires, caller: Some(caller) })
+                && lifetime == self.remember
                 && now.since(began) < self.remember / 2
         })
     }
 
+    /// Returns the lifetime of a row for a name that was free, or that the call has already.
+    fn row_lifetime(&self, has_name: bool) -> Duration {
+        if has_name { self.remember } else { self.remember.min(limits::CLAIM_ATTEMPT) }
+    }
+
     /// Returns the age of a rival's row if that call had the same `remember`. A row stores only its expiry.
     fn age_of(&self, row: BucketRow, clock: Duration) -> Duration {
-        (clock + self.remember).saturating_sub(Duration::from_millis(row.expires))
+        let left = Duration::from_millis(row.expires).saturating_sub(clock);
+        // The margin covers the rounding of the store's clock.
+        let is_prolonged = left > limits::CLAIM_ATTEMPT + SETTLEMENT_TIME;
+        self.row_lifetime(is_prolonged).saturating_sub(left)
     }
 }
 
@@ -112,6 +135,13 @@ impl ClaimQueue {
 
     fn settled_keys(&self) -> impl Iterator<Item = ClaimKey> {
         self.settlements.iter().map(|settlement| settlement.key)
+    }
+
+    /// Returns the shortest `remember` if the queue has only calls that have not been to the store.
+    fn remember_of_new_calls(&self) -> Option<Duration> {
+        let is_new = |call: &StoreClaimCall| call.written.is_none() && call.rival.is_none();
+        let are_new = !self.needs_store() && self.calls.values().all(is_new);
+        self.calls.values().map(|call| call.remember).min().filter(|_| are_new)
     }
 
     /// Returns the time of the next read. `for_calls` is the earliest time of a read that only
@@ -190,6 +220,10 @@ pub(crate) struct StoreClaims {
     /// Number of records that were due at the last turn, but had to wait.
     backlog: usize,
     moved: Moved,
+    /// From the last response about rows.
+    clock: Option<ClockSample>,
+    /// Whether the request in flight is a write that no read has preceded.
+    is_guessing: bool,
     /// The record of the last request.
     last_index: u8,
     pub(super) budget: Budget,
@@ -406,11 +440,14 @@ impl StoreClaims {
         if now < due {
             return due;
         }
+        if first == ALL_ROWS && self.write_without_read(ctx, now) {
+            return Time::NEVER;
+        }
         if self.queues.get(&first).is_some_and(|queue| !queue.needs_store()) {
             self.budget.count_read(self.policy, now);
         }
         turns.retain(|(due, _, index)| *due <= now && ![first, ALL_ROWS].contains(index));
-        turns.compact_sort();
+        turns.sort();
         let mut indices = vec![first];
         // After a failure, each record goes alone. Rows never share a request with records.
         if self.policy.batches && self.lane.failures == 0 && first != ALL_ROWS {
@@ -428,6 +465,21 @@ impl StoreClaims {
         self.operations
             .extend(indices.into_iter().map(|index| QueueOperation { index, write: None }));
         Time::NEVER
+    }
+
+    /// Writes the rows of new calls as if a read had found their names vacant. Returns false if a read is needed.
+    fn write_without_read(&mut self, ctx: &mut Context, now: Time) -> bool {
+        let remember = self.queues.get(&ALL_ROWS).and_then(ClaimQueue::remember_of_new_calls);
+        // A store that fails may still serve reads, which decide the calls that lose.
+        let clock = self.clock.filter(|_| self.lane.failures == 0);
+        let time = clock.and_then(|clock| clock.estimate(now));
+        let Some((remember, time)) = remember.zip(time) else { return false };
+        let draft = Some(BucketDraft::of_rows(Excerpt::guess(time.earliest, remember)));
+        // A queue that has only calls is due only while this node may decide.
+        self.on_read(ctx, now, Read { index: ALL_ROWS, draft, began: now, time }, true);
+        (self.is_guessing, self.backlog) = (!self.operations.is_empty(), 0);
+        self.send_writes(ctx, now);
+        self.is_guessing
     }
 
     /// Sends the writes that the last response has led to. They concern either records or rows.
@@ -465,7 +517,19 @@ impl StoreClaims {
         response: StoreResponse,
         may_decide: bool,
     ) {
-        let (operations, parts) = (std::mem::take(&mut self.operations), response.into_parts());
+        let mut operations = std::mem::take(&mut self.operations);
+        let was_guessing = std::mem::take(&mut self.is_guessing);
+        if let StoreResponse::Rows(found) = &response {
+            self.clock = Some(ClockSample { clock: found.clock, sent: began, received: now });
+            // A wrong guess has changed nothing and returned the rows, so it has been a read.
+            let is_found = |row| matches!(row, &RowOutcome::Found(_));
+            if was_guessing && !found.rows.is_empty() && found.rows.values().all(is_found) {
+                operations.iter_mut().for_each(|operation| operation.write = None);
+                let calls = self.queues.get_or_default(ALL_ROWS).calls.values_mut();
+                calls.for_each(|call| call.written = None);
+            }
+        }
+        let parts = response.into_parts();
         if self.note_moves(&operations, &parts) {
             return self.regroup(now);
         }
@@ -659,9 +723,9 @@ impl StoreClaims {
                 }
                 None if index != ALL_ROWS && bucket.rows.len() >= ROWS => {
                     self.budget.full_at = Some(now);
-                    Some(Err(full()))
+                    Some(Err(full(&call.name)))
                 }
-                // The name is free, or the call's own row is too old to count.
+                // The name is free, or the call's own row expires too early to count.
                 Some(Some(_)) | None => {
                     let admit =
                         || self.budget.admit(ctx, now, self.policy, &mut bucket.account, &demand);
@@ -670,9 +734,10 @@ impl StoreClaims {
                     if let Some(delay) = *admission.get_or_insert_with(admit) {
                         call.delay = Some(delay);
                     } else {
-                        let expires = time.end_millis(call.remember);
+                        let lifetime = call.row_lifetime(row.is_some());
+                        let expires = time.end_millis(lifetime);
                         bucket.rows.insert(call.key, BucketRow { expires, caller: Some(*caller) });
-                        call.written = Some((expires, began));
+                        call.written = Some(WrittenRow { expires, lifetime, began });
                     }
                     None
                 }
@@ -717,12 +782,4 @@ fn is_abandoned(ctx: &Context, now: Time, call: &mut StoreClaimCall, rival: u64)
     let has_exited = member.is_some_and(|member| member.has_exited());
     let patience = if has_exited { ctx.lease() / 5 } else { ctx.lease() };
     now.since(missing_since) >= patience
-}
-
-fn full() -> Error {
-    let text = format!(
-        "the arbiter remembers more than {} claims, which is the limit: pass a shorter `remember`",
-        crate::limits::CLAIMS
-    );
-    Error::busy(text)
 }

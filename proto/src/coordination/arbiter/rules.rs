@@ -199,6 +199,11 @@ impl<V: Clone + Eq> Contender<V> {
         self.is_outdated || self.seen.is_none()
     }
 
+    /// Returns the last known version of the record.
+    pub(super) fn version(&self) -> Option<&V> {
+        self.seen.as_ref()?.0.version.as_ref()
+    }
+
     /// Returns whether this node holds the record, tries to, or has yet to release it.
     #[must_use]
     pub const fn is_holding(&self) -> bool {
@@ -333,6 +338,14 @@ impl<V: Clone + Eq> Contender<V> {
             renewed: None,
             is_ended: false,
         });
+    }
+
+    /// Turns an attempt that has written nothing yet into a release. Its write passes the inherited waits on, and
+    /// gives this node no rights.
+    pub(super) const fn forgo(&mut self) {
+        if let Some(hold) = &mut self.hold {
+            hold.is_ended = true;
+        }
     }
 
     /// Returns the time from which a write takes this node to its next stage.

@@ -1,6 +1,7 @@
 //! A record with registers. The hash of a name selects one of 32 such records, and each write removes the expired
 //! registers of its record.
 
+use std::cmp::Reverse;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -15,7 +16,7 @@ use crate::context::Context;
 use crate::coordination::register::{Content, LINGER};
 use crate::coordination::tasks::encoding::{holder_of, is_vacant, token_of};
 use crate::coordination::tasks::entry::LockEntry;
-use crate::coordination::tasks::lock_rules::awaits_holder;
+use crate::coordination::tasks::lock_rules::{awaits_holder, leaseholder};
 use crate::coordination::tasks::operation::{Found, Operation, StoreState, Verdict};
 use crate::coordination::tasks::registers::{Usage, full};
 use crate::coordination::tasks::summary::Summary;
@@ -36,6 +37,11 @@ const TASK_RESERVE_BYTES: usize = 8000;
 const MOST_BYTES: usize = 74_000;
 /// Time for which the expired lock of a living holder is kept, so that the holder goes first after an outage.
 pub(super) const LONGEST_OUTAGE: Duration = Duration::from_secs(3600);
+
+/// Size of the expired leases that a record keeps although their holders may have crashed.
+const EXPIRED_BYTES: usize = 8000;
+/// The same on Kubernetes, where each write pays for the whole record.
+const KUBERNETES_EXPIRED_BYTES: usize = 600;
 
 /// A register. Its times are milliseconds since the epoch, by the store's clock.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -92,12 +98,36 @@ impl Shelf {
 
     /// Removes the expired rows. A lock whose holder is due a reprieve stays for up to
     /// [`LONGEST_OUTAGE`].
+    ///
+    /// A node without peers that has seen no outage cannot tell whether the next caller has. So it also keeps the
+    /// leases that have expired last, up to a size at which those of crashed holders do not fill the record.
     pub(super) fn remove_expired(&mut self, ctx: &Context, store: &StoreState, time: ReadTime) {
-        self.rows.retain(|_, row| {
+        let mut doubtful = Vec::new();
+        self.rows.retain(|key, row| {
             let expired_for = time.earliest.checked_sub(Duration::from_millis(row.kept_until));
-            expired_for
-                .is_none_or(|age| age < LONGEST_OUTAGE && awaits_holder(ctx, store, &row.value))
+            let Some(age) = expired_for else { return true };
+            if age >= LONGEST_OUTAGE {
+                return false;
+            }
+            if awaits_holder(ctx, store, &row.value) {
+                return true;
+            }
+            let is_doubtful = store.policy.lacks_peers && leaseholder(&row.value).is_some();
+            if is_doubtful {
+                doubtful.push((Reverse(row.held_until), *key, ROW_BYTES + row.value.len()));
+            }
+            is_doubtful
         });
+        doubtful.sort();
+        let most =
+            if store.policy.is_kubernetes { KUBERNETES_EXPIRED_BYTES } else { EXPIRED_BYTES };
+        let mut total = 0;
+        for (_, key, bytes) in doubtful {
+            total += bytes;
+            if total > most {
+                self.rows.remove(&key);
+            }
+        }
     }
 
     /// Makes the record grant nothing for the time `needed`. Returns whether it must be written.

@@ -7,14 +7,17 @@ use std::time::Duration;
 
 use super::candidates::{STANDBYS, StoreCandidates};
 use super::jobs::Interest;
+use super::presence::CONTACT_PATIENCE;
 use super::record::LeaderRecord;
 use super::rules::Contender;
+use super::store::RecordWrite;
 use super::{Arbiter, ArbiterConditions, SUCCEEDS};
 use crate::context::Context;
 use crate::coordination::lead::clock_term;
 use crate::coordination::work::assignment::TERM_STEP;
 use crate::coordination::work::{is_note_for_locks, term_of_note};
 use crate::limits::TERMS_PER_MILLI;
+use crate::membership::members::SELF;
 use crate::time::Time;
 use crate::wire::Status;
 
@@ -50,6 +53,14 @@ impl HolderPrecedence {
     }
 }
 
+/// Returns whether a node may write its address into the record without leading.
+fn may_list_itself(arbiter: &Arbiter, local: ArbiterConditions) -> bool {
+    arbiter.machine.is_none()
+        && !arbiter.policy.is_unlisted
+        && !local.name_taken
+        && !arbiter.watch.has_voters()
+}
+
 impl Arbiter {
     /// Returns the members that may lead.
     pub(crate) fn candidates<'a>(&'a self, ctx: &'a Context) -> StoreCandidates<'a> {
@@ -75,12 +86,24 @@ impl Arbiter {
             self.is_standby = false;
             return Time::NEVER;
         }
+        let may_list = may_list_itself(self, local);
+        let is_contacting =
+            local.is_exchanging || !self.contacts.is_empty() || !self.queries.is_empty();
+        let adds_address_at =
+            if may_list { self.add_address(ctx, now, is_contacting) } else { Time::NEVER };
         let lease = self.timing.lease;
         let may_lead = self.watch.obstacle(ctx, local).is_none();
         let rank = if may_lead { self.candidates(ctx).rank() } else { STANDBYS as u32 };
         // On one machine, the first candidates can be dormant, and all others can afford to watch the record.
         self.is_standby = rank < STANDBYS as u32 || (may_lead && self.machine.is_some());
-        let (turn, pause) = self.turn(ctx, rank);
+        let must_list = !may_lead
+            && may_list
+            && self.presence.may_try(self.read_at)
+            && self.presence.must_list_itself(ctx, now, lease, self.record.as_ref())
+            && self.candidates(ctx).iter().all(|(id, _)| id == SELF);
+        // The node may be about to meet the listed nodes, or to reach its seeds, after which it can lead.
+        let postpones_listing = must_list && (is_contacting || self.watch.barrier().is_some());
+        let (turn, pause) = self.turn(ctx, if must_list { 0 } else { rank });
         let turn = turn.max(self.precedence.until.unwrap_or(Time::ZERO));
         let read_at =
             self.read_at.filter(|_| !self.contender.must_read() && !self.lane.needs_read());
@@ -90,7 +113,10 @@ impl Arbiter {
             // A standby also reads once per lease before its turn.
             Some(at) if at < turn && self.is_standby => (turn.min(at + lease), Time::NEVER),
             Some(at) if at < turn => (turn, Time::NEVER),
-            Some(at) if may_lead => {
+            Some(at) if postpones_listing && now < at + CONTACT_PATIENCE => {
+                (Time::NEVER, now + self.timing.step() / 8)
+            }
+            Some(at) if may_lead || must_list => {
                 (Time::NEVER, takes_at(&self.contender, ctx, now, at).max(at + pause))
             }
             Some(at) => (at + lease, Time::NEVER),
@@ -121,14 +147,39 @@ impl Arbiter {
         };
         let due = next_read.min(next_take).max(self.lane.ready_at(self.timing.step(), longest));
         if now < due {
-            return due;
+            return due.min(adds_address_at);
         }
         if next_read <= next_take {
             self.send(ctx, now, None);
             return Time::NEVER;
         }
         self.take(ctx, now);
+        if must_list {
+            self.contender.forgo();
+            self.presence.tried_at = Some(now);
+        }
         self.hold(ctx, now, local)
+    }
+
+    /// Adds the address of a lone new node to a released record that it cannot take yet. Returns when to call this again.
+    fn add_address(&mut self, ctx: &mut Context, now: Time, is_contacting: bool) -> Time {
+        let may_write = self.presence.may_try(self.read_at)
+            && self.lane.is_idle()
+            && !self.contender.must_read()
+            && now < self.contender.free_at();
+        let record = self.record.as_ref().filter(|_| may_write);
+        let Some(record) = record.and_then(|it| self.presence.with_own_address(ctx, it)) else {
+            return Time::NEVER;
+        };
+        // The write restarts the wait of a listed node for the record, so this one first tries to meet it.
+        if is_contacting {
+            return now + self.timing.step() / 8;
+        }
+        let (expected, value) = (self.contender.version().cloned(), record.encode());
+        self.presence.tried_at = Some(now);
+        self.contender.on_conflict(); // the node reads again, even if this write succeeds
+        self.send(ctx, now, Some(RecordWrite { expected, value, holder: None, must_last: false }));
+        Time::NEVER
     }
 
     /// Returns when this node reads the record unless an announcement arrives first, and how long it then

@@ -6,12 +6,18 @@
 //! 3. A caller that finds a vote for a caller with a lower random number returns its votes when it
 //!    cannot win, or after 50 ms. It begins a new attempt 12 to 25 ms later. These times double up
 //!    to 1 s and 0.5 s.
-//! 4. A caller has also lost if processes that have exited keep so many votes, for 2 s, that the rest
+//! 4. A caller has also lost if processes that are [gone](Rival::Gone) keep so many votes, for 2 s, that the rest
 //!    are no quorum. Nobody returns those votes, and one of their callers may have won. A caller that
-//!    may still run can fail and return its votes, so the others wait for its report.
+//!    may still run can fail and return its votes. The others wait for its report, or fail if it is unreachable.
+//! 5. A caller whose healthy keepers are no quorum returns its votes, and only asks whether the name is taken.
+//!    It may exit behind the partition, where nothing can return a vote.
 //!
-//! A vote counts for 1 s from the question, and only within half of `remember` from the start of
+//! A vote counts for 1 s from the question, and only within half of its lifetime from the start of
 //! the attempt. The caller asks again to keep it valid.
+//!
+//! Votes last for `remember`, but at first for no longer than [`limits::CLAIM_ATTEMPT`], so that those of
+//! a caller that crashes expire. With a longer `remember`, a caller that has a quorum asks for the whole
+//! time in a further attempt, and only that one wins. Its claim then lasts even if its report is lost.
 
 use std::collections::VecDeque;
 use std::sync::Arc;
@@ -20,6 +26,7 @@ use std::time::Duration;
 use super::io::{ClaimAttempt, ClaimIo, VOTE_RESEND, VOTE_VALID};
 use super::keepers::lack_of_disks;
 use super::reports::{AttemptEnd, Reports};
+use super::rivals::{Orphans, Rival, Withheld, member_of};
 use super::table::ClaimTable;
 use crate::api::error::{Error, Result};
 use crate::context::Context;
@@ -43,9 +50,6 @@ const QUICK_RESEND: Duration = Duration::from_millis(20);
 /// Time after which a caller returns its votes in favour of a caller with a lower number. It doubles
 /// each time, so that it soon exceeds any round trip.
 const FIRST_PATIENCE: Duration = Duration::from_millis(50);
-/// Time after which the vote for a caller that has exited counts as abandoned. Its last report has
-/// arrived by then.
-const ABANDONED_AFTER: Duration = Duration::from_secs(2);
 /// A loser reports a claim as taken only if at least this time remains of it. Otherwise keepers
 /// could renew each other's records without end.
 const WORTH_REPEATING: Duration = Duration::from_secs(5);
@@ -60,12 +64,15 @@ struct TimedAnswer {
     answer: ClaimAnswer,
 }
 
-/// A keeper's vote for a caller whose process has exited.
-#[derive(Clone, Copy)]
-struct OrphanedVote {
-    bid: Bid,
-    /// When this call first found that the vote's caller had exited.
-    since: Time,
+/// What the attempts of a call ask for.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Stage {
+    /// No votes, because too few keepers are healthy.
+    Watching,
+    /// Votes that last for at most [`limits::CLAIM_ATTEMPT`].
+    Competing,
+    /// Votes for all of `remember`. The call has had a quorum, and has not returned those votes.
+    Prolonging,
 }
 
 struct ClaimCall {
@@ -73,6 +80,7 @@ struct ClaimCall {
     name: Arc<str>,
     key: ClaimKey,
     remember: Duration,
+    stage: Stage,
     timeout: Duration,
     deadline: Time,
     /// False while the call is queued behind the [`ACTIVE`] ones.
@@ -87,8 +95,7 @@ struct ClaimCall {
     resend: Retransmit,
     /// Time after which the present attempt yields to a caller with a lower number.
     patience: Duration,
-    /// By the short id of the keeper. They outlast the attempts of this call.
-    orphans: SortedMap<u32, OrphanedVote>,
+    orphans: Orphans,
 }
 
 #[derive(Default)]
@@ -140,6 +147,7 @@ impl ClaimCalls {
             name: name.into(),
             key: hash::claim(name),
             remember,
+            stage: Stage::Competing,
             timeout,
             deadline: io.now + timeout,
             is_active: false,
@@ -149,7 +157,7 @@ impl ClaimCalls {
             answers: SortedMap::new(),
             resend: VOTE_RESEND,
             patience: FIRST_PATIENCE,
-            orphans: SortedMap::new(),
+            orphans: Orphans::default(),
         };
         io.ctx.timers.arm(call.deadline, CoordinationTimer::Claim(caller));
         self.calls.insert(caller, call);
@@ -232,13 +240,21 @@ impl ClaimCalls {
         if let Some(remaining) = table.taken(io.now, call.key) {
             return self.lose(io, caller, &call, remaining);
         }
+        match (io.voters.have_healthy_majority(io.ctx), call.stage) {
+            (true, Stage::Watching) => call.enter(Stage::Competing),
+            (false, Stage::Competing | Stage::Prolonging) => {
+                self.end_attempt(io, caller, &call, AttemptEnd::Lost(Duration::ZERO));
+                call.enter(Stage::Watching);
+            }
+            (true, _) | (false, Stage::Watching) => {}
+        }
         let next = if io.obstacle().is_some() {
             io.now + FIRST_PATIENCE
         } else if call.must_yield(io, caller) {
             // Split votes leave no winner. Returning them lets the lowest caller complete its
             // quorum.
             self.end_attempt(io, caller, &call, AttemptEnd::Lost(Duration::ZERO));
-            call.began = None;
+            call.enter(Stage::Competing);
             let pause = call.patience / 4;
             call.patience = (2 * call.patience).min(VOTE_VALID);
             io.now + pause + io.ctx.random_delay(pause)
@@ -280,9 +296,19 @@ impl ClaimCalls {
             if let Some(last) = last.filter(|last| last.is_none_or(|last| last.sent <= sent)) {
                 *last = Some(TimedAnswer { sent, answer });
             }
-            if let Some(result) = call.decide(io) {
-                let taken = if result == Ok(true) { call.remember } else { Duration::ZERO };
-                return self.finish(io, bid.caller, &call, result, taken);
+            match call.decide(io) {
+                // No keeper has stored a vote.
+                Some(Ok(true)) if call.stage == Stage::Watching => {}
+                // These votes would expire before the claim. A new attempt prolongs them.
+                Some(Ok(true)) if call.vote_lifetime() < call.remember => {
+                    call.enter(Stage::Prolonging);
+                    io.ctx.timers.arm(io.now, CoordinationTimer::Claim(bid.caller));
+                }
+                Some(result) => {
+                    let taken = if result == Ok(true) { call.remember } else { Duration::ZERO };
+                    return self.finish(io, bid.caller, &call, result, taken);
+                }
+                None => {}
             }
         }
         self.calls.insert(bid.caller, call);
@@ -336,10 +362,17 @@ impl ClaimCalls {
 }
 
 impl ClaimCall {
+    /// Ends the present attempt, so that its votes count no longer.
+    fn enter(&mut self, stage: Stage) {
+        (self.began, self.stage) = (None, stage);
+    }
+
     /// Returns whether this call must return its votes: a caller with a lower number has one, and
     /// this attempt cannot reach a quorum or has used up its patience.
     fn must_yield(&self, io: &ClaimIo<'_>, caller: u64) -> bool {
-        let Some(began) = self.began else { return false };
+        let Some(began) = self.began.filter(|_| self.stage != Stage::Watching) else {
+            return false;
+        };
         let tally = self.tally(io);
         tally.rivals().any(|rival| rival.caller < caller)
             && (tally.rivals().count() >= tally.veto || io.now.since(began) >= self.patience)
@@ -351,11 +384,20 @@ impl ClaimCall {
             && self.tally(io).rivals().map(|rival| rival.caller).min() > Some(caller)
     }
 
-    /// Returns whether the votes of the present attempt still count. The keepers store them for
-    /// `remember`, of which half is a margin.
+    /// Returns the time for which the keepers store the votes of the present attempt.
+    fn vote_lifetime(&self) -> Duration {
+        match self.stage {
+            Stage::Watching => Duration::ZERO,
+            Stage::Competing => self.remember.min(limits::CLAIM_ATTEMPT),
+            Stage::Prolonging => self.remember,
+        }
+    }
+
+    /// Returns whether the votes of the present attempt still count. Half of their lifetime is a margin.
     fn is_open(&self, io: &ClaimIo<'_>) -> bool {
-        self.voters == io.voters.digest
-            && self.began.is_some_and(|began| io.now.since(began) < self.remember / 2)
+        let lasts =
+            |began| self.stage == Stage::Watching || io.now.since(began) < self.vote_lifetime() / 2;
+        self.voters == io.voters.digest && self.began.is_some_and(lasts)
     }
 
     /// Asks each keeper whose vote is missing or half expired. Begins a new attempt if the votes of
@@ -368,7 +410,7 @@ impl ClaimCall {
             self.resend = VOTE_RESEND;
             self.answers.values_mut().for_each(|answer| *answer = None);
         }
-        let ClaimCall { key, voters, remember, .. } = *self;
+        let (key, voters, remember) = (self.key, self.voters, self.vote_lifetime());
         let bid = Bid { caller, attempt: self.attempt };
         for (id, answer) in self.tally(io).keepers {
             let is_recent = |sent| io.now.since(sent) < VOTE_VALID / 2;
@@ -419,42 +461,32 @@ impl ClaimCall {
             return Some(Err(Error::not_valid(text)));
         }
         if tally.count(ClaimAnswer::Full) >= tally.veto {
-            let text = format!(
-                "{:?} was not claimed: its keepers remember {} claims, which is the limit; pass a \
-                 shorter time to remember them",
-                self.name,
-                limits::CLAIMS
-            );
-            return Some(Err(Error::busy(text)));
+            return Some(Err(full(&self.name)));
         }
+        let answers = tally.keepers.iter().filter_map(|(id, timed)| {
+            Some((io.ctx.members.short_id_of(*id)?, timed.map(|timed| timed.answer)))
+        });
+        let Withheld { abandoned, stranded } = self.orphans.update(io.ctx, io.now, answers);
         // A voter without a disk withholds its vote for good too.
-        let withheld = self.count_abandoned(io, &tally) + tally.count(ClaimAnswer::NoDisk);
-        (withheld >= tally.veto).then_some(Ok(false))
+        let for_good = abandoned + tally.count(ClaimAnswer::NoDisk);
+        if for_good >= tally.veto {
+            return Some(Ok(false));
+        }
+        let rival = stranded.first().filter(|_| for_good + stranded.len() >= tally.veto)?;
+        Some(Err(self.stranded(io, member_of(io.ctx, *rival)?)))
     }
 
-    /// Returns the number of keepers whose votes nobody will return.
-    fn count_abandoned(&mut self, io: &ClaimIo<'_>, tally: &VoteTally) -> usize {
-        let earlier = std::mem::take(&mut self.orphans);
-        let mut abandoned = 0;
-        for (id, answer) in &tally.keepers {
-            let Some(keeper) = io.ctx.members.short_id_of(*id) else { continue };
-            let last = earlier.get(&keeper).copied();
-            let orphan = match answer.map(|timed| timed.answer) {
-                // A lost response does not restart the wait.
-                None => last,
-                Some(ClaimAnswer::Held(bid)) if running_caller(io.ctx, bid).is_none() => {
-                    let since =
-                        last.filter(|last| last.bid == bid).map_or(io.now, |last| last.since);
-                    abandoned += usize::from(io.now.since(since) >= ABANDONED_AFTER);
-                    Some(OrphanedVote { bid, since })
-                }
-                Some(_) => None,
-            };
-            if let Some(orphan) = orphan {
-                self.orphans.insert(keeper, orphan);
-            }
-        }
-        abandoned
+    /// Returns the error of a call that cannot be decided without an unreachable member.
+    fn stranded(&self, io: &ClaimIo<'_>, rival: &Member) -> Error {
+        let left = (rival.since + limits::CLAIM_SETTLEMENT).since(io.now);
+        Error::timeout(format!(
+            "the claim {:?} cannot be decided now: {} has become unreachable during its call, and may \
+             have won. Unless it returns, it counts as the winner in {} s. If it has exited without doing \
+             the work, free the name with `seafoam claims NAME --release`",
+            self.name,
+            rival.identity.name,
+            left.as_secs() + 1
+        ))
     }
 
     /// Returns the error of a call that has reached its deadline, with the response of each keeper.
@@ -479,12 +511,12 @@ impl ClaimCall {
 fn describe(io: &ClaimIo<'_>, answer: Option<ClaimAnswer>, is_healthy: bool) -> String {
     let text = match answer {
         Some(ClaimAnswer::Granted) => "voted for this call",
-        Some(ClaimAnswer::Held(bid)) => match running_caller(io.ctx, bid) {
-            Some(member) => {
+        Some(ClaimAnswer::Held(bid)) => match member_of(io.ctx, bid) {
+            Some(member) if Rival::of(io.ctx, io.now, bid) != Rival::Gone => {
                 let name = &member.identity.name;
                 return format!("voted for a call of {name}, whose outcome is not known yet");
             }
-            None => "voted for another call",
+            Some(_) | None => "voted for another call",
         },
         Some(ClaimAnswer::Taken(_)) => "voted for another call",
         Some(ClaimAnswer::Full) => "has reached its limit of claims",
@@ -499,15 +531,19 @@ fn describe(io: &ClaimIo<'_>, answer: Option<ClaimAnswer>, is_healthy: bool) -> 
     text.to_owned()
 }
 
-/// Returns the member that has made a bid, unless its process has exited.
-pub(super) fn running_caller(ctx: &Context, bid: Bid) -> Option<&Member> {
-    ctx.members.with_short_id(bid.caller as u32).filter(|member| !member.has_exited())
-}
-
 pub(crate) fn not_decided(name: &str, timeout: Duration, why: &str) -> Error {
     let text =
         format!("the claim {name:?} was not decided within {} ms: {why}", timeout.as_millis());
     Error::timeout(text)
+}
+
+pub(crate) fn full(name: &str) -> Error {
+    Error::busy(format!(
+        "{name:?} was not claimed: the cluster remembers about {} claims, which is the limit. Free names \
+         with `seafoam claims NAME --release`, and pass a shorter `remember` for frequent claims. \
+         PostgreSQL with `seafoam store rows` has no limit",
+        limits::CLAIMS
+    ))
 }
 
 pub(crate) fn cancelled() -> Error {
@@ -518,6 +554,16 @@ pub(crate) fn not_decided_before_leave(name: &str) -> Error {
     Error::closed_because(format!("{name:?} was not claimed: this node has left the cluster"))
 }
 
+pub(crate) fn check_name(name: &str) -> Result<()> {
+    let most = limits::CLAIM_NAME_BYTES;
+    if name.is_empty() || name.len() > most {
+        let text =
+            format!("the name of a claim has {} bytes; it must have 1 to {most}", name.len());
+        return Err(Error::invalid(text));
+    }
+    Ok(())
+}
+
 /// Checks a new call while `open` others are undecided. Returns the timeout that applies.
 pub(crate) fn check_call(
     name: &str,
@@ -525,18 +571,14 @@ pub(crate) fn check_call(
     timeout: Duration,
     open: usize,
 ) -> Result<Duration> {
+    check_name(name)?;
     let range = limits::CLAIM_REMEMBER_RANGE;
-    let most = limits::CLAIM_NAME_BYTES;
-    if name.is_empty() || name.len() > most {
-        let text =
-            format!("the name of a claim has {} bytes; it must have 1 to {most}", name.len());
-        return Err(Error::invalid(text));
-    }
-    if !range.contains(&remember) {
+    if !range.contains(&remember) && remember != limits::CLAIM_FOREVER {
         let least = range.start();
         let days = range.end().as_secs() / 86_400;
-        let text =
-            format!("remember = {remember:?}: a claim is remembered for {least:?} to {days} days");
+        let text = format!(
+            "remember = {remember:?}: a claim is remembered for {least:?} to {days} days, or forever"
+        );
         return Err(Error::invalid(text));
     }
     if open >= limits::CLAIM_CALLS {

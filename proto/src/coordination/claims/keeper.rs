@@ -2,13 +2,13 @@
 
 use std::time::Duration;
 
-use super::caller::running_caller;
 use super::catch_up::CatchUp;
 use super::copying::{CopyEnd, Pulls};
 use super::io::{ClaimAttempt, ClaimIo, KeeperMessage, STREAM_ROWS};
 use super::keepers::Voters;
 use super::kept_rows::KeptRows;
 use super::offers::{Offers, PageRequest, datagram_rows, read_page, send_page};
+use super::rivals::Rival;
 use super::table::AfterWrite;
 use crate::coordination::register::Ballot;
 use crate::limits;
@@ -72,8 +72,8 @@ impl Keeper {
         if !is_ready || self.kept.returned.contains(id, bid.attempt) {
             return AfterWrite::immediate(ClaimAnswer::Copying);
         }
-        let may_run = |rival| running_caller(io.ctx, rival).is_some();
-        self.kept.table.vote(io.now, key, bid, remember, may_run)
+        let state_of = |rival| Rival::of(io.ctx, io.now, rival);
+        self.kept.table.vote(io.now, key, bid, remember, state_of)
     }
 
     /// Returns the response to a proposer whose voters have the digest `voters`.

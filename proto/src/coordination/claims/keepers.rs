@@ -8,7 +8,6 @@ use crate::context::Context;
 use crate::coordination::election::rules::majority;
 use crate::hash;
 use crate::membership::members::{Member, MemberId};
-use crate::support::compact_sort::CompactSort;
 use crate::time::Time;
 use crate::wire::Status;
 
@@ -71,6 +70,10 @@ impl Voters {
         self.names.iter().filter_map(|name| ctx.members.with_name(name))
     }
 
+    pub(super) fn have_healthy_majority(&self, ctx: &Context) -> bool {
+        self.records(ctx).filter(|voter| voter.is_healthy()).count() >= self.majority()
+    }
+
     /// Describes the voters that are not in the member table.
     pub(super) fn describe_absent(&self, ctx: &Context) -> impl Iterator<Item = String> {
         let absent = self.names.iter().filter(|name| ctx.members.by_name(name).is_none());
@@ -112,6 +115,6 @@ pub(super) fn healthy(ctx: &Context, is_selected: impl Fn(&Member) -> bool) -> V
     let healthy =
         ctx.members.iter().filter(|(_, member)| member.is_healthy() && is_selected(member));
     let mut short_ids: Vec<u32> = healthy.map(|(_, member)| member.short_id).collect();
-    short_ids.compact_sort();
+    short_ids.sort();
     short_ids
 }

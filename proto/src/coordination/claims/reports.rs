@@ -10,7 +10,6 @@ use super::io::{ClaimAttempt, ClaimIo, RESEND};
 use super::keepers::healthy;
 use crate::limits;
 use crate::membership::members::Member;
-use crate::support::compact_sort::CompactSort;
 use crate::support::paged::PagedMap;
 use crate::time::Time;
 use crate::timers::CoordinationTimer;
@@ -159,7 +158,7 @@ impl OutcomeReport {
             let heirs = healthy(io.ctx, |member| member.is_lighthouse).into_iter();
             all.extend(heirs.filter_map(|short_id| io.ctx.members.by_short_id(short_id)));
         }
-        all.compact_sort();
+        all.sort();
         all.dedup();
         let all = all.into_iter().filter_map(|id| io.ctx.members.get(id));
         all.filter(|member| !self.acknowledged.contains(&member.short_id)).collect()

@@ -8,10 +8,10 @@ use std::mem;
 use std::time::Duration;
 
 use super::registers::RegisterTable;
+use super::rivals::Rival;
 use crate::coordination::register::Register;
 use crate::coordination::write_watch::WriteWatch;
 use crate::limits;
-use crate::support::compact_sort::CompactSort;
 use crate::support::paged::{PagedMap, PagedSet};
 use crate::time::Time;
 use crate::wire::registers::RegisterRow;
@@ -205,23 +205,22 @@ impl ClaimTable {
     }
 
     /// Gives the vote for a claim that is not taken to a caller, unless another caller has it.
-    /// `may_run` tells whether the caller of a bid is a known member that has not exited.
     pub(super) fn vote(
         &mut self,
         now: Time,
         key: ClaimKey,
         bid: Bid,
         remember: Duration,
-        may_run: impl Fn(Bid) -> bool,
+        state_of: impl Fn(Bid) -> Rival,
     ) -> AfterWrite<ClaimAnswer> {
         let all = RowId { key, caller: 0 }..RowId { key, caller: RowId::TAKEN };
         let votes = self.rows.range(all).filter(|(_, row)| row.until > now);
         let rivals = votes
             .map(|(id, row)| Bid { caller: id.caller, attempt: row.attempt })
             .filter(|rival| rival.caller != bid.caller);
-        // Copies can add further votes. One whose caller has exited comes first: nobody returns it, so
+        // Copies can add further votes. One whose caller is gone comes first: nobody returns it, so
         // it is useless to wait for the others. Otherwise the lowest caller does, so that the others yield.
-        if let Some(rival) = rivals.min_by_key(|rival| may_run(*rival)) {
+        if let Some(rival) = rivals.min_by_key(|rival| state_of(*rival)) {
             return AfterWrite::immediate(ClaimAnswer::Held(rival));
         }
         let id = RowId { key, caller: bid.caller };
@@ -255,7 +254,7 @@ impl ClaimTable {
         if new.remaining.is_zero() {
             return true;
         }
-        let until = now + new.remaining.min(*limits::CLAIM_REMEMBER_RANGE.end());
+        let until = now + new.remaining.min(limits::CLAIM_FOREVER);
         let (attempt, until) = match self.rows.get(&new.id) {
             Some(old) if old.attempt >= new.attempt && old.until >= until => return true,
             Some(old) => (old.attempt.max(new.attempt), old.until.max(until)),
@@ -336,7 +335,7 @@ impl ClaimTable {
             None => self.rows_from(now, RowId::default()).collect(),
         };
         // If a crash cuts the write, the winner's vote must not be gone before its claim is taken.
-        rows.compact_sort_by_key(|row| row.remaining.is_zero());
+        rows.sort_by_key(|row| row.remaining.is_zero());
         let claims = StoredClaims { memory: self.memory, rows };
         Some(ClaimWrite { claims, replaces: lines.is_none() })
     }
@@ -375,7 +374,7 @@ mod tests {
     }
 
     fn ask(table: &mut ClaimTable, now: Time, bid: Bid) -> ClaimAnswer {
-        table.vote(now, KEY, bid, MINUTE, |_| true).response
+        table.vote(now, KEY, bid, MINUTE, |_| Rival::Running).response
     }
 
     fn key(number: usize) -> ClaimKey {
@@ -396,7 +395,11 @@ mod tests {
             table.merge(Time::ZERO, &row);
         }
         let mut respond = |exited| {
-            table.vote(Time::ZERO, KEY, bid(9, 1), MINUTE, |rival| rival.caller != exited).response
+            table
+                .vote(Time::ZERO, KEY, bid(9, 1), MINUTE, |rival| {
+                    if rival.caller == exited { Rival::Gone } else { Rival::Running }
+                })
+                .response
         };
         assert_eq!(respond(2), ClaimAnswer::Held(bid(2, 1)));
         assert_eq!(respond(0), ClaimAnswer::Held(bid(1, 1)));
@@ -421,7 +424,7 @@ mod tests {
         let mut table = ClaimTable::default();
         let mut vote = |now, number| {
             table.sweep(now);
-            table.vote(now, key(number), bid(1, 1), MINUTE, |_| true).response
+            table.vote(now, key(number), bid(1, 1), MINUTE, |_| Rival::Running).response
         };
         assert!((0..limits::CLAIMS).all(|number| vote(Time::ZERO, number) == ClaimAnswer::Granted));
         assert_eq!(vote(Time::ZERO, limits::CLAIMS), ClaimAnswer::Full);
@@ -433,9 +436,10 @@ mod tests {
     #[test]
     fn a_failed_write_is_repeated_as_a_whole_file() {
         let mut table = on_disk();
-        table.vote(Time::ZERO, key(1), bid(1, 1), MINUTE, |_| true);
+        table.vote(Time::ZERO, key(1), bid(1, 1), MINUTE, |_| Rival::Running);
         assert!(table.begin_write(Time::ZERO).expect("a change").replaces);
-        let revision = table.vote(Time::ZERO, key(2), bid(1, 1), MINUTE, |_| true).revision;
+        let revision =
+            table.vote(Time::ZERO, key(2), bid(1, 1), MINUTE, |_| Rival::Running).revision;
         assert_eq!(table.begin_write(Time::ZERO), None);
         table.end_write(true);
         assert!(!table.is_written(revision));
@@ -453,7 +457,7 @@ mod tests {
     fn the_file_does_not_grow_without_limit() {
         let (mut table, mut lines) = (on_disk(), 0);
         for number in 0..3 * SPARE_LINES {
-            table.vote(Time::ZERO, key(number), bid(1, 1), MINUTE, |_| true);
+            table.vote(Time::ZERO, key(number), bid(1, 1), MINUTE, |_| Rival::Running);
             table.release(key(number), bid(1, 1));
             let write = table.begin_write(Time::ZERO).expect("a change");
             lines = write.claims.rows.len() + if write.replaces { 0 } else { lines };

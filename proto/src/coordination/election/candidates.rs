@@ -10,7 +10,6 @@ use crate::context::Context;
 use crate::hash;
 use crate::limits;
 use crate::membership::members::{Member, MemberId, SELF};
-use crate::support::compact_sort::CompactSort;
 use crate::time::Time;
 use crate::wire::{NO_DATACENTER, Status};
 
@@ -123,7 +122,7 @@ impl Candidates {
             .filter(|(id, _)| *id != except)
             .map(|(id, member)| (candidate_key(ctx, member), id))
             .collect();
-        all.compact_sort();
+        all.sort();
         all.into_iter().take(INFORMED_CANDIDATES).map(|(_, id)| id).collect()
     }
 

@@ -45,7 +45,6 @@ use crate::context::{Context, LocalNode};
 use crate::coordination::announcements::LeaderAnnouncements;
 use crate::coordination::lead::Decider;
 use crate::membership::members::MemberId;
-use crate::support::compact_sort::CompactSort;
 use crate::time::Time;
 use crate::timers::CoordinationTimer;
 use crate::wire::{LeaderAnnouncement, PacketWriter, Record, Status};
@@ -210,7 +209,7 @@ impl Election {
         let leader = self.leader(ctx).and_then(|(name, _)| ctx.members.by_name(&name));
         let mut all: Vec<_> =
             voters.chain(leader).chain(self.candidates.first_in_line(ctx)).collect();
-        all.compact_sort();
+        all.sort();
         all.dedup();
         all
     }

@@ -11,7 +11,6 @@ use super::voter_list::healthy_member;
 use super::{Election, overlap};
 use crate::context::Context;
 use crate::membership::members::SELF;
-use crate::support::compact_sort::CompactSort;
 use crate::time::Time;
 
 /// The voters as one node sees them.
@@ -141,7 +140,7 @@ impl Election {
                 blocks,
             });
         }
-        lists.iter_mut().for_each(|list| list.members.compact_sort());
+        lists.iter_mut().for_each(|list| list.members.sort());
         lists
     }
 
@@ -174,7 +173,7 @@ impl Election {
         let mut fixes: Vec<_> = unable.iter().filter_map(|voter| voter.state.fix()).collect();
         // An operator must act only if the voters that need no fix are no majority.
         let is_lasting = voters.len() - fixes.len() < needed;
-        fixes.compact_sort();
+        fixes.sort();
         fixes.dedup();
         Some(Obstacle { cause, fix: is_lasting.then(|| fixes.join("; ")) })
     }

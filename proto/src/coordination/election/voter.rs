@@ -505,7 +505,7 @@ impl Voter {
         // A voter that lost its file may know less than it once granted. One without a disk
         // knows what it granted since its start; earlier terms are covered by the wall clock alone.
         let lost = self.recovery.as_ref().is_some_and(|recovery| recovery.own().is_none());
-        let highest = Some(self.acceptor.highest_term()).filter(|_| !lost);
+        let highest = (!lost).then(|| self.acceptor.highest_term());
         let floor = highest.filter(|highest| self.has_disk || highest.term > 0);
         let place = self.index;
         let attached = self.has_list_doubled.then_some(LIST_HAS_DOUBLED);

@@ -3,7 +3,6 @@
 use std::time::Duration;
 
 use crate::limits::LIGHTHOUSES;
-use crate::support::compact_sort::CompactSort;
 use crate::time::Time;
 pub use crate::wire::job_leases::Intent;
 
@@ -101,7 +100,7 @@ impl VoterTimes {
             *own = time.max(*own);
         }
         let mut sorted = self.times;
-        sorted.compact_sort_by(|one, other| other.cmp(one));
+        sorted.sort_by(|one, other| other.cmp(one));
         sorted.get(voters.quorum.saturating_sub(1)).copied().unwrap_or_default()
     }
 }

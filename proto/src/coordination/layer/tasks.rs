@@ -65,13 +65,7 @@ impl Coordination {
         releases: bool,
         ticket: u64,
     ) -> Result<()> {
-        // This checks only the name: the other arguments are valid constants.
-        crate::coordination::claims::check_call(
-            name,
-            limits::CLAIM_REMEMBER,
-            limits::CLAIM_TIMEOUT,
-            0,
-        )?;
+        crate::coordination::claims::check_name(name)?;
         self.inspect(
             ctx,
             now,

@@ -15,7 +15,6 @@ use crate::limits;
 use crate::membership::Membership;
 use crate::membership::members::Member;
 use crate::output::StreamFailure;
-use crate::support::compact_sort::CompactSort;
 use crate::support::sorted::SortedMap;
 use crate::time::Time;
 use crate::wire::report::from_stream;
@@ -196,7 +195,7 @@ fn changed(list: &[LighthouseEntry], change: &VoterChange) -> Result<Vec<Lightho
             }
         },
     }
-    list.compact_sort();
+    list.sort();
     Ok(list)
 }
 

@@ -16,7 +16,6 @@ use crate::membership::Membership;
 use crate::membership::members::{MemberId, SELF};
 use crate::membership::roles::is_valid_group_name;
 use crate::output::{StreamFailure, WorkNotice};
-use crate::support::compact_sort::CompactSort;
 use crate::support::paged::PagedMap;
 use crate::time::Time;
 use crate::wire::Message;
@@ -234,7 +233,7 @@ impl Coordination {
                     // This fact has no subject, so it belongs on the first page.
                     facts.extend(after.is_empty().then(|| (Arc::default(), Fact::Leads)));
                 }
-                facts.compact_sort_by(|one, other| one.0.cmp(&other.0));
+                facts.sort_by(|one, other| one.0.cmp(&other.0));
                 encode_answer(facts)
             }
             Question::Jobs => {
@@ -244,7 +243,7 @@ impl Coordination {
                     let assigned = self.work.leader_facts(now, &|_| true).into_iter();
                     facts.extend(assigned.filter(|(_, fact)| matches!(fact, Fact::Candidates(_))));
                 }
-                facts.compact_sort_by(|one, other| one.0.cmp(&other.0));
+                facts.sort_by(|one, other| one.0.cmp(&other.0));
                 encode_answer(facts)
             }
             Question::Keys { group, hashes } => {

@@ -18,7 +18,6 @@ use crate::api::validity::{Validity, ValidityBasis, ValidityState};
 use crate::context::Context;
 use crate::limits;
 use crate::membership::members::SELF;
-use crate::support::compact_sort::CompactSort;
 use crate::support::sorted::SortedMap;
 use crate::time::Time;
 use crate::timers::Timer;
@@ -287,7 +286,7 @@ impl Quorum {
                 None => count.missing.push(Arc::clone(name)),
             }
         }
-        count.expiries.compact_sort_by_key(|expiry| Reverse(*expiry));
+        count.expiries.sort_by_key(|expiry| Reverse(*expiry));
         count
     }
 

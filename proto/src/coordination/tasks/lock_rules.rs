@@ -377,8 +377,13 @@ pub(crate) fn is_promised(value: &[u8]) -> bool {
 
 /// Returns whether a value is that of a lock whose holder is due a reprieve when its lease has expired.
 pub(crate) fn awaits_holder(ctx: &Context, store: &StoreState, value: &[u8]) -> bool {
-    let may_live =
-        |holder| is_living(ctx, holder) || (store.policy.lacks_peers && store.follows_outage);
-    LockEntry::decode(value)
-        .is_ok_and(|entry| entry.state == LockState::Leased && may_live(entry.holder))
+    leaseholder(value).is_some_and(|holder| {
+        is_living(ctx, holder) || (store.policy.lacks_peers && store.follows_outage)
+    })
+}
+
+/// Returns the holder if a value is that of a lock with a lease that has had no reprieve.
+pub(crate) fn leaseholder(value: &[u8]) -> Option<u64> {
+    let entry = LockEntry::decode(value).ok()?;
+    (entry.state == LockState::Leased).then_some(entry.holder)
 }

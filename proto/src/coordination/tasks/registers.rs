@@ -13,7 +13,6 @@ use crate::context::Context;
 use crate::coordination::register::Content;
 use crate::ids::Ticket;
 use crate::limits;
-use crate::support::compact_sort::CompactSort;
 use crate::time::Time;
 use crate::wire::ClaimKey;
 
@@ -124,14 +123,14 @@ impl Inventory {
     pub(crate) fn tasks(&self, ctx: &Context) -> Vec<TaskRecord> {
         let mut tasks: Vec<_> =
             self.0.iter().filter_map(|(_, content)| task_record(ctx, content)).collect();
-        tasks.compact_sort_by(|one, other| one.name.cmp(&other.name));
+        tasks.sort_by(|one, other| one.name.cmp(&other.name));
         tasks
     }
 
     pub(crate) fn locks(&self, ctx: &Context) -> Vec<LockRecord> {
         let mut locks: Vec<_> =
             self.0.iter().filter_map(|(key, content)| lock_record(ctx, *key, content)).collect();
-        locks.compact_sort_by(|one, other| one.name.cmp(&other.name));
+        locks.sort_by(|one, other| one.name.cmp(&other.name));
         locks
     }
 

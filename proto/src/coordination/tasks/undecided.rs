@@ -8,7 +8,6 @@
 use std::cmp::Reverse;
 
 use super::encoding::gaps_bytes;
-use crate::support::compact_sort::CompactSort;
 
 /// Maximum number of gaps.
 pub(crate) const GAPS: usize = 16;
@@ -71,7 +70,7 @@ impl Undecided {
     fn least_useful(&self) -> Option<usize> {
         let length = |index: &usize| self.gaps[*index].1 - self.gaps[*index].0;
         let mut by_length: Vec<usize> = (0..self.gaps.len()).collect();
-        by_length.compact_sort_by_key(|index| Reverse(length(index)));
+        by_length.sort_by_key(|index| Reverse(length(index)));
         let closable = by_length.get(LONGEST..)?;
         let shortest = length(by_length.last()?);
         let short = closable.iter().filter(|index| length(index) - shortest <= shortest / 2);

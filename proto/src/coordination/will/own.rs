@@ -8,7 +8,6 @@ use crate::api::level::LogLevel;
 use crate::context::Context;
 use crate::limits;
 use crate::membership::members::{Member, MemberId, SELF};
-use crate::support::compact_sort::CompactSort;
 use crate::time::Time;
 use crate::timers::CoordinationTimer;
 use crate::wire::Status;
@@ -108,7 +107,7 @@ impl OwnWill {
                 (is_far, member.identity.generation, (id, member.identity.instance))
             })
             .collect();
-        others.compact_sort();
+        others.sort();
         let tried = others.into_iter().take(limits::WITNESSES_TRIED);
         let tried: Vec<_> = tried.map(|(.., custodian)| custodian).collect();
         if !tried.is_empty() {

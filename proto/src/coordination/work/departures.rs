@@ -4,13 +4,15 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use super::assignment::{Ask, Assignment, Offer};
-use super::exclusive::warn_of_late_work;
+use super::exclusive::warn_of_kept_keys;
 use super::permit::PermitRenewal;
 use crate::context::Context;
+use crate::ids::GroupId;
 use crate::time::Time;
 use crate::timers::CoordinationTimer;
 
-/// Maximum number of departures. The keys of further ones wait for the end of their permits.
+/// Maximum number of departures, unless work is running under all of them. The keys of further ones wait for
+/// the end of their permits.
 const MAX_DEPARTURES: usize = 256;
 /// Time for which a node that leaves the cluster waits for the leader's confirmation.
 const CONFIRMATION_TIMEOUT: Duration = Duration::from_secs(1);
@@ -25,15 +27,19 @@ struct Departure {
     awaited: Time,
     /// When the leader has forgotten the worker by itself.
     until: Time,
-    /// Until when the permit is renewed for keys that the application is still stopping.
+    /// Until when a leave waits for keys that the application is still stopping.
     stop_deadline: Option<Time>,
 }
 
 impl Departure {
     /// Returns whether the permit is still renewed because the application has not stopped its work.
+    fn is_kept(&self) -> bool {
+        self.permit.left_work.is_kept()
+    }
+
+    /// Returns whether a leave still waits for that work.
     fn is_stopping(&self, now: Time) -> bool {
-        self.stop_deadline.is_some_and(|deadline| now < deadline)
-            && !self.permit.worker.has_stopped()
+        self.is_kept() && self.stop_deadline.is_some_and(|deadline| now < deadline)
     }
 }
 
@@ -46,8 +52,8 @@ pub(super) struct EndedWork {
 }
 
 impl EndedWork {
-    /// Gives back a permit. Keys that the application is still stopping stay with it until the permit
-    /// ends, which is renewed until `stop_deadline`.
+    /// Gives back a permit. It is renewed for keys that the application is still stopping, and a leave
+    /// waits for those until `stop_deadline`.
     pub(super) fn add(
         &mut self,
         ctx: &mut Context,
@@ -56,8 +62,10 @@ impl EndedWork {
         mut permit: PermitRenewal,
         stop_deadline: Option<Time>,
     ) {
-        if self.all.len() >= MAX_DEPARTURES {
-            ctx.timers.disarm(CoordinationTimer::GroupLease(self.all.remove(0).id));
+        if self.all.len() >= MAX_DEPARTURES
+            && let Some(oldest) = self.all.iter().position(|departure| !departure.is_kept())
+        {
+            ctx.timers.disarm(CoordinationTimer::GroupLease(self.all.remove(oldest).id));
         }
         let (id, until) = (ctx.next_token(), permit.forgotten());
         // A leave waits for the leader only if that can move keys now: the worker had some, and has stopped.
@@ -93,15 +101,17 @@ impl EndedWork {
         id: u64,
         term: Option<u64>,
     ) -> Option<(Arc<str>, Ask)> {
-        self.all.retain(|departure| now < departure.until || departure.is_stopping(now));
+        self.all.retain(|departure| now < departure.until || departure.is_kept());
         let departure = self.all.iter_mut().find(|departure| departure.id == id)?;
         let is_late = departure.stop_deadline.take_if(|deadline| *deadline <= now).is_some();
-        if is_late && !departure.permit.worker.has_stopped() {
-            warn_of_late_work(ctx, &departure.name);
-            departure.permit.worker.stopped_all();
+        if is_late && departure.is_kept() {
+            warn_of_kept_keys(ctx, &departure.name);
+        }
+        for event in departure.permit.left_work.expired(now) {
+            departure.permit.stopped(ctx, now, event);
         }
         let ask = departure.permit.ask(ctx, now, term, Offer::default())?;
-        if departure.is_stopping(now) {
+        if departure.is_kept() {
             departure.until = departure.permit.forgotten();
         } else if !ask.stopping.is_empty() {
             // Each request extends the time for which the leader keeps these keys from others.
@@ -122,7 +132,7 @@ impl EndedWork {
         self.all.retain_mut(|departure| {
             // A permit that is left to expire with unstopped work ignores responses. They would schedule
             // further requests, and each of those keeps its keys from other workers for longer.
-            let is_asking = departure.permit.worker.has_stopped() || departure.is_stopping(now);
+            let is_asking = departure.permit.worker.has_stopped() || departure.is_kept();
             if *departure.name != *name || !is_asking {
                 return true;
             }
@@ -140,17 +150,39 @@ impl EndedWork {
     /// Handles the application's confirmation of the event with this id, and reports it to the leader.
     pub(super) fn stopped(&mut self, ctx: &mut Context, now: Time, id: u64) {
         for departure in &mut self.all {
-            if departure.permit.worker.stopped(id) {
-                departure.permit.hurry(ctx, now);
-                // A leave has waited for this work. Its keys can move now, so it also waits for the leader.
-                if departure.stop_deadline.is_some() {
-                    departure.awaited = now + CONFIRMATION_TIMEOUT;
-                }
+            let was_kept = departure.is_kept();
+            // The node has stayed for this work. Its keys can move now, so a leave also waits for the leader.
+            if departure.permit.stopped(ctx, now, id) && was_kept {
+                departure.awaited = now + CONFIRMATION_TIMEOUT;
+                // The permit may have expired during an outage, and the report must still be sent.
+                departure.until = departure.until.max(departure.awaited);
             }
         }
     }
 
     /// Returns whether a permit is still renewed because the application has not stopped its work.
+    pub(super) fn is_kept(&self) -> bool {
+        self.all.iter().any(Departure::is_kept)
+    }
+
+    /// Returns whether a permit is still renewed for the work in this group.
+    pub(super) fn is_kept_for(&self, group: GroupId) -> bool {
+        self.all.iter().any(|departure| departure.permit.left_work.is_kept_for(group))
+    }
+
+    /// Returns whether a permit is kept for work that has outlasted the wait of a leave.
+    pub(super) fn is_overdue(&self, now: Time) -> bool {
+        self.all.iter().any(|departure| departure.is_kept() && !departure.is_stopping(now))
+    }
+
+    /// Ends the time for which a leave waits for work.
+    pub(super) fn end_wait(&mut self, now: Time) {
+        for departure in &mut self.all {
+            departure.stop_deadline = departure.stop_deadline.map(|deadline| deadline.min(now));
+        }
+    }
+
+    /// Returns whether a leave still waits for the work under a permit.
     pub(super) fn is_stopping(&self, now: Time) -> bool {
         self.all.iter().any(|departure| departure.is_stopping(now))
     }

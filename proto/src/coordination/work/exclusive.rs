@@ -12,13 +12,11 @@ use crate::context::Context;
 use crate::coordination::times::PermitTimes;
 use crate::time::Time;
 
-/// Warns that the application has not stopped its work in a group that it has left.
-pub(super) fn warn_of_late_work(ctx: &mut Context, group: &str) {
+/// Warns that the work in a group that this node leaves has outlasted `work_timeout_millis`.
+pub(super) fn warn_of_kept_keys(ctx: &mut Context, group: &str) {
     ctx.warn(format!(
-        "the application has not stopped its work in the group {group:?} within {} s after leaving \
-         (work_timeout_millis): other members get its keys. Return from `work`, or reply to the event \
-         that removes the keys",
-        ctx.work_timeout().as_secs_f32()
+        "the work on the keys of the group {group:?} is still running: this node keeps them until `work` \
+         returns, the application replies to the event that removes them, or the process exits"
     ));
 }
 
@@ -36,6 +34,8 @@ pub(super) struct Exclusive {
     pub(super) lists: KeyLists,
     /// The weight of the application; 0 after it has ended its work.
     pub(super) weight: u8,
+    /// Whether the application has not ended its work. With the weight 0, it then waits for another weight.
+    pub(super) is_wanted: bool,
     /// Keys that other workers list and this one does not.
     pub(super) declined: KeySet,
     pub(super) permit: PermitRenewal,
@@ -43,7 +43,7 @@ pub(super) struct Exclusive {
     pub(super) watchdog: Watchdog,
     /// Since when the application has counted as hanging.
     pub(super) hangs_since: Option<Time>,
-    /// Until when a node that leaves renews its permit for keys that the application is still stopping.
+    /// Until when a leave waits for keys that the application is still stopping.
     pub(super) stop_deadline: Option<Time>,
     /// Whether the application was stopping work already when this node began to leave.
     was_stopping: bool,
@@ -57,6 +57,7 @@ impl Exclusive {
             keys: Vec::new(),
             lists: KeyLists::default(),
             weight: 0,
+            is_wanted: false,
             declined: KeySet::default(),
             permit,
             grants: Vec::new(),
@@ -107,7 +108,7 @@ impl Exclusive {
 
     /// Takes no new keys, because this node leaves.
     pub(super) fn leave(&mut self, ctx: &Context, now: Time) {
-        self.weight = 0;
+        (self.weight, self.is_wanted) = (0, false);
         self.was_stopping = !self.permit.worker.has_stopped();
         self.stop_deadline = Some(ctx.work_deadline(now));
     }
@@ -117,14 +118,19 @@ impl Exclusive {
         self.stop_deadline.is_some() && !self.permit.worker.has_stopped()
     }
 
-    /// Gives the keys back if the application has missed the deadline for stopping.
-    pub(super) fn check_stop_deadline(&mut self, ctx: &mut Context, now: Time, group: &str) {
+    /// Ends the wait of a leave at its deadline. The keys stay with this node.
+    pub(super) fn check_stop_deadline(
+        &mut self,
+        ctx: &mut Context,
+        now: Time,
+        group: &str,
+        can_confirm: bool,
+    ) {
         if self.is_stopping() && self.stop_deadline.is_some_and(|deadline| deadline <= now) {
-            // `check_application` has already warned of an application that hangs.
-            if self.hangs_since.is_none() {
-                warn_of_late_work(ctx, group);
+            self.stop_deadline = None;
+            if can_confirm {
+                warn_of_kept_keys(ctx, group);
             }
-            self.permit.worker.stopped_all();
         }
     }
 
@@ -190,20 +196,29 @@ impl Exclusive {
     /// Handles the application's confirmation of the event with this id, and reports it to the leader.
     pub(super) fn stopped(&mut self, ctx: &mut Context, now: Time, id: u64) {
         self.watchdog.confirm(now, id);
-        if self.permit.worker.stopped(id) {
-            self.permit.hurry(ctx, now);
-        }
+        self.permit.stopped(ctx, now, id);
     }
 
-    /// Decides whether the application hangs. Returns whether that has changed. If it still hangs after its
-    /// time to stop, its keys count as stopped, so that other workers can get them.
-    pub(super) fn check_application(&mut self, ctx: &mut Context, now: Time, group: &str) -> bool {
+    /// Decides whether the application hangs. Returns whether that has changed.
+    ///
+    /// An application that hangs keeps the keys that it is stopping, because their work may be running.
+    /// Only if it cannot confirm anything, it has the same time as after the end of a permit.
+    pub(super) fn check_application(
+        &mut self,
+        ctx: &mut Context,
+        now: Time,
+        group: &str,
+        can_confirm: bool,
+    ) -> bool {
+        for id in self.permit.left_work.expired(now) {
+            self.stopped(ctx, now, id);
+        }
         let timeout = ctx.work_timeout();
         let Some(since) = self.hangs_since else {
             let Some(complaint) = self.watchdog.complaint(now, timeout) else { return false };
             ctx.warn(format!(
                 "this program {complaint} in the group {group:?} for {} s (work_timeout_millis): \
-                 other members get its keys until it does",
+                 it must give up its keys, and gets none until it does",
                 timeout.as_secs_f32()
             ));
             self.hangs_since = Some(now);
@@ -215,8 +230,8 @@ impl Exclusive {
         if self.watchdog.is_satisfied() {
             ctx.info(format!("this program works in the group {group:?} again"));
             self.hangs_since = None;
-        } else if now >= since + stop_time {
-            self.permit.worker.stopped_all(); // as after the end of a permit
+        } else if !can_confirm && !self.permit.left_work.is_kept() && now >= since + stop_time {
+            self.permit.worker.stopped_all();
         }
         self.hangs_since.is_none()
     }

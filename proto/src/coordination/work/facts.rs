@@ -11,7 +11,6 @@ use crate::api::work::WorkerState;
 use crate::context::Context;
 use crate::coordination::work_report::{Coverage, LastCandidate, WorkGauges, WorkSubject};
 use crate::hash::score;
-use crate::support::compact_sort::CompactSort;
 use crate::support::paged::PagedSet;
 use crate::time::{Time, whole_millis};
 use crate::wire::report::{Assigning, Fact, Held, Permit, Share, Statement, digest};
@@ -54,7 +53,7 @@ impl Work {
             return Vec::new();
         };
         let mut keys: Vec<_> = group.listed_keys(now).map(|(hash, key, _)| (hash, key)).collect();
-        keys.compact_sort_by_key(|(hash, _)| *hash);
+        keys.sort_by_key(|(hash, _)| *hash);
         let find = |hash| keys.get(keys.binary_search_by_key(hash, |(hash, _)| *hash).ok()?);
         hashes.iter().filter_map(find).map(|(_, key)| Arc::clone(key)).collect()
     }
@@ -202,11 +201,11 @@ impl GroupKeys {
             self.lists().map(|lists| lists.hashes()).filter(|hashes| !hashes.is_empty())?;
         let digest = digest(hashes);
         let mut listed = if known.contains(&digest) { Vec::new() } else { hashes.to_vec() };
-        listed.compact_sort();
+        listed.sort();
         let work = self.exclusive.as_ref();
-        let state = if work.map_or(self.weight, |work| work.weight) == 0 {
+        let state = if work.map_or(self.sharing_weight(), |work| work.weight) == 0 {
             WorkerState::Leaving
-        } else if work.is_some_and(|work| work.hangs_since.is_some()) {
+        } else if self.hangs() {
             WorkerState::Hung
         } else if self.failures.is_paused() {
             WorkerState::Paused

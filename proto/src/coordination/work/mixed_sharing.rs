@@ -32,7 +32,7 @@ impl GroupKeys {
         members: &[GroupMember],
     ) {
         let rival = members.iter().find(|member| member.role.is_exclusive);
-        match (rival.filter(|_| self.weight > 0), self.yielding) {
+        match (rival.filter(|_| self.sharing_weight() > 0), self.yielding) {
             (Some(rival), None) => self.begin_yielding(ctx, now, rival.id),
             (Some(_), Some(Yielding::Stopping(_, until))) if now < until => {
                 ctx.timers.arm(until, CoordinationTimer::GroupWork(self.id));

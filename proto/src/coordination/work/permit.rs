@@ -3,9 +3,11 @@
 use std::time::Duration;
 
 use super::assignment::{Ask, Assignment, Change, Offer, Worker};
+use super::left_work::LeftWork;
 use super::wire::has_room_for_exceptions;
 use crate::context::Context;
 use crate::coordination::times::{PermitTimes, stop_time_after};
+use crate::ids::GroupId;
 use crate::support::retransmit::Retransmit;
 use crate::time::Time;
 use crate::timers::CoordinationTimer;
@@ -20,6 +22,7 @@ const FIRST_RESEND: Duration = Duration::from_millis(50);
 /// A worker, and the timer that renews its permit.
 pub(super) struct PermitRenewal {
     pub(super) worker: Worker,
+    pub(super) left_work: LeftWork,
     pub(super) has_arbiter: bool,
     timer: CoordinationTimer,
     /// Duration of the last permit, as the leader has stated it.
@@ -36,6 +39,7 @@ impl PermitRenewal {
         Self {
             has_arbiter,
             worker: Worker::new(now),
+            left_work: LeftWork::default(),
             timer: CoordinationTimer::GroupLease(id),
             length,
             urgent: None,
@@ -64,6 +68,23 @@ impl PermitRenewal {
         let at = now.max(self.worker.asked() + Duration::from_micros(1));
         self.urgent = Some((at, Retransmit::doubling(FIRST_RESEND, Duration::MAX)));
         ctx.timers.arm(at, self.timer);
+    }
+
+    /// Handles the end of the work that the event with this id has stopped, and reports it to the leader.
+    /// Returns false if no keys were stopping under that id.
+    pub(super) fn stopped(&mut self, ctx: &mut Context, now: Time, id: u64) -> bool {
+        self.left_work.confirm(id);
+        let was_stopping = self.worker.stopped(id);
+        if was_stopping {
+            self.hurry(ctx, now);
+        }
+        was_stopping
+    }
+
+    /// Gives the work of a group that this node has left the rest of the permit, because nobody can confirm its end.
+    pub(super) fn abandon(&mut self, group: GroupId) {
+        let expiry = self.forgotten();
+        self.left_work.abandon(group, expiry);
     }
 
     /// Returns whether the leader knows that this worker holds nothing.

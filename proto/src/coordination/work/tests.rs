@@ -59,6 +59,7 @@ impl Node {
     fn leaving() -> Self {
         let mut node = Self::working();
         node.groups.read(GROUP, 1);
+        node.keys().0.on_poll(Time(1_000_000));
         node.with(Time(2_000_000), Group::begin_leaving);
         node
     }
@@ -73,7 +74,9 @@ impl Node {
     }
 
     fn share(&mut self, now: Time, keys: Vec<Arc<str>>) {
-        self.work.share_exclusively(&mut self.ctx, now, GROUP, &[], keys, 1).expect("valid keys");
+        self.work
+            .share_exclusively(&mut self.ctx, now, GROUP, &[], keys, Some(1))
+            .expect("valid keys");
     }
 
     fn ask(&mut self, now: Time) -> Ask {
@@ -118,7 +121,7 @@ fn a_node_that_leaves_works_until_its_program_confirms_the_end() {
 }
 
 #[test]
-fn an_application_that_confirms_nothing_keeps_its_keys_until_the_work_timeout() {
+fn an_application_that_confirms_nothing_keeps_its_keys_after_the_leave_has_ended() {
     let mut node = Node::leaving();
     let warnings = |ctx: &Context| {
         ctx.notices.iter().filter(|notice| matches!(notice, Notice::Log(..))).count()
@@ -130,7 +133,10 @@ fn an_application_that_confirms_nothing_keeps_its_keys_until_the_work_timeout() 
     assert_eq!(warnings(&node.ctx), 0);
     assert!(node.with(Time(22_000_000), |group, io| group.continue_leaving(io, false, false)));
     assert_eq!(warnings(&node.ctx), 1);
-    assert!(node.last_question(Time(22_000_000)).stopping.is_empty());
+    assert!(!node.last_question(Time(22_000_000)).stopping.is_empty());
+    assert!(node.work.has_overdue_keys(Time(22_000_000)));
+    node.work.abandon(GROUP);
+    assert!(!node.work.has_kept_keys());
 }
 
 #[test]
@@ -138,7 +144,7 @@ fn a_node_that_leaves_takes_balanced_work_from_its_program() {
     let mut node = Node::joined();
     let now = Time(500_000);
     let (work, ctx) = node.keys();
-    work.share(ctx, now, &[], keys(), 1).expect("valid keys");
+    work.share(ctx, now, &[], keys(), Some(1)).expect("valid keys");
     let (work, ctx) = node.keys();
     work.division_timer(ctx, now, &[]);
     assert_eq!(last_work(&node.ctx).map(|(_, added, removed)| (added, removed)), Some((9, 0)));

@@ -1,5 +1,5 @@
-//! Detects an application that hangs while it has exclusive work: it does not look for events, or does not
-//! confirm that it has stopped working on keys.
+//! Detects an application that hangs while it has keys: it does not look for events, or does not confirm
+//! that it has stopped working on exclusive keys.
 
 use std::collections::VecDeque;
 use std::time::Duration;
@@ -26,6 +26,11 @@ impl Watchdog {
         Self { unconfirmed: VecDeque::new(), alive: now, probed: None }
     }
 
+    /// Returns the interval between two checks, or `None` for a `timeout` of zero, which means none.
+    pub(super) fn interval(timeout: Duration) -> Option<Duration> {
+        (!timeout.is_zero()).then(|| timeout / CHECKS)
+    }
+
     /// Notes an event that the application must confirm.
     pub(super) fn expect(&mut self, now: Time, id: u64) {
         self.unconfirmed.push_back((id, now));
@@ -48,7 +53,7 @@ impl Watchdog {
 
     /// Returns whether the engine must request a sign of life now. A `timeout` of zero means none.
     pub(super) fn probe(&mut self, now: Time, timeout: Duration) -> bool {
-        let is_due = !timeout.is_zero() && now >= self.alive + timeout / CHECKS;
+        let is_due = Self::interval(timeout).is_some_and(|interval| now >= self.alive + interval);
         if !is_due || self.probed.is_some() {
             return false;
         }

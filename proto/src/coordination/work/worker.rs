@@ -6,9 +6,10 @@ use std::sync::Arc;
 use super::assignment::{Ask, Assignment};
 use super::departures::EndedWork;
 use super::exclusive::Exclusive;
-use super::group::GroupKeys;
+use super::group::{GroupKeys, Reader};
 use super::outputs::WorkOutputs;
-use super::sharing::{Moves, Sharing, WORK_DELAY, check_weight, checked_keys, shares_otherwise};
+use super::sharing::{Moves, Sharing, checked_keys, shares_otherwise};
+use super::weight::check_weight;
 use crate::api::error::Result;
 use crate::context::Context;
 use crate::membership::roles::GroupMember;
@@ -18,8 +19,8 @@ use crate::time::Time;
 use crate::timers::{CoordinationTimer, MessagingTimer};
 
 impl GroupKeys {
-    /// Shares keys with the other members that do so. An empty list ends this. The caller publishes the roles
-    /// afterwards.
+    /// Shares keys with the other members that do so. An empty list ends this. Without a `weight`, this node
+    /// keeps its own. The caller publishes the roles afterwards.
     ///
     /// # Errors
     /// `invalid_config` for a key or a weight that is not accepted; `conflict` if the group shares keys in the
@@ -30,25 +31,21 @@ impl GroupKeys {
         now: Time,
         members: &[GroupMember],
         keys: Vec<Arc<str>>,
-        weight: u8,
+        weight: Option<u8>,
     ) -> Result<Vec<KeyListRequest>> {
-        check_weight(weight)?;
+        weight.map_or(Ok(()), check_weight)?;
         if self.exclusive.is_some() && !keys.is_empty() {
             return Err(shares_otherwise(&self.name));
         }
-        let weight = if keys.is_empty() { 0 } else { weight };
         let mut sharing = Sharing::new(keys)?;
+        if let Some(weight) = weight {
+            self.set_weight(ctx, now, members, weight);
+        }
+        let was_sharing = self.sharing_weight() > 0;
         let lost = self.sharing.take().map(|before| sharing.replace(before)).unwrap_or_default();
         self.sharing = Some(sharing);
-        // A weight of 0 means that the application has not been sharing.
-        let is_first = std::mem::replace(&mut self.weight, weight) == 0;
         self.report_moves(ctx, Moves { gained: Vec::new(), lost });
-        if is_first {
-            self.begin_sharing(ctx, now, members);
-        } else {
-            self.schedule_division(ctx, now, members, WORK_DELAY);
-        }
-        self.yield_to_exclusive_work(ctx, now, members);
+        self.update_sharing(ctx, now, members, was_sharing);
         Ok(self.compare_lists(ctx, now, members))
     }
 
@@ -60,13 +57,16 @@ impl GroupKeys {
         departures: &mut EndedWork,
         members: &[GroupMember],
         keys: Vec<Arc<str>>,
-        weight: u8,
+        weight: Option<u8>,
     ) -> Result<Vec<KeyListRequest>> {
-        check_weight(weight)?;
-        if self.weight > 0 && !keys.is_empty() {
+        weight.map_or(Ok(()), check_weight)?;
+        if self.lists_shared_keys() && !keys.is_empty() {
             return Err(shares_otherwise(&self.name));
         }
         let (keys, is_first) = (checked_keys(keys)?, self.exclusive.is_none());
+        if let Some(weight) = weight {
+            self.set_weight(ctx, now, members, weight);
+        }
         // An empty list has nothing to end before the first keys. A node that leaves must not take keys
         // again.
         if (keys.is_empty() && is_first) || self.is_leaving {
@@ -75,12 +75,12 @@ impl GroupKeys {
         let work = self.exclusive.get_or_insert_with(|| {
             Exclusive::new(now, departures.resume(ctx, now, &self.name, self.id.0))
         });
-        let id = ctx.next_token();
-        work.weight = if keys.is_empty() { 0 } else { weight };
-        let event =
-            if keys.is_empty() { work.release(now, id) } else { work.set_keys(now, keys, id) };
-        work.permit.hurry(ctx, now);
-        self.report(ctx, event);
+        work.is_wanted = !keys.is_empty();
+        if work.is_wanted {
+            let event = work.set_keys(now, keys, ctx.next_token());
+            self.report(ctx, event);
+        }
+        self.update_offer(ctx, now);
         if is_first && let Some(sharer) = members.iter().find(|member| member.role.weight > 0) {
             self.warn_of_sharer(ctx, sharer.id);
         }
@@ -105,8 +105,19 @@ impl GroupKeys {
         self.exclusive.as_ref().is_some_and(|work| now < work.permit.worker.until())
     }
 
+    /// Notes that the application has polled for events. Returns whether it was the first time.
+    pub(crate) fn on_poll(&mut self, now: Time) -> bool {
+        let is_first = self.reader == Reader::NotYet;
+        if is_first {
+            self.reader = Reader::Present;
+        }
+        self.on_sign_of_life(now);
+        is_first
+    }
+
     /// Notes that the application has polled for events, or asked for the token of a key.
     pub(crate) fn on_sign_of_life(&mut self, now: Time) {
+        self.watchdog.on_sign_of_life(now);
         self.exclusive.iter_mut().for_each(|work| work.watchdog.on_sign_of_life(now));
     }
 
@@ -123,7 +134,7 @@ impl GroupKeys {
         self.check_application(ctx, out, now);
         let work = self.exclusive.as_mut()?;
         // The application has ended its work and stopped it. A departure sends the remaining requests.
-        if work.weight == 0 && work.permit.worker.has_stopped() {
+        if !work.is_wanted && work.permit.worker.has_stopped() {
             self.give_back(ctx, now, departures);
             return None;
         }
@@ -147,10 +158,11 @@ impl GroupKeys {
         self.report(ctx, event);
     }
 
-    /// Requests a sign of life from the application, and takes its keys away if it hangs.
+    /// Requests a sign of life from the application, and tells it to stop all work if it hangs.
     fn check_application(&mut self, ctx: &mut Context, out: &mut WorkOutputs, now: Time) {
+        let can_confirm = self.can_confirm();
         let Some(work) = &mut self.exclusive else { return };
-        if work.check_application(ctx, now, &self.name) {
+        if work.check_application(ctx, now, &self.name, can_confirm) {
             self.take_keys(ctx, now);
         } else if work.watchdog.probe(now, ctx.work_timeout()) {
             out.notices.push_back(WorkNotice::GroupProbe { group: self.id.0 });
@@ -160,8 +172,12 @@ impl GroupKeys {
     /// Ends the exclusive work. A departure continues to report to the leader until that has the permit
     /// back.
     pub(super) fn give_back(&mut self, ctx: &mut Context, now: Time, departures: &mut EndedWork) {
-        if let Some(work) = self.exclusive.take() {
-            departures.add(ctx, now, Arc::clone(&self.name), work.permit, work.stop_deadline);
+        if let Some(Exclusive { mut permit, stop_deadline, .. }) = self.exclusive.take() {
+            permit.left_work.add(self.id, permit.worker.unconfirmed());
+            if !self.can_confirm() {
+                permit.abandon(self.id);
+            }
+            departures.add(ctx, now, Arc::clone(&self.name), permit, stop_deadline);
             ctx.timers.arm(now, MessagingTimer::GroupEntries);
         }
     }

@@ -7,7 +7,6 @@ use super::{SurveyedMember, WorkQuery};
 use crate::api::work::{GroupWork, Holder, JobWork, KeyWork, WorkReport, Worker};
 use crate::coordination::work::key_hash;
 use crate::membership::roles::Role;
-use crate::support::compact_sort::CompactSort;
 use crate::support::paged::{PagedMap, PagedSet};
 use crate::wire::report::{Assigning, Fact, Held, Question, Share};
 
@@ -167,13 +166,13 @@ impl WorkTally {
     ) -> (GroupWork, Vec<(u64, Arc<str>)>) {
         let listers = self.listers(group);
         let mut all: Vec<u64> = listers.iter().flat_map(|lister| lister.hashes).copied().collect();
-        all.compact_sort();
+        all.sort();
         all.dedup();
         let mut held = Vec::new();
         for (member, share) in &group.shares {
             held.extend(share.held.iter().map(|(hash, hold)| (*hash, member, *hold)));
         }
-        held.compact_sort_by_key(|(hash, ..)| *hash);
+        held.sort_by_key(|(hash, ..)| *hash);
         // Keys without a holder, with several, and with one.
         let mut parts = [Vec::new(), Vec::new(), Vec::new()];
         let mut rest = &held[..];
@@ -252,7 +251,7 @@ impl Selection {
                 Some(KeyWork { key: Arc::clone(self.keys.get(&hash)?), ..work })
             });
             group.keys = named.collect();
-            group.keys.compact_sort_by(|one, other| {
+            group.keys.sort_by(|one, other| {
                 let parts = part_of(one.holders.len()).cmp(&part_of(other.holders.len()));
                 parts.then_with(|| one.key.cmp(&other.key))
             });

@@ -42,3 +42,9 @@ pub fn age_engine(engine: &mut Engine, count: u32) {
         voter.acceptor.promised.counter = count;
     }
 }
+
+/// Returns how many groups an engine has visited in all its calls, as a measure of their cost.
+#[must_use]
+pub const fn group_visits(engine: &Engine) -> u64 {
+    crate::messaging::groups::visits(&engine.messaging.groups)
+}

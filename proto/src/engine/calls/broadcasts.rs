@@ -5,6 +5,7 @@ use std::time::Duration;
 use crate::api::error::Result;
 use crate::engine::Engine;
 use crate::ids::Ticket;
+use crate::messaging::broadcast::check_length;
 use crate::time::Time;
 
 impl Engine {
@@ -33,14 +34,35 @@ impl Engine {
         self.messaging.broadcast(&mut self.membership, now, bytes, Some((Ticket(ticket), timeout)))
     }
 
-    /// Returns whether the application has sent a message to a group or to all members since the
-    /// last call. The driver warns if it has not reached a seed.
-    pub fn take_has_sent(&mut self) -> bool {
-        std::mem::take(&mut self.messaging.has_sent)
+    /// Checks a broadcast that the driver will start later.
+    ///
+    /// # Errors
+    /// `payload_too_large`.
+    pub fn check_broadcast(&self, bytes: &[u8]) -> Result<()> {
+        check_length(&self.membership.ctx, bytes)
     }
 
-    /// Returns whether the application has ever sent a message that reaches only the known members.
-    pub const fn has_sent_to_group(&self) -> bool {
-        self.messaging.has_sent_to_group
+    /// # Errors
+    /// `conflict` if this node waits for its name, so that no member would get its messages.
+    pub fn check_may_send(&self) -> Result<()> {
+        self.membership.check_may_send()
+    }
+
+    /// Returns whether a leave has chosen the broadcasts that it delivers, so that it would not deliver a new one.
+    #[must_use]
+    pub const fn has_last_broadcasts(&self) -> bool {
+        self.messaging.has_finished()
+    }
+
+    /// Returns the index of the next broadcast.
+    #[must_use]
+    pub const fn next_broadcast_index(&self) -> u32 {
+        self.messaging.broadcasts.next_index()
+    }
+
+    /// Returns whether the application has sent a message to a group or to all members since the
+    /// last call. The driver detects bursts by this.
+    pub fn take_has_sent(&mut self) -> bool {
+        std::mem::take(&mut self.messaging.has_sent)
     }
 }

@@ -16,7 +16,8 @@ impl Engine {
         self.coordination.claims.lacked_disks_at()
     }
 
-    /// Claims a name for the time `remember`. [`poll_claim`](Self::poll_claim) returns the result,
+    /// Claims a name for the time `remember`, which can be
+    /// [`CLAIM_FOREVER`](crate::limits::CLAIM_FOREVER). [`poll_claim`](Self::poll_claim) returns the result,
     /// after `timeout` at the latest.
     ///
     /// # Errors

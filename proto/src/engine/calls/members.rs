@@ -12,6 +12,12 @@ use crate::membership::local_node::Others;
 use crate::time::Time;
 
 impl Engine {
+    /// Returns why the outside arbiter does not let this node start a cluster alone.
+    #[must_use]
+    pub fn why_not_first(&self) -> Option<String> {
+        self.coordination.outside_arbiter()?.why_not_first(&self.membership.ctx)
+    }
+
     /// Ends the search of a node whose only seeds are the members that the arbiter lists.
     pub fn end_arbiter_search(&mut self, now: Time) {
         self.with_layers(|membership, layers| membership.end_arbiter_search(layers, now));
@@ -29,6 +35,17 @@ impl Engine {
     /// Sets why this node has reached none of its seeds, or clears the reason.
     pub fn set_unreached_seeds(&mut self, now: Time, reason: Option<Arc<str>>) {
         self.with_layers(|membership, layers| membership.set_unreached_seeds(layers, now, reason));
+    }
+
+    /// Sets whether this node has found no member, and may not start a cluster alone. It then gets no shared keys.
+    pub const fn set_stranded(&mut self, is_stranded: bool) {
+        self.coordination.is_stranded = is_stranded;
+    }
+
+    /// Returns the value of [`set_stranded`](Self::set_stranded).
+    #[must_use]
+    pub const fn is_stranded(&self) -> bool {
+        self.coordination.is_stranded
     }
 
     /// Returns why this node cannot know yet whether other members exist.
@@ -191,8 +208,8 @@ impl Engine {
     pub fn why(&self, now: Time, node: &str) -> Result<Why> {
         let mut why = self.membership.explain_status(now, node)?;
         let id = self.membership.ctx.members.by_name(&why.node.name);
-        let stuck = self.messaging.groups.stuck().filter(|(member, _)| Some(*member) == id);
-        why.stuck_groups = stuck.map(|(_, name)| name.clone()).collect();
+        let stuck = self.stuck_members().into_iter().filter(|(member, _)| Some(*member) == id);
+        why.stuck_groups = stuck.map(|(_, name)| name).collect();
         Ok(why)
     }
 }
@@ -200,5 +217,5 @@ impl Engine {
 /// Returns why a node stays outside the cluster, if it waits for its name.
 #[must_use]
 pub fn name_wait(engine: &Engine) -> Option<String> {
-    engine.membership.own_name.wait_reason().map(ToString::to_string)
+    engine.membership.outside_reason().map(str::to_owned)
 }

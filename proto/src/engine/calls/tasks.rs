@@ -58,6 +58,12 @@ impl Engine {
         self.with_tasks(now, |tasks, io| tasks.is_exclusive(io, id))
     }
 
+    /// Notes that the work of a run or lock has asked for a shutdown. When that shutdown tells other work to stop, this
+    /// work gets the work timeout to end by itself.
+    pub fn spare_run(&mut self, id: RunId) {
+        self.coordination.tasks.spare(id);
+    }
+
     /// Returns whether a call of a task has stored its occurrence as missed.
     pub fn has_recorded_miss(&self, id: RunId) -> bool {
         self.coordination.tasks.has_recorded_miss(id)
@@ -87,6 +93,12 @@ impl Engine {
     /// Records that a run is done or has failed, or releases a lock.
     pub fn end_run(&mut self, now: Time, id: RunId, failure: Option<&str>) {
         self.with_tasks(now, |tasks, io| tasks.end(io, id, failure));
+    }
+
+    /// Returns whether a driver that stops should wait for the record of a release. The lock would
+    /// otherwise stay held until it expires.
+    pub fn is_releasing(&self, now: Time) -> bool {
+        self.coordination.tasks.is_releasing(now)
     }
 
     /// Ends a call for good. A run in progress has failed.

@@ -1,4 +1,4 @@
-//! A node that stays after `leave` or `close`, because work still uses one of its holds.
+//! A node that stays after `leave` or `close`, because work still uses one of its holds or exclusive keys.
 
 use super::rules::Phase;
 use crate::engine::Engine;
@@ -8,7 +8,14 @@ use crate::time::Time;
 impl Engine {
     /// Returns whether work is running for which this node keeps a hold without a time limit.
     pub fn has_kept_work(&self) -> bool {
-        self.shutdown.phase != Phase::Left && self.coordination.holds.kept().next().is_some()
+        let coordination = &self.coordination;
+        self.shutdown.phase != Phase::Left
+            && (coordination.holds.kept().next().is_some() || coordination.work.has_kept_keys())
+    }
+
+    /// Returns whether work still uses a hold or exclusive keys after its time to stop.
+    pub(super) fn has_overdue_work(&self, now: Time) -> bool {
+        self.coordination.holds.has_overdue_work() || self.coordination.work.has_overdue_keys(now)
     }
 
     /// Returns whether this node has begun to announce its leave, and so renews no hold.
@@ -29,6 +36,7 @@ impl Engine {
         }
         self.shut_down(now, limits::GROUP_LEAVE);
         self.coordination.holds.end_wait(now);
+        self.coordination.work.end_wait(now);
         self.messaging.unicast.close();
         true
     }

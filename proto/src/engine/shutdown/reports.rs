@@ -6,7 +6,7 @@ use super::rules::Phase;
 use crate::context::Context;
 use crate::coordination::holds::Holds;
 use crate::messaging::Undelivered;
-use crate::messaging::groups::Groups;
+use crate::messaging::groups::{Groups, finishing};
 use crate::time::Time;
 use crate::timers::Timer;
 use crate::wire::Status;
@@ -29,7 +29,7 @@ impl Progress {
         ctx.timers.arm_by(now + FIRST_REPORT, Timer::LeaveGroups);
     }
 
-    /// Logs the phase and what it waits for, if that is due.
+    /// Logs the phase and what it waits for, if that is due. Work that does not heed its stop causes a warning.
     pub(super) fn report(
         &mut self,
         ctx: &mut Context,
@@ -41,14 +41,23 @@ impl Progress {
         let Some(next) = self.next_report.as_mut().filter(|_| phase != Phase::Left) else { return };
         let age = now.since(self.began);
         if age >= *next {
-            let group = groups.iter().find(|group| group.is_leaving());
-            let awaited = match (holds.first_stopping(), group) {
+            let group =
+                groups.iter().find(|group| group.is_leaving() || finishing::is_running(group));
+            let ignoring = holds.first_ignoring_stop();
+            let awaited = match (ignoring.or_else(|| holds.first_stopping()), group) {
                 (Some(key), _) => format!("the work of {key}"),
                 (_, Some(group)) => format!("the group {:?}", group.name),
                 _ if phase == Phase::HandingOverMaps => "its maps".to_owned(),
                 _ => "responses of other members or the arbiter".to_owned(),
             };
-            ctx.info(format!("this node has been leaving for {} s: in the phase {phase:?}, it waits for {awaited}", age.as_secs()));
+            let seconds = age.as_secs();
+            let text = format!(
+                "this node has been leaving for {seconds} s: in the phase {phase:?}, it waits for {awaited}"
+            );
+            match ignoring {
+                Some(key) => ctx.warn(format!("{text}, which was told to stop. {}", key.advice())),
+                None => ctx.info(text),
+            }
             *next = age * 2;
         }
         ctx.timers.arm_by(self.began + *next, Timer::LeaveGroups);
@@ -81,8 +90,22 @@ pub(super) fn warn_of_undelivered(
         false => "A longer timeout of the cluster's `leave` gives members more time",
     };
     let text = format!(
-        "this node has left {left} with unacknowledged {kind}: {}. {advice}",
+        "this node has left {left} with unacknowledged {kind}: {}. They may still arrive. {advice}",
         parts.join(", ")
+    );
+    ctx.warn(text.clone());
+    Some(text)
+}
+
+/// Warns of requests that a leave has cut off. Returns the warning, if there is one.
+pub(super) fn warn_of_cut_off(ctx: &mut Context, left: &str, count: usize) -> Option<String> {
+    if count == 0 {
+        return None;
+    }
+    let requests = if count == 1 { "request" } else { "requests" };
+    let text = format!(
+        "this node has left {left} and cut off {count} open {requests}. A longer \
+         `work_timeout_millis` gives handlers more time"
     );
     ctx.warn(text.clone());
     Some(text)

@@ -18,7 +18,7 @@ pub(in crate::engine) enum Phase {
     #[default]
     Running,
     /// Tenures have ended, and no task starts. The node waits until the application's work has returned, and its end is
-    /// recorded. Groups, claims, locks and maps remain usable.
+    /// recorded. It then waits for the handlers of requests. Groups, claims, locks and maps remain usable.
     StoppingWork,
     /// The node waits until the work on exclusive keys has stopped. The timeout has not begun.
     StoppingKeys,

@@ -278,6 +278,12 @@ impl Member {
         self.status.is_healthy()
     }
 
+    /// Returns whether the member is ALIVE, and its last change of status was a refutation or a return.
+    pub(crate) fn has_returned(&self) -> bool {
+        self.status == Status::Alive
+            && (self.since > self.healthy_since || self.head_start == HeadStart::RETURNED)
+    }
+
     /// When this instance joined, as far as this node knows, or [`Time::ZERO`] if it was DEAD since then.
     pub(crate) fn joined(&self) -> Time {
         let earlier = Duration::from_millis(u64::from(self.head_start.0) * HeadStart::STEP_MILLIS);

@@ -14,7 +14,6 @@ use crate::membership::members::{Member, MemberId};
 use crate::messaging::Undelivered;
 use crate::messaging::broadcast::repair::{SET_REACH, SETS, index_sets};
 use crate::messaging::broadcast::{Broadcasts, send_burst};
-use crate::support::compact_sort::CompactSort;
 use crate::support::paged::PagedMap;
 use crate::support::retransmit::Retransmit;
 use crate::time::Time;
@@ -184,7 +183,7 @@ impl Broadcasts {
         };
         let mut lacking: Vec<_> =
             lacking.map(|(id, member)| (due_at(member.short_id), id)).collect();
-        lacking.compact_sort();
+        lacking.sort();
         let due =
             lacking.iter().take(OFFERS_PER_STEP).filter(|(at, _)| *at <= now).map(|(_, id)| *id);
         let silent = due.filter(|id| handover.offer(ctx, now, *id) == Some(true)).collect();

@@ -90,7 +90,24 @@ pub(crate) struct Broadcasts {
     reported: Option<Time>,
 }
 
+/// # Errors
+/// `payload_too_large` if the payload exceeds `max_broadcast_bytes`.
+pub(crate) fn check_length(ctx: &Context, bytes: &[u8]) -> Result<()> {
+    let (length, most) = (bytes.len(), ctx.settings.max_broadcast_bytes as usize);
+    if length <= most {
+        return Ok(());
+    }
+    let text = format!(
+        "the payload has {length} bytes and max_broadcast_bytes is {most}; nothing was sent"
+    );
+    Err(Error::too_large(text))
+}
+
 impl Broadcasts {
+    pub(crate) const fn next_index(&self) -> u32 {
+        self.last_index.wrapping_add(1)
+    }
+
     /// Starts a broadcast and returns its index. With `receipt`, its receipts are reported under that ticket, after
     /// that timeout at the latest.
     pub(crate) fn broadcast(
@@ -104,14 +121,7 @@ impl Broadcasts {
         if receipt.is_some() {
             self.receipts.reserve(ctx)?;
         }
-        let most = ctx.settings.max_broadcast_bytes as usize;
-        if bytes.len() > most {
-            let text = format!(
-                "the payload has {} bytes and max_broadcast_bytes is {most}; nothing was sent",
-                bytes.len()
-            );
-            return Err(Error::too_large(text));
-        }
+        check_length(ctx, bytes)?;
         if self.queue.is_full(bytes.len()) {
             let text = format!(
                 "the queue is full with {} broadcasts of this node that are still being gossiped; \
@@ -120,7 +130,7 @@ impl Broadcasts {
             );
             return Err(Error::busy(text));
         }
-        self.last_index = self.last_index.wrapping_add(1);
+        self.last_index = self.next_index();
         let index = self.last_index;
         self.tallies.on_broadcast(now, index);
         self.schedule_tallies(ctx, now);

@@ -14,7 +14,6 @@ use crate::ids::Ticket;
 use crate::limits;
 use crate::membership::members::{Member, SELF};
 use crate::output::Notice;
-use crate::support::compact_sort::CompactSort;
 use crate::support::sorted::SortedMap;
 use crate::time::Time;
 use crate::timers::MessagingTimer;
@@ -149,7 +148,7 @@ impl Receipts {
         };
         let by_name = |members: &SortedMap<u32, Arc<Node>>| -> Vec<Arc<Node>> {
             let mut nodes: Vec<_> = members.iter().map(snapshot).collect();
-            nodes.compact_sort_by(|one, other| one.name.cmp(&other.name));
+            nodes.sort_by(|one, other| one.name.cmp(&other.name));
             nodes
         };
         let (confirmed, missing) = (by_name(&done.confirmed), by_name(&done.missing));

@@ -13,7 +13,6 @@ use crate::limits;
 use crate::membership::members::MemberId;
 use crate::messaging::broadcast::shares::Shares;
 use crate::messaging::broadcast::{Broadcasts, send_burst};
-use crate::support::compact_sort::CompactSort;
 use crate::time::Time;
 use crate::wire::{BroadcastRecord, Identity, IndexSet, PacketWriter, Record};
 
@@ -258,7 +257,7 @@ impl Broadcasts {
             .filter_map(|key| self.recent.stored.get(&key))
             .filter(|stored| stored.at >= since)
             .collect();
-        stored.compact_sort_by_key(|stored| (stored.at, stored.record.index));
+        stored.sort_by_key(|stored| (stored.at, stored.record.index));
         let records = stored.iter().map(|stored| &stored.record);
         ctx.stats.broadcasts_repaired += send_burst(ctx, to, records, BURST);
     }

@@ -4,20 +4,21 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
+use super::left;
+use super::refusal::Reply;
+use super::request_stats::{count_error, count_response};
+use super::stream_reader::StreamReader;
 use crate::api::error::Error;
 use crate::api::event::GroupEvent;
 use crate::api::node::Node;
 use crate::context::Context;
-use crate::ids::{GroupId, Ticket};
-use crate::membership::members::MemberId;
+use crate::ids::{GroupId, PeerRef, Ticket};
+use crate::membership::members::{MemberId, SELF};
+use crate::messaging::transport::RequestTerms;
 use crate::output::Notice;
-use crate::support::compact_sort::CompactSort;
 use crate::support::ordered::Ordered;
 use crate::time::Time;
 use crate::timers::MessagingTimer;
-
-/// Time after which the log says for whom a request waits.
-const LONG_WAIT: Duration = Duration::from_secs(3);
 
 /// A message, until all receivers have acknowledged it or are gone.
 struct Delivery {
@@ -61,7 +62,30 @@ pub(super) struct OutgoingRequest {
     /// The members that have not responded, each with the number of the frame. For this node, it is the id of the
     /// event.
     pub(super) waiting: BTreeMap<MemberId, u64>,
-    pub(super) until: Time,
+    since: Time,
+    until: Time,
+    stream: Option<Box<StreamReader>>,
+}
+
+/// A call that waits for responses.
+#[derive(Clone, Copy, Debug)]
+pub struct RequestCall {
+    /// Identifies the call in its notices.
+    pub ticket: u64,
+    /// Time for the whole response.
+    pub timeout: Duration,
+    /// Whether the response is read in parts.
+    pub is_stream: bool,
+}
+
+impl RequestCall {
+    pub(crate) const fn plain(ticket: u64, timeout: Duration) -> Self {
+        Self { ticket, timeout, is_stream: false }
+    }
+
+    pub(super) const fn terms(self) -> RequestTerms {
+        RequestTerms { remaining: self.timeout, is_stream: self.is_stream }
+    }
 }
 
 impl Calls {
@@ -84,14 +108,18 @@ impl Calls {
     pub(super) fn begin_request(
         &mut self,
         ctx: &mut Context,
-        ticket: Ticket,
         now: Time,
-        request: OutgoingRequest,
+        group: GroupId,
+        waiting: BTreeMap<MemberId, u64>,
+        call: RequestCall,
     ) {
-        if !request.waiting.is_empty() {
-            ctx.timers
-                .arm(request.until.min(now + LONG_WAIT), MessagingTimer::GroupRequest(ticket));
-            self.requests.insert(ticket, request);
+        let (ticket, until) = (Ticket(call.ticket), now + call.timeout);
+        ctx.stats.requests_sent += waiting.len() as u64;
+        if !waiting.is_empty() {
+            ctx.timers.arm(until, MessagingTimer::GroupRequest(ticket));
+            let stream = call.is_stream.then(Box::default);
+            self.requests
+                .insert(ticket, OutgoingRequest { group, waiting, since: now, until, stream });
         } else {
             ctx.notices.push_back(Notice::GroupAnswer {
                 ticket: ticket.0,
@@ -172,43 +200,78 @@ impl Calls {
     pub(super) fn answer(
         &mut self,
         ctx: &mut Context,
+        now: Time,
         ticket: Ticket,
-        id: MemberId,
-        node: &Arc<Node>,
-        answer: Result<Arc<[u8]>, String>,
+        (id, node): (MemberId, &Arc<Node>),
+        reply: Reply<'_>,
     ) {
-        let answer = answer.map_err(|reason| {
-            let text = format!("{} does not answer: {reason}", node.name);
-            Error::not_available(text)
-        });
-        self.end_answer(ctx, ticket, id, node, answer);
+        if let Some(request) = self.requests.get(ticket).filter(|_| reply.is_ok()) {
+            count_response(&mut ctx.stats, now.since(request.since));
+        }
+        self.end_answer(ctx, ticket, id, node, reply.map_err(|refusal| refusal.error(&node.name)));
     }
 
-    /// Ends a request whose time is up, and returns it. Before that, writes
-    /// to the log for whom it has waited long.
+    pub(super) fn stream_of(&mut self, ticket: Ticket) -> Option<&mut StreamReader> {
+        self.requests.get_mut(ticket)?.stream.as_deref_mut()
+    }
+
+    /// Returns how many bytes of parts a stream from this node itself can take.
+    pub(super) fn credit(&mut self, ticket: Ticket) -> usize {
+        self.stream_of(ticket).map_or(0, |stream| stream.credit())
+    }
+
+    /// Passes the next part of a stream to the application.
+    pub(super) fn add_part(
+        &mut self,
+        ctx: &mut Context,
+        ticket: Ticket,
+        node: &Arc<Node>,
+        part: Arc<[u8]>,
+    ) {
+        if let Some(stream) = self.stream_of(ticket) {
+            stream.add(part.len());
+            report_part(ctx, ticket, node, part);
+        }
+    }
+
+    /// Notes further read parts of a stream. If they are to be reported, returns the handler's member, the number of
+    /// the request, and the total of read parts.
+    pub(super) fn note_read(
+        &mut self,
+        ticket: Ticket,
+        parts: usize,
+    ) -> Option<(PeerRef, u64, u64)> {
+        let OutgoingRequest { group, waiting, stream, .. } = self.requests.get_mut(ticket)?;
+        let (member, number) = waiting.first_key_value()?;
+        let read = stream.as_mut()?.note_read(parts)?;
+        Some((PeerRef { group: *group, member: *member }, *number, read))
+    }
+
+    pub(super) fn is_expired(&self, ticket: Ticket, now: Time) -> bool {
+        self.requests.get(ticket).is_some_and(|request| request.until <= now)
+    }
+
+    /// Ends a request whose time is up, and returns it.
     pub(super) fn request_timer(
         &mut self,
         ctx: &mut Context,
-        now: Time,
         ticket: Ticket,
     ) -> Option<OutgoingRequest> {
-        let OutgoingRequest { group, waiting, until } = self.requests.get(ticket)?;
-        let remaining: Vec<_> = waiting.keys().copied().collect();
-        if *until > now {
-            ctx.timers.arm(*until, MessagingTimer::GroupRequest(ticket));
-            let names = remaining.iter().filter_map(|id| ctx.members.get(*id));
-            let names: Vec<_> = names.map(|member| &*member.identity.name).take(5).collect();
-            let (names, others) = (names.join(", "), remaining.len().saturating_sub(5));
-            let others = if others > 0 { format!(" and {others} others") } else { String::new() };
-            let seconds = LONG_WAIT.as_secs();
-            let text = format!("a request has waited for {seconds} s for {names}{others}");
-            ctx.warn(text);
-            return None;
-        }
-        let ended = OutgoingRequest { group: *group, waiting: waiting.clone(), until: *until };
-        for id in &remaining {
+        let request = self.requests.get(ticket)?;
+        let ended = OutgoingRequest { waiting: request.waiting.clone(), stream: None, ..*request };
+        let (is_stream, timeout) = (request.stream.is_some(), request.until.since(request.since));
+        for id in ended.waiting.keys() {
             if let Some(node) = ctx.node(*id) {
-                let text = format!("{} did not answer in time", node.name);
+                let name = &node.name;
+                let text = if is_stream {
+                    format!(
+                        "the stream from {name} has not ended within its timeout of {} s, which covers all \
+                         parts: pass a longer one",
+                        timeout.as_secs_f32()
+                    )
+                } else {
+                    format!("{name} did not answer in time")
+                };
                 self.end_answer(ctx, ticket, *id, &node, Err(Error::timeout(text)));
             }
         }
@@ -224,7 +287,21 @@ impl Calls {
             ctx.timers.disarm(MessagingTimer::GroupDelivery(ticket));
         }
         ctx.timers.disarm(MessagingTimer::GroupRequest(ticket));
-        self.requests.remove(ticket)
+        let request = self.requests.remove(ticket)?;
+        ctx.stats.requests_cancelled += request.waiting.len() as u64;
+        Some(request)
+    }
+
+    /// Ends the requests to other members of a group that this node has left.
+    pub(super) fn end_requests(&mut self, ctx: &mut Context, group: GroupId) {
+        for ticket in self.requests.keys_of(|request| request.group == group) {
+            let members = self.requests.get(ticket).into_iter().flat_map(|it| it.waiting.keys());
+            let others = members.filter(|id| **id != SELF);
+            let others: Vec<_> = others.filter_map(|id| Some((*id, ctx.node(*id)?))).collect();
+            for (id, node) in others {
+                self.end_answer(ctx, ticket, id, &node, Err(left()));
+            }
+        }
     }
 
     /// The number of requests without all responses.
@@ -245,7 +322,10 @@ impl Calls {
         if request.waiting.remove(&id).is_none() {
             return;
         }
-        let is_last = request.waiting.is_empty();
+        if let Err(error) = &answer {
+            count_error(&mut ctx.stats, error);
+        }
+        let (is_last, is_stream) = (request.waiting.is_empty(), request.stream.is_some());
         if is_last {
             self.requests.remove(ticket);
             ctx.timers.disarm(MessagingTimer::GroupRequest(ticket));
@@ -254,8 +334,19 @@ impl Calls {
             Ok(bytes) => (bytes, None),
             Err(error) => (Arc::default(), Some(Arc::new(error))),
         };
-        let event = Some(GroupEvent::Answer { node: Arc::clone(node), bytes, error });
-        ctx.notices.push_back(Notice::GroupAnswer { ticket: ticket.0, event, is_last });
+        let event = if is_stream {
+            if !bytes.is_empty() {
+                report_part(ctx, ticket, node, bytes);
+            }
+            GroupEvent::Closed { error }
+        } else {
+            GroupEvent::Answer { node: Arc::clone(node), bytes, error }
+        };
+        ctx.notices.push_back(Notice::GroupAnswer {
+            ticket: ticket.0,
+            event: Some(event),
+            is_last,
+        });
     }
 
     /// Reports the outcome of a delivery if no receiver is outstanding.
@@ -271,8 +362,13 @@ impl Calls {
         }
         let Delivery { number, mut confirmed, mut missing, .. } = delivery;
         for nodes in [&mut confirmed, &mut missing] {
-            nodes.compact_sort_by(|one, other| one.name.cmp(&other.name));
+            nodes.sort_by(|one, other| one.name.cmp(&other.name));
         }
         ctx.notices.push_back(Notice::GroupSent { ticket: ticket.0, number, confirmed, missing });
     }
+}
+
+fn report_part(ctx: &mut Context, ticket: Ticket, node: &Arc<Node>, bytes: Arc<[u8]>) {
+    let event = Some(GroupEvent::Answer { node: Arc::clone(node), bytes, error: None });
+    ctx.notices.push_back(Notice::GroupAnswer { ticket: ticket.0, event, is_last: false });
 }

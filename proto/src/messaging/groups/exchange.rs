@@ -18,7 +18,6 @@ use std::time::Duration;
 use crate::ids::{GroupId, Ticket};
 use crate::membership::members::MemberId;
 use crate::membership::roles::SharedState;
-use crate::support::compact_sort::CompactSort;
 use crate::support::paged::PagedSet;
 use crate::time::Time;
 
@@ -188,7 +187,7 @@ impl StateExchanges {
         } else {
             holders.retain(|(_, id)| !self.has_asked(*id));
         }
-        holders.compact_sort();
+        holders.sort();
         let half = holders.len().div_ceil(2) as u64;
         holders.get((random % half.max(1)) as usize).map(|(_, id)| *id)
     }

@@ -1,12 +1,10 @@
 //! Requests of the application to its own node, such as those to the owner of a key.
 
-use std::sync::Arc;
-use std::time::Duration;
-
-use super::calls::OutgoingRequest;
+use super::calls::RequestCall;
 use super::group::{Group, GroupIo};
 use super::left;
-use super::questions::{GroupQuestion, Purpose};
+use super::questions::{Caller, GroupQuestion, Purpose};
+use super::refusal::{Refusal, Reply};
 use super::sending::{check_payload, too_many};
 use crate::api::error::{Error, Result};
 use crate::api::event::GroupEvent;
@@ -19,12 +17,14 @@ use crate::messaging::transport::cost;
 pub(crate) fn ask_self(
     group: &mut Group,
     io: &mut GroupIo<'_>,
-    bytes: &Arc<[u8]>,
-    ticket: Ticket,
-    timeout: Duration,
+    bytes: &[u8],
+    call: RequestCall,
 ) -> Result<()> {
     check_payload(bytes.len())?;
-    let sender = io.ctx.node(SELF).filter(|_| !group.is_closed()).ok_or_else(left)?;
+    let sender = io.ctx.node(SELF).ok_or_else(left)?;
+    if group.is_closed() {
+        return Err(Refusal::LEAVING.error(&sender.name));
+    }
     if group.only_sends {
         let text = format!("{} has joined the group {:?} only to send", sender.name, group.name);
         return Err(Error::not_available(text));
@@ -37,19 +37,19 @@ pub(crate) fn ask_self(
         let text = format!("{most} MiB wait for {name}, which is the limit; nothing was sent");
         return Err(Error::busy(text));
     }
-    let id = io.questions.add(io.ctx, io.now, group.at(SELF), Purpose::Answer(ticket.0));
-    let request =
-        OutgoingRequest { group: group.id, waiting: [(SELF, id)].into(), until: io.now + timeout };
-    io.calls.begin_request(io.ctx, ticket, io.now, request);
+    let question = GroupQuestion::new(io.now, group.at(SELF), Purpose::Answer(call.ticket));
+    let question = GroupQuestion { caller: Caller::Waiting, terms: Some(call.terms()), ..question };
+    let id = io.questions.add(io.ctx, question);
+    io.calls.begin_request(io.ctx, io.now, group.id, [(SELF, id)].into(), call);
     group.inbox.unread += cost(bytes.len());
-    group.emit(io.ctx, GroupEvent::Request { sender, id, bytes: Arc::clone(bytes) });
+    group.emit(io.ctx, GroupEvent::Request { sender, id, bytes: bytes.into() });
     Ok(())
 }
 
 /// Completes a request of this node with the application's reply.
-pub(super) fn respond(io: &mut GroupIo<'_>, ticket: Ticket, reply: Result<Arc<[u8]>, &str>) {
+pub(super) fn respond(io: &mut GroupIo<'_>, ticket: Ticket, reply: Reply<'_>) {
     if let Some(node) = io.ctx.node(SELF) {
-        io.calls.answer(io.ctx, ticket, SELF, &node, reply.map_err(str::to_owned));
+        io.calls.answer(io.ctx, io.now, ticket, (SELF, &node), reply);
     }
 }
 
@@ -60,7 +60,7 @@ pub(super) fn reject_all(io: &mut GroupIo<'_>, group: &Group) {
             io.questions.get(id)
             && peer.member == SELF
         {
-            respond(io, Ticket(ticket), Err("it has left the group"));
+            respond(io, Ticket(ticket), Err(Refusal::Rejected("it has left the group")));
         }
     }
 }

@@ -4,10 +4,12 @@
 //! [`transport`](crate::messaging::transport). [`SharedWork`] learns the members and their roles, and returns the requests that
 //! it wants sent. Neither of them calls back.
 
+pub(crate) mod abandoned;
 mod calls;
 mod driver;
 mod exchange;
 mod farewell;
+pub(crate) mod finishing;
 mod group;
 mod last_state;
 mod leaving;
@@ -20,15 +22,21 @@ mod peer;
 mod questions;
 pub(crate) mod reach;
 mod receiving;
+mod refusal;
 mod replies;
+mod request_stats;
 mod routing;
 mod sending;
 mod shared_work;
 mod slow_members;
 mod state;
+mod stream_reader;
+mod stream_watch;
+pub(crate) mod streams;
 mod subject_calls;
 mod turn;
 
+use std::cell::Cell;
 use std::collections::VecDeque;
 use std::sync::Arc;
 
@@ -41,6 +49,7 @@ use crate::membership::members::{MemberId, SELF};
 use crate::membership::roles::{Role, is_valid_group_name};
 use crate::messaging::Undelivered;
 use crate::messaging::subjects::{Slice, Subjects};
+use crate::messaging::transport::caller;
 use crate::support::invariant::Invariant;
 use crate::support::sorted::SortedMap;
 use crate::support::token_bucket::WarningLimit;
@@ -50,9 +59,13 @@ use calls::OutgoingRequest;
 use group::Shared;
 use membership::MemberNews;
 use peer::Peer;
+use questions::Caller;
 
+pub use calls::RequestCall;
 pub(crate) use group::{Env, Group, GroupIo, Participation};
+pub(crate) use leaving::{awaits_response, has_open_requests, schedule_step, step_delay};
 pub(crate) use local_requests::ask_self;
+pub(crate) use refusal::{Refusal, Reply};
 pub(crate) use sending::{Audience, SendCall, check_payload};
 pub(crate) use shared_work::{GroupSharing, KeyListRequest, SharedWork};
 pub use subject_calls::{SubjectCall, SubjectMessage};
@@ -61,6 +74,9 @@ pub use subject_calls::{SubjectCall, SubjectMessage};
 #[derive(Default)]
 pub(crate) struct Groups {
     joined: SortedMap<GroupId, Group>,
+    names: SortedMap<Arc<str>, GroupId>,
+    /// Counts the groups that calls have visited, for tests of their cost.
+    visits: Cell<u64>,
     shared: Shared,
     /// The last groups with subjects that this node has left. If it joins one again before the members have noticed,
     /// they still store its subscriptions and presence entries.
@@ -80,18 +96,34 @@ pub(crate) struct GroupSizes {
     pub(crate) requests: usize,
     /// Requests of other members that wait for the application.
     pub(crate) questions: usize,
+    /// The requests among them whose caller waits, or whose handler has not ended.
+    pub(crate) open_requests: usize,
     pub(crate) kept_answers: usize,
+}
+
+/// What was open when this node gave up a group.
+pub(crate) struct Unfinished {
+    pub(crate) group: Arc<str>,
+    /// How many messages each member has not acknowledged.
+    pub(crate) messages: Undelivered,
+    /// The number of requests that were cut off.
+    pub(crate) requests: usize,
 }
 
 impl Groups {
     pub(crate) fn sizes(&self) -> GroupSizes {
         let Shared { transport, calls, questions, .. } = &self.shared;
+        let is_served = |id| self.joined.get(&id).is_some_and(|group| group.is_served);
+        let open = questions.iter().filter(|asked| {
+            asked.caller == Caller::Waiting || (asked.is_abandoned() && is_served(asked.peer.group))
+        });
         GroupSizes {
             groups: self.joined.len(),
             connections: transport.connections.len(),
             absent: transport.absent.len(),
             requests: calls.requests(),
             questions: questions.len(),
+            open_requests: open.count(),
             kept_answers: transport.kept.len(),
         }
     }
@@ -101,11 +133,11 @@ impl Groups {
     }
 
     pub(crate) fn iter(&self) -> impl Iterator<Item = &Group> {
-        self.joined.values()
+        self.joined.values().inspect(|_| self.visits.update(|visits| visits + 1))
     }
 
     pub(crate) fn find(&self, name: &str) -> Option<&Group> {
-        self.iter().find(|group| *group.name == *name)
+        self.get(*self.names.get(name)?)
     }
 
     /// Calls a group. Returns `None` if this node has left it.
@@ -115,6 +147,7 @@ impl Groups {
         id: GroupId,
         call: impl FnOnce(&mut Group, &mut GroupIo<'_>) -> R,
     ) -> Option<R> {
+        *self.visits.get_mut() += 1;
         Some(call(self.joined.get_mut(&id)?, &mut self.shared.io(env)))
     }
 
@@ -124,6 +157,7 @@ impl Groups {
         env: Env<'_>,
         mut call: impl FnMut(&mut Group, &mut GroupIo<'_>),
     ) {
+        *self.visits.get_mut() += self.joined.len() as u64;
         let io = &mut self.shared.io(env);
         self.joined.values_mut().for_each(|group| call(group, io));
     }
@@ -181,6 +215,7 @@ impl Groups {
         group.routing.is_active = self.left_with_subjects.contains(&group.name);
         let id = group.id;
         work.add_group(id, Arc::clone(&group.name));
+        self.names.insert(Arc::clone(&group.name), id);
         self.joined.insert(id, group);
         Ok(id)
     }
@@ -195,18 +230,21 @@ impl Groups {
         });
     }
 
-    /// Removes a group, and fails the calls that wait for its members. Returns the group's name,
-    /// and how many messages each member has not acknowledged.
-    pub(crate) fn leave(&mut self, env: Env<'_>, id: GroupId) -> Option<(Arc<str>, Undelivered)> {
+    /// Removes a group, and fails the calls that wait for its members.
+    pub(crate) fn leave(&mut self, env: Env<'_>, id: GroupId) -> Option<Unfinished> {
         let mut group = self.joined.remove(&id)?;
+        self.names.remove(&group.name);
+        self.shared.leaving -= usize::from(group.is_leaving());
         let io = &mut self.shared.io(env);
         io.ctx.last_departure = io.now;
         io.work.remove_group(io.ctx, io.now, id);
         group.repeat_last_answers(io);
         leaving::send_ends(&mut group, io);
         leaving::warn_of_dead_members(&group, io);
-        let undelivered = leaving::count_undelivered(&group, io.ctx);
+        let messages = leaving::count_undelivered(&group, io.ctx);
+        let requests = leaving::count_cut_off(&group, io);
         group.routing.fail_calls(io.ctx);
+        io.calls.end_requests(io.ctx, id);
         if group.routing.is_active {
             self.left_with_subjects.truncate(limits::GROUPS - 1);
             self.left_with_subjects.push_front(Arc::clone(&group.name));
@@ -214,9 +252,13 @@ impl Groups {
         if !group.is_closed() {
             group.emit(io.ctx, GroupEvent::Closed { error: None });
         }
-        std::mem::take(&mut group.peers).into_values().for_each(|peer| peer.close(io, false));
+        for peer in std::mem::take(&mut group.peers).into_values() {
+            caller::release_by_datagram(&peer.channel, io.ctx);
+            peer.close(io, false);
+        }
         local_requests::reject_all(io, &group);
-        io.questions.retain(|question| question.peer.group != id);
+        abandoned::abandon_all(&mut group, io, None);
+        io.questions.remove_all(|question| question.peer.group == id);
         io.transport.absent.leave(id);
         io.ctx.timers.disarm(MessagingTimer::GroupState(id));
         // Large tables are freed in slices, so that the engine does not stall.
@@ -224,7 +266,7 @@ impl Groups {
             self.discarded.insert(id, group.routing.subjects);
             io.ctx.timers.arm(io.now + routing::SLICE_INTERVAL, MessagingTimer::GroupSubjects(id));
         }
-        Some((group.name, undelivered))
+        Some(Unfinished { group: group.name, messages, requests })
     }
 
     /// Continues the work on a group's subjects, or frees a slice of them if this node has left it.
@@ -282,6 +324,12 @@ impl Groups {
         self.shared.questions.get(id).is_some()
     }
 
+    /// Returns whether the caller of the request with this id reads a stream.
+    pub(crate) fn is_stream(&self, id: u64) -> bool {
+        let terms = self.shared.questions.get(id).and_then(|asked| asked.terms);
+        terms.is_some_and(|terms| terms.is_stream)
+    }
+
     /// Returns the ids of the events of a group that wait for the application's reply.
     pub(crate) fn unanswered(&self, group: GroupId) -> Vec<u64> {
         self.shared.questions.ids_of(group)
@@ -292,12 +340,7 @@ impl Groups {
     ///
     /// # Errors
     /// `busy`.
-    pub(crate) fn reply(
-        &mut self,
-        env: Env<'_>,
-        id: u64,
-        reply: Result<Arc<[u8]>, &str>,
-    ) -> Result<()> {
+    pub(crate) fn reply(&mut self, env: Env<'_>, id: u64, reply: Reply<'_>) -> Result<()> {
         let group = self.shared.questions.get(id).map(|question| question.peer.group);
         let replied =
             group.and_then(|group| self.with(env, group, |group, io| group.reply(io, id, reply)));
@@ -311,35 +354,19 @@ impl Groups {
         });
     }
 
-    /// Ends a request whose time is up. Before that, writes to the log for whom it has waited long.
-    pub(crate) fn request_timer(&mut self, ctx: &mut Context, now: Time, ticket: Ticket) {
-        if let Some(request) = self.shared.calls.request_timer(ctx, now, ticket) {
-            self.forget_request(now, request);
+    /// Ends a request whose time is up.
+    pub(crate) fn request_timer(&mut self, env: Env<'_>, ticket: Ticket) {
+        if let Some(request) = self.shared.calls.request_timer(env.ctx, ticket) {
+            self.with(env, request.group, |group, io| release(group, io, request));
         }
     }
 
-    /// Frees the resources of a cancelled call. What it has sent is still delivered.
-    pub(crate) fn cancel(&mut self, ctx: &mut Context, now: Time, ticket: Ticket) {
-        match self.shared.calls.cancel(ctx, ticket) {
-            Some(request) => self.forget_request(now, request),
-            None => self.joined.values_mut().for_each(|group| group.routing.cancel_query(ticket)),
-        }
-    }
-
-    /// Stops expecting the responses to a request that has ended.
-    fn forget_request(
-        &mut self,
-        now: Time,
-        OutgoingRequest { group, waiting, .. }: OutgoingRequest,
-    ) {
-        let Some(group) = self.joined.get_mut(&group) else { return };
-        for (member, number) in waiting {
-            if member == SELF {
-                self.shared.questions.remove(number);
-            } else if let Some(peer) = group.peers.get_mut(&member) {
-                peer.channel.sending.answered(number);
-                peer.turn.note_unanswered(now, number);
-            }
+    /// Frees the resources of a cancelled call. Its messages are still delivered.
+    pub(crate) fn cancel(&mut self, env: Env<'_>, ticket: Ticket) {
+        if let Some(request) = self.shared.calls.cancel(env.ctx, ticket) {
+            self.with(env, request.group, |group, io| release(group, io, request));
+        } else {
+            self.joined.values_mut().for_each(|group| group.routing.cancel_query(ticket));
         }
     }
 
@@ -372,6 +399,23 @@ impl Groups {
             stuck.map(|(id, _)| (*id, &group.name))
         })
     }
+}
+
+/// Informs the members that have not responded to a request that has ended.
+fn release(group: &mut Group, io: &mut GroupIo<'_>, request: OutgoingRequest) {
+    for (member, number) in request.waiting {
+        if member == SELF {
+            abandoned::abandon(group, io, number, Caller::Gone);
+        } else if let Some(peer) = group.peers.get_mut(&member) {
+            peer.turn.note_unanswered(io.now, number);
+            caller::release(&mut peer.channel, io.transport, io.ctx, io.now, number);
+        }
+    }
+}
+
+/// Returns how many groups all calls together have visited.
+pub(crate) const fn visits(groups: &Groups) -> u64 {
+    groups.visits.get()
 }
 
 /// The error of a call in a group that the application has left.

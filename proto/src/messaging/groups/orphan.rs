@@ -43,7 +43,9 @@ fn begin(group: &mut Group, io: &mut GroupIo<'_>) -> bool {
         return false;
     }
     // Members would wait for the state or the work of an application that cannot read any more.
-    if (Role { only_sends: false, ..group.own_role(io.work) }) != Role::default() {
+    if (Role { only_sends: false, reader_weight: None, ..group.own_role(io.work) })
+        != Role::default()
+    {
         io.ctx.warn(format!(
             "the handle of the group {:?} was garbage collected, so this node leaves the group and its \
              presence entries vanish: keep a reference to a group that shares state or work",

@@ -1,11 +1,11 @@
 //! The application's replies to requests and to exchanges of state.
 
-use std::sync::Arc;
-
+use super::abandoned::ABANDONED;
 use super::group::{Group, GroupIo};
 use super::local_requests;
 use super::peer::Peer;
-use super::questions::{GroupQuestion, Purpose};
+use super::questions::{Caller, GroupQuestion, Purpose};
+use super::refusal::{Refusal, Reply};
 use super::state;
 use crate::api::error::{Error, Result};
 use crate::ids::Ticket;
@@ -19,15 +19,13 @@ impl Group {
     ///
     /// # Errors
     /// `busy` if the member reads too slowly. The application can then retry.
-    pub(super) fn reply(
-        &mut self,
-        io: &mut GroupIo<'_>,
-        id: u64,
-        reply: Result<Arc<[u8]>, &str>,
-    ) -> Result<()> {
+    pub(super) fn reply(&mut self, io: &mut GroupIo<'_>, id: u64, reply: Reply<'_>) -> Result<()> {
         let question = io.questions.get(id).invariant("the caller has found the question");
-        let Some(GroupQuestion { peer, purpose, .. }) = question else { return Ok(()) };
+        let Some(GroupQuestion { peer, purpose, caller, terms, .. }) = question else {
+            return Ok(());
+        };
         match purpose {
+            Purpose::Answer(_) if caller == Caller::Gone => {}
             Purpose::Answer(ticket) if peer.member == SELF => {
                 local_requests::respond(io, Ticket(ticket), reply);
             }
@@ -37,8 +35,11 @@ impl Group {
                 if self.exchange.is_offer(id) && reply.is_ok() {
                     state::on_merged(self, io, peer.member, true);
                 }
+                // The parts of a cancelled stream are dropped, so an answer would make it look complete.
+                let is_cancelled = caller == Caller::Cancelled;
+                let reply = if is_cancelled { Err(Refusal::Rejected(ABANDONED)) } else { reply };
                 self.known_peer(peer.member)
-                    .map_or(Ok(()), |peer| peer.respond(io, number, reply))?;
+                    .map_or(Ok(()), |peer| peer.respond(io, number, reply, terms.is_some()))?;
             }
             Purpose::State => {
                 self.inbox.reads += 1; // a newcomer may have read nothing else when it leaves
@@ -59,17 +60,19 @@ impl Group {
 impl Peer {
     /// Sends the response to the member's request with this number. Fails with `busy` if too many
     /// wait.
-    fn respond(
+    pub(super) fn respond(
         &mut self,
         io: &mut GroupIo<'_>,
         number: u64,
-        reply: Result<Arc<[u8]>, &str>,
+        reply: Reply<'_>,
+        has_terms: bool,
     ) -> Result<()> {
-        let (kind, payload) = match reply {
-            Ok(payload) => (GroupFrameKind::Answer, payload),
-            Err(reason) => (GroupFrameKind::Refusal, reason.as_bytes().into()),
+        let response = match reply {
+            Ok(payload) => GroupFrame::new(GroupFrameKind::Answer, number, payload),
+            Err(refusal) => {
+                GroupFrame::new(GroupFrameKind::Refusal, number, refusal.encode(has_terms))
+            }
         };
-        let response = GroupFrame { kind, number, payload };
         if self.channel.respond(io.transport, io.ctx, io.now, response) {
             return Ok(());
         }

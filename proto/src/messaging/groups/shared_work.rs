@@ -36,10 +36,10 @@ pub(crate) trait GroupSharing {
     /// them away.
     fn stop(&mut self, ctx: &mut Context, now: Time);
 
-    /// Returns whether the application may still be working on exclusive keys after [`stop`](Self::stop).
+    /// Returns whether the leave still waits for the work on exclusive keys after [`stop`](Self::stop).
     fn is_stopping(&self) -> bool;
 
-    /// Gives the keys back if the application has missed the deadline for stopping.
+    /// Ends that wait at its deadline. The keys stay with this node until their work has ended.
     fn check_stop_deadline(&mut self, ctx: &mut Context, now: Time);
 
     /// Stops waiting for a confirmation that cannot come. With `has_stopped`, the keys move immediately.

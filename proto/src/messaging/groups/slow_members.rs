@@ -18,7 +18,7 @@ use crate::api::level::LogLevel;
 use crate::context::Context;
 use crate::ids::Ticket;
 use crate::limits;
-use crate::messaging::transport::GroupFrameKind;
+use crate::messaging::transport::{GroupFrameKind, caller};
 use crate::timers::MessagingTimer;
 use crate::wire::Status;
 
@@ -82,6 +82,7 @@ impl Peer {
     /// Handles the report of the member that its application has a full queue.
     pub(super) fn on_full(&mut self, io: &mut GroupIo<'_>, delivered: u64) {
         self.channel.sending.note_full(io.now, delivered);
+        caller::hurry_feedback(&mut self.channel, io.ctx, io.now);
         // Two members that send to each other inside of their handlers must not wait for each other.
         if self.channel.sending.has_room(0) {
             self.end_waits(io, |wait| wait == AwaitedMembers::Reader);

@@ -11,7 +11,7 @@ use super::exchange::{
     ExchangeProgress, ExchangeStep, INTERVAL, Other, SECOND_DELAY, StateExchanges,
 };
 use super::group::{Group, GroupIo};
-use super::questions::Purpose;
+use super::questions::{GroupQuestion, Purpose};
 use crate::api::event::GroupEvent;
 use crate::api::node::Node;
 use crate::context::Context;
@@ -65,7 +65,8 @@ impl StateExchanges {
 
     /// Asks the application for its state.
     pub(super) fn ask_for_state(&self, io: &mut GroupIo<'_>, member: MemberId, purpose: Purpose) {
-        let id = io.questions.add(io.ctx, io.now, PeerRef { group: self.group, member }, purpose);
+        let peer = PeerRef { group: self.group, member };
+        let id = io.questions.add(io.ctx, GroupQuestion::new(io.now, peer, purpose));
         let event = GroupEvent::State { node: None, id, wanted: true, bytes: Arc::default() };
         io.ctx.notices.push_back(Notice::Group { group: self.group.0, event });
     }
@@ -187,7 +188,8 @@ impl Group {
     ) {
         let Some(bytes) = state else { return self.exchange.fail(io, member) };
         self.inbox.unread += cost(bytes.len());
-        let id = io.questions.add(io.ctx, io.now, self.at(member), Purpose::Merged);
+        let id =
+            io.questions.add(io.ctx, GroupQuestion::new(io.now, self.at(member), Purpose::Merged));
         self.emit(io.ctx, GroupEvent::State { node: Some(node), id, wanted: false, bytes });
     }
 }

@@ -16,7 +16,6 @@ use crate::membership::members::{MemberId, SELF};
 use crate::messaging::groups::{Audience, Env, Group, GroupIo, Groups, SendCall, SharedWork, left};
 use crate::messaging::transport::{Copied, Copies, GroupRun};
 use crate::output::StreamFailure;
-use crate::support::compact_sort::CompactSort;
 use crate::time::Time;
 use crate::wire::Message;
 use crate::wire::roles::RoleRecord;
@@ -70,19 +69,8 @@ impl Messaging {
                 groups.entry(name.to_string()).or_default().push(Arc::clone(&member.identity.name));
             }
         }
-        groups.values_mut().for_each(|members| members.compact_sort());
+        groups.values_mut().for_each(|members| members.sort());
         groups
-    }
-
-    /// Returns the groups from which applications do not read, by the names of the members.
-    pub(crate) fn stuck_groups(&self, ctx: &Context) -> BTreeMap<Arc<str>, Vec<Arc<str>>> {
-        let mut stuck: BTreeMap<_, Vec<_>> = BTreeMap::new();
-        for (id, group) in self.groups.stuck() {
-            if let Some(member) = ctx.members.get(id) {
-                stuck.entry(Arc::clone(&member.identity.name)).or_default().push(Arc::clone(group));
-            }
-        }
-        stuck
     }
 
     /// Runs a call that sends in a group, unless this node has left the group or lacks its name.
@@ -96,7 +84,6 @@ impl Messaging {
     ) -> Result<()> {
         membership.check_may_send()?;
         self.has_sent = true;
-        self.has_sent_to_group = true;
         if self.groups.is_sealed(group) {
             return Err(left());
         }
@@ -114,13 +101,13 @@ impl Messaging {
         membership: &mut Membership,
         work: &mut dyn SharedWork,
         now: Time,
-        (group, names): (u64, &[&str]),
+        (group, names): (u64, &[impl AsRef<str>]),
         payloads: &[Arc<[u8]>],
         call: Option<(u64, Option<Duration>)>,
     ) -> Result<()> {
         let mut part: Vec<_> =
-            names.iter().filter_map(|name| membership.ctx.members.find(name)).collect();
-        part.compact_sort();
+            names.iter().filter_map(|name| membership.ctx.members.find(name.as_ref())).collect();
+        part.sort();
         part.dedup();
         let call = call.map(|(ticket, timeout)| SendCall { ticket: Ticket(ticket), timeout });
         self.send_in_group(membership, work, now, GroupId(group), |group, io| {

@@ -32,6 +32,11 @@ impl Messaging {
         }
     }
 
+    /// Returns whether later messages no longer extend the delivery.
+    pub(crate) const fn has_finished(&self) -> bool {
+        self.finished_at.is_some()
+    }
+
     fn unacknowledged_messages(&self, ctx: &Context) -> Undelivered {
         self.unicast.unacknowledged(ctx, self.finished_at.unwrap_or(Time::NEVER))
     }

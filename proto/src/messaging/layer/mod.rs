@@ -9,7 +9,7 @@ mod pending_leaves;
 use std::net::SocketAddr;
 
 use super::broadcast::Broadcasts;
-use super::groups::{Env, Groups, SharedWork, losses, reach};
+use super::groups::{Env, Groups, SharedWork, abandoned, losses, reach};
 use super::unicast::Unicast;
 use crate::membership::Membership;
 use crate::membership::layers::MembershipEvent;
@@ -31,7 +31,6 @@ pub(crate) struct Messaging {
     finished_at: Option<Time>,
     /// Whether the application has sent a message since the driver last asked.
     pub(crate) has_sent: bool,
-    pub(crate) has_sent_to_group: bool,
 }
 
 /// The records about the repair of broadcasts in the datagram that is being handled.
@@ -53,7 +52,6 @@ impl Messaging {
             repair: RepairRecords::default(),
             finished_at: None,
             has_sent: false,
-            has_sent_to_group: false,
         }
     }
 
@@ -196,12 +194,14 @@ impl Messaging {
             MessagingTimer::GroupAbsence(id) => self.groups.absence_timer(env, id),
             MessagingTimer::GroupSubjects(id) => self.groups.subjects_timer(env, id),
             MessagingTimer::GroupCopies(at) => self.groups.copies_timer(env, at),
+            MessagingTimer::GroupDial(at) => self.groups.dial_timer(env, at),
             MessagingTimer::GroupAck(at) => self.groups.ack_timer(env, at),
             MessagingTimer::GroupLeft(id) => self.groups.update_member(env, id),
             MessagingTimer::GroupDelivery(ticket) => self.groups.delivery_timer(env, ticket),
             MessagingTimer::GroupSlow(at) => self.groups.slow_timer(env, at),
             MessagingTimer::GroupAnswers => self.groups.answers_timer(ctx, now),
-            MessagingTimer::GroupRequest(ticket) => self.groups.request_timer(ctx, now, ticket),
+            MessagingTimer::GroupRequest(ticket) => self.groups.request_timer(env, ticket),
+            MessagingTimer::GroupDeadlines => abandoned::deadlines_timer(&mut self.groups, env),
         }
     }
 }

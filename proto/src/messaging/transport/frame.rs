@@ -8,9 +8,9 @@
 //! | field | type | |
 //! | --- | --- | --- |
 //! | length | u32 | of the payload, at most 64 MiB |
-//! | kind | u8 | 1 message, 2 request, 3 acknowledgement, 4 answer, 5 refusal, 6 state, 7 [pace](super::pace), 8 no room, 9 missed messages, 10 request for the keys, or an [extension](super::extension) |
+//! | kind | u8 | 1 message, 2 request, 3 acknowledgement, 4 answer, 5 refusal, 6 state, 7 [pace](super::pace), 8 no room, 9 missed messages, 10 request for the keys, or an [extension](super::extension), 11 and 12 [parts of a stream](super::parts) |
 //! | number | u64 | |
-//! | payload | bytes | of a refusal: the reason, in UTF-8; of missed messages: their number, u64 |
+//! | payload | bytes | of a refusal: the reason, in UTF-8, after a byte 255 if a request with terms has not started; of missed messages: their number, u64 |
 //!
 //! The opening member sends messages, requests, states and the numbers of missed messages, numbered
 //! from 1 without a gap. The number of an acknowledgement covers all lower ones; that of an answer
@@ -29,7 +29,7 @@
 
 use std::sync::Arc;
 
-use super::extension::Extension;
+use super::extension::{Extension, RequestTerms};
 use crate::limits;
 use crate::wire::DecodeError;
 
@@ -49,7 +49,8 @@ pub enum GroupFrameKind {
     /// The sender's state, a request for that of the receiver.
     State = 6,
     /// The sender lacks the response to the request with this number. On a connection, it instead allows (1)
-    /// or forbids (0) delayed acknowledgements.
+    /// or forbids (0) delayed acknowledgements. With a payload, it is feedback on either path: the number of parts
+    /// that the sender has read, a u64 whose highest value releases the request.
     Want = 7,
     /// The receiver's application has a full queue after this number. The sender gets an
     /// [`Ack`](Self::Ack) when there is capacity again.
@@ -59,6 +60,10 @@ pub enum GroupFrameKind {
     /// A request for the keys that the receiver shares, which the engine answers. With a payload, it is an
     /// extension, such as a message to a subject.
     Keys = 10,
+    /// The next part of the streamed response to the request with this number.
+    Part = 11,
+    /// That stream continues on this connection. The payload is the index of the next part, a u64.
+    Resume = 12,
 }
 
 impl GroupFrameKind {
@@ -79,6 +84,8 @@ impl GroupFrameKind {
             8 => Self::Full,
             9 => Self::Missed,
             10 => Self::Keys,
+            11 => Self::Part,
+            12 => Self::Resume,
             _ => return None,
         })
     }
@@ -93,6 +100,8 @@ pub struct GroupFrame {
     pub number: u64,
     /// Payload; empty in an acknowledgement.
     pub payload: Arc<[u8]>,
+    /// Set only in a received request, whose terms [`GroupFrameHead::with_payload`] has split off.
+    pub terms: Option<RequestTerms>,
 }
 
 /// The part of a frame in front of its payload.
@@ -142,16 +151,29 @@ impl GroupFrameHead {
         head
     }
 
-    /// Adds the payload.
+    /// Adds the payload. A request with terms becomes a plain one, so that the application gets this copy.
     #[must_use]
     pub fn with_payload(self, payload: &[u8]) -> GroupFrame {
-        GroupFrame { kind: self.kind, number: self.number, payload: payload.into() }
+        if self.kind.is_timed_request(payload)
+            && let Some(Extension::TimedRequest { terms, subject: "", bytes }) =
+                Extension::decode(payload)
+        {
+            let request = GroupFrame::new(GroupFrameKind::Request, self.number, bytes.into());
+            return GroupFrame { terms: Some(terms), ..request };
+        }
+        GroupFrame::new(self.kind, self.number, payload.into())
     }
 }
 
 impl GroupFrame {
+    /// Creates a frame.
+    #[must_use]
+    pub const fn new(kind: GroupFrameKind, number: u64, payload: Arc<[u8]>) -> Self {
+        Self { kind, number, payload, terms: None }
+    }
+
     pub(super) fn want(number: u64) -> Self {
-        Self { kind: GroupFrameKind::Want, number, payload: Arc::default() }
+        Self::new(GroupFrameKind::Want, number, Arc::default())
     }
 
     /// Subtracts the length of the encoded frame from `room`. Returns false if the frame does not fit.
@@ -174,9 +196,9 @@ mod tests {
 
     #[test]
     fn a_frame_is_decoded_as_it_was_encoded() {
-        for kind in 1..=10 {
+        for kind in 1..=12 {
             let kind = GroupFrameKind::from_u8(kind).expect("a known kind");
-            let frame = GroupFrame { kind, number: u64::MAX - 1, payload: b"payload"[..].into() };
+            let frame = GroupFrame::new(kind, u64::MAX - 1, b"payload"[..].into());
             let head = frame.head();
             for length in 0..head.len() {
                 assert_eq!(GroupFrameHead::decode(&head[..length]), Ok(None));

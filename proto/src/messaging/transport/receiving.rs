@@ -1,10 +1,12 @@
 //! What a channel has received, and what it owes the member: acknowledgements and responses.
 
-use std::collections::VecDeque;
+use std::collections::{BTreeSet, VecDeque};
 use std::sync::Arc;
 
+use super::connections::Connections;
 use super::frame::{GroupFrame, GroupFrameKind};
 use super::pace::AckPace;
+use super::parts::Streams;
 use super::sending::cost;
 use crate::ids::ConnectionId;
 use crate::limits;
@@ -33,8 +35,9 @@ pub(super) struct Unconfirmed {
 
 /// Messages from a member, and the responses to its requests.
 #[derive(Default)]
-pub(super) struct Receiving {
-    pub(super) epoch: Option<u64>,
+pub(crate) struct Receiving {
+    /// Identifies the member's numbering. A new one shows that the member has given up its requests.
+    pub(crate) epoch: Option<u64>,
     /// Number of the last message that was delivered.
     delivered: u64,
     /// The connection on which the member sends.
@@ -53,6 +56,9 @@ pub(super) struct Receiving {
     answers: VecDeque<GroupFrame>,
     /// Sum of [`cost`] of all waiting responses.
     cost: usize,
+    pub(crate) streams: Streams,
+    /// The numbers of requests whose release has arrived before them.
+    released: BTreeSet<u64>,
 }
 
 impl Receiving {
@@ -89,6 +95,7 @@ impl Receiving {
         self.owes_ack = false; // the answer to the request has the number
         self.pace = AckPace::default();
         self.connections += 1;
+        self.streams.rewind();
         self.connection.replace(connection)
     }
 
@@ -130,16 +137,45 @@ impl Receiving {
         self.answers.iter().map(|answer| &*answer.payload)
     }
 
+    /// Notes a release that may have overtaken its request.
+    pub(crate) fn note_release(&mut self, request: u64) {
+        if request > self.delivered() && self.released.len() < limits::GROUP_REQUESTS {
+            self.released.insert(request);
+        }
+    }
+
+    /// Returns whether the request that is being delivered was released before.
+    pub(crate) fn take_release(&mut self, request: u64) -> bool {
+        let released = &mut self.released;
+        while released.first().is_some_and(|first| *first < request) {
+            released.pop_first();
+        }
+        released.remove(&request)
+    }
+
+    /// Asks the driver to write the queued responses and parts.
+    pub(crate) fn write_responses(&self, connections: &mut Connections) {
+        if let Some(connection) = self.connection {
+            connections.write(connection);
+        }
+    }
+
+    /// Returns whether the driver is writing a response.
+    pub(crate) fn is_writing_response(&self, connections: &Connections) -> bool {
+        let connection = self.connection.and_then(|id| connections.get(id));
+        connection.is_some_and(|connection| connection.carries_answer)
+    }
+
     /// Returns the next frame for the connection.
     pub(super) fn next_frame(&mut self) -> Option<GroupFrame> {
-        let report = |kind| GroupFrame { kind, number: self.delivered, payload: Arc::default() };
+        let report = |kind| GroupFrame::new(kind, self.delivered, Arc::default());
         if std::mem::take(&mut self.owes_ack) {
             return Some(report(GroupFrameKind::Ack));
         }
         if std::mem::take(&mut self.owes_full) {
             return Some(report(GroupFrameKind::Full));
         }
-        let answer = self.answers.pop_front()?;
+        let Some(answer) = self.answers.pop_front() else { return self.streams.next_frame() };
         self.cost -= cost(answer.payload.len());
         Some(answer)
     }

@@ -1,9 +1,11 @@
 //! The frames that a channel sends, in order and until the member has acknowledged them.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::{Arc, LazyLock};
 use std::time::Duration;
 
+use super::extension::{Extension, RequestTerms};
+use super::feedback::{Feedback, KEEPALIVE, Releases};
 use super::frame::{GroupFrame, GroupFrameHead, GroupFrameKind};
 use super::pace::DelayPermit;
 use crate::ids::{ConnectionId, Ticket};
@@ -69,10 +71,15 @@ pub(crate) fn read_missed(payload: &[u8]) -> Option<u64> {
 }
 
 /// A request without a response.
-struct UnansweredRequest {
+pub(super) struct UnansweredRequest {
     /// The call that waits for the response.
     ticket: Ticket,
     resend: Retransmit,
+    /// Whether the request has terms, so that the member understands its release.
+    has_terms: bool,
+    pub(super) is_stream: bool,
+    /// The number of parts that the application has read, once the response has any.
+    read: Option<u64>,
 }
 
 /// Messages to a member.
@@ -89,7 +96,12 @@ pub(crate) struct Sending {
     /// Sum of [`cost`] of all queued messages.
     cost: usize,
     /// Requests without a response, by their numbers.
-    asked: BTreeMap<u64, UnansweredRequest>,
+    pub(super) asked: BTreeMap<u64, UnansweredRequest>,
+    /// The requests whose number of read parts is to be written to the connection, and [`KEEPALIVE`] if one is due.
+    pub(super) unreported: BTreeSet<u64>,
+    /// The payload of the last such report.
+    report: Arc<[u8]>,
+    releases: Releases,
     /// Whether a connection has ever been open.
     pub(super) was_connected: bool,
     /// When the first queued messages are sent again as a datagram. `None` after an acknowledgement.
@@ -136,9 +148,9 @@ impl Sending {
         matches!(self.link, SendLink::Open(_))
     }
 
-    /// Stops expecting responses for the calls for which `ends` returns true.
-    pub(crate) fn forget_requests(&mut self, mut ends: impl FnMut(Ticket) -> bool) {
-        self.asked.retain(|_, question| !ends(question.ticket));
+    /// Returns the call that waits for the response to a request.
+    pub(crate) fn caller(&self, number: u64) -> Option<Ticket> {
+        self.asked.get(&number).map(|question| question.ticket)
     }
 
     /// Whether a connection is open or being opened.
@@ -214,7 +226,10 @@ impl Sending {
             self.last_awaited = self.next_number();
         }
         if let Some(ticket) = ticket.filter(|_| is_request) {
-            self.asked.insert(self.next_number(), UnansweredRequest { ticket, resend });
+            let has_terms = kind.is_timed_request(&payload);
+            let is_stream = kind.asks_for_stream(&payload);
+            let request = UnansweredRequest { ticket, resend, has_terms, is_stream, read: None };
+            self.asked.insert(self.next_number(), request);
         }
         self.queue.push_back(UnacknowledgedItem { kind, payload, ticket });
     }
@@ -232,7 +247,7 @@ impl Sending {
 
     /// Tells the member, before the next message, that it has missed `count` messages.
     pub(super) fn push_missed(&mut self, count: u64, resend: Retransmit) {
-        let has_unwritten = self.has_unwritten();
+        let has_unwritten = self.written < self.queue.len();
         // Consecutive reports merge, as long as the last one has not been written.
         let last = self.queue.back_mut().filter(|_| has_unwritten);
         if let Some(last) = last.filter(|last| last.kind == GroupFrameKind::Missed) {
@@ -305,19 +320,33 @@ impl Sending {
     }
 
     pub(super) fn has_unwritten(&self) -> bool {
-        self.written < self.queue.len()
+        self.written < self.queue.len() || !self.unreported.is_empty()
     }
 
     /// Returns the next frame for the connection.
     pub(super) fn next_frame(&mut self) -> Option<GroupFrame> {
         let (GroupFrameHead { kind, number, .. }, payload) = self.next_parts()?;
-        Some(GroupFrame { kind, number, payload: Arc::clone(payload) })
+        Some(GroupFrame::new(kind, number, Arc::clone(payload)))
     }
 
     /// Returns the head and the payload of the next frame for the connection, without cloning the
     /// payload.
     pub(super) fn next_parts(&mut self) -> Option<(GroupFrameHead, &Arc<[u8]>)> {
         static EMPTY: LazyLock<Arc<[u8]>> = LazyLock::new(Arc::default);
+        while let Some(request) = self.unreported.pop_first() {
+            let feedback = match request {
+                KEEPALIVE => Some(Feedback::Release),
+                _ => self.asked.get(&request).and_then(|asked| asked.read.map(Feedback::Read)),
+            };
+            if let Some(feedback) = feedback {
+                let GroupFrame { kind, number, payload, .. } = feedback.frame(request);
+                self.report = payload;
+                return Some((
+                    GroupFrameHead { kind, number, length: self.report.len() },
+                    &self.report,
+                ));
+            }
+        }
         let UnacknowledgedItem { kind, payload, .. } = self.queue.get(self.written)?;
         // A response acknowledges its request. Updates of subjects have no call, but are awaited.
         let is_awaited = self.acknowledged + (self.written as u64) < self.last_awaited
@@ -344,19 +373,19 @@ impl Sending {
         delayed: Retransmit,
         mut room: usize,
     ) -> Vec<GroupFrame> {
-        let mut frames = Vec::new();
+        let mut frames = self.due_feedback(now, &mut room);
         let mut fits = |frame: &GroupFrame| frame.take_room(&mut room);
         if !self.queue.is_empty() && self.resend.get_or_insert(delayed).fire(now) {
             let numbered = self.queue.iter().zip(self.acknowledged + 1..);
             let copies = numbered.map(|(item, number)| {
                 let payload = Arc::clone(&item.payload);
-                GroupFrame { kind: item.kind, number, payload }
+                GroupFrame::new(item.kind, number, payload)
             });
             frames.extend(copies.take_while(&mut fits));
         }
         let acknowledged = self.acknowledged;
         let asked = self.asked.iter_mut().take_while(|(number, _)| **number <= acknowledged);
-        for (number, question) in asked {
+        for (number, question) in asked.filter(|(_, question)| question.read.is_none()) {
             let frame = GroupFrame::want(*number);
             if question.resend.is_due(now) && fits(&frame) {
                 question.resend.on_sent(now);
@@ -366,11 +395,31 @@ impl Sending {
         frames
     }
 
+    fn due_feedback(&mut self, now: Time, room: &mut usize) -> Vec<GroupFrame> {
+        let mut frames = Vec::new();
+        if self.full_since.is_some() {
+            self.releases.copy(now, room, &mut frames);
+        }
+        for (number, question) in &mut self.asked {
+            let Some(read) = question.read.filter(|_| question.resend.is_due(now)) else {
+                continue;
+            };
+            let frame = Feedback::Read(read).frame(*number);
+            if !frame.take_room(room) {
+                break;
+            }
+            question.resend.on_sent(now);
+            frames.push(frame);
+        }
+        frames
+    }
+
     /// Returns when [`due_copies`](Self::due_copies) has something again, or `None` if nothing waits.
     pub(super) fn next_copy(&self) -> Option<Time> {
         let questions = self.asked.iter().take_while(|(number, _)| **number <= self.acknowledged);
         let questions = questions.map(|(_, question)| question.resend.deadline());
-        questions.chain(self.next_copy_of_queue()).min()
+        let releases = self.full_since.and_then(|_| self.releases.next_copy());
+        questions.chain(self.next_copy_of_queue()).chain(releases).min()
     }
 
     pub(super) fn next_copy_of_queue(&self) -> Option<Time> {
@@ -398,6 +447,7 @@ impl Sending {
             (self.resend, self.full_since, self.stalls) = (None, None, 0);
         }
         self.acknowledged += count as u64;
+        self.releases.acknowledge(self.acknowledged);
         self.written = self.written.saturating_sub(count);
         let cost_before = self.cost;
         let done = self.queue.drain(..count).inspect(|item| self.cost -= cost(item.payload.len()));
@@ -412,6 +462,71 @@ impl Sending {
     /// Removes a request that was answered, and returns the call that waits for the response.
     pub(crate) fn answered(&mut self, number: u64) -> Option<Ticket> {
         self.asked.remove(&number).map(|question| question.ticket)
+    }
+
+    /// Removes a request without a response. Returns whether its release must be queued next.
+    pub(super) fn withdraw(&mut self, number: u64, resend: Retransmit) -> bool {
+        let has_terms = self.asked.remove(&number).is_some_and(|question| question.has_terms);
+        if has_terms {
+            self.expire_request(number);
+            self.releases.add(self.next_number(), number, resend);
+        }
+        has_terms
+    }
+
+    /// Withdraws all requests, for a member that gets this queue if it returns.
+    pub(super) fn withdraw_all(&mut self, resend: Retransmit) {
+        for request in self.unanswered().collect::<Vec<_>>() {
+            if self.withdraw(request, resend) {
+                self.push(Extension::KIND, Extension::Release { request }.encode(), None, resend);
+            }
+        }
+    }
+
+    pub(super) fn has_releases(&self) -> bool {
+        self.releases.next_copy().is_some()
+    }
+
+    /// Returns the requests for which the member may still work or keep parts.
+    pub(super) fn unreleased(&self) -> impl Iterator<Item = u64> {
+        let open = self.asked.iter().filter(|(_, question)| question.has_terms);
+        let extensions = self.queue.iter().filter(|item| item.kind.is_release(&item.payload));
+        let queued = extensions.filter_map(|item| {
+            let Extension::Release { request } = Extension::decode(&item.payload)? else {
+                return None;
+            };
+            Some(request)
+        });
+        open.map(|(number, _)| *number).chain(queued)
+    }
+
+    /// Notes that the response to a request has parts.
+    pub(crate) fn note_stream(&mut self, number: u64) {
+        if let Some(question) = self.asked.get_mut(&number) {
+            question.read.get_or_insert(0);
+        }
+    }
+
+    /// Reports the number of read parts on the connection, and by `resend` as a datagram.
+    pub(super) fn note_read(&mut self, number: u64, read: u64, resend: Retransmit) {
+        if let Some(question) = self.asked.get_mut(&number) {
+            (question.read, question.resend) = (Some(read), resend);
+            self.unreported.insert(number);
+        }
+    }
+
+    /// Replaces a request by an empty one without time, if it is still queued. The remaining time in its frame is that
+    /// of the call's start, so the member would otherwise handle it.
+    fn expire_request(&mut self, number: u64) {
+        let index = number.checked_sub(self.acknowledged + 1);
+        let item = index.and_then(|index| self.queue.get_mut(usize::try_from(index).ok()?));
+        if let Some(item) = item.filter(|item| item.kind.is_timed_request(&item.payload)) {
+            let terms = RequestTerms::default();
+            let expired = Extension::TimedRequest { terms, subject: "", bytes: &[] };
+            let before = std::mem::replace(&mut item.payload, expired.encode());
+            self.cost -= before.len() - item.payload.len();
+            self.released = self.released.min(self.cost);
+        }
     }
 
     /// Sets when the member is next asked for the missing responses.
@@ -438,19 +553,23 @@ impl Sending {
     }
 
     /// Gives up the messages and requests that the member has not acknowledged. Returns the calls that
-    /// wait for them.
+    /// wait for them. Releases stay queued, because a member that has left still finishes its requests.
     pub(crate) fn give_up(&mut self) -> Vec<Ticket> {
         let delivered = self.acknowledged;
         self.asked.retain(|number, _| *number <= delivered);
         self.acknowledged += self.queue.len() as u64;
         (self.written, self.cost, self.released, self.calls, self.resend) = (0, 0, 0, 0, None);
-        self.queue.drain(..).filter_map(|item| item.ticket).collect()
+        self.releases = Releases::default();
+        let tickets = self.queue.iter().filter_map(|item| item.ticket).collect();
+        self.queue.retain(|item| item.kind.is_release(&item.payload));
+        self.cost = self.queue.iter().map(|item| cost(item.payload.len())).sum();
+        tickets
     }
 
     /// Returns the calls that wait for an acknowledgement or a response of this member. They wait no
     /// longer.
     pub(super) fn take_tickets(&mut self) -> Vec<Ticket> {
-        let asked = std::mem::take(&mut self.asked).into_values().map(|question| question.ticket);
+        let asked = self.asked.values().map(|question| question.ticket);
         self.calls = 0;
         self.queue.iter_mut().filter_map(|item| item.ticket.take()).chain(asked).collect()
     }
@@ -499,6 +618,22 @@ mod tests {
         assert!(sending.is_busy());
         assert_eq!((sending.answered(1), sending.answered(2)), (None, Some(Ticket(2))));
         assert!(!sending.is_busy());
+    }
+
+    #[test]
+    fn a_queued_request_loses_its_time_and_its_payload_when_it_expires() {
+        let timed = |remaining, bytes| {
+            let terms = RequestTerms { remaining, ..RequestTerms::default() };
+            Extension::TimedRequest { terms, subject: "", bytes }
+        };
+        let mut sending = Sending::new(1);
+        push(&mut sending, Extension::KIND, timed(Duration::from_secs(5), &b"x"[..]).encode(), 1);
+        push(&mut sending, GroupFrameKind::Request, b"y"[..].into(), 2);
+        (0..=3).for_each(|number| sending.expire_request(number));
+        let payloads = [(); 2].map(|()| sending.next_frame().unwrap().payload);
+        assert_eq!(payloads, [timed(Duration::ZERO, &[]).encode(), b"y"[..].into()]);
+        sending.acknowledge(2);
+        assert_eq!(sending.cost, 0);
     }
 
     #[test]

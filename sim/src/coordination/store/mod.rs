@@ -42,6 +42,8 @@ pub struct Store {
     pub loss_permille: u64,
     /// Number of requests that have arrived.
     pub requests: u64,
+    /// Number of requests about rows that it has served.
+    pub row_requests: u64,
     /// Size of all values that were written.
     pub written_bytes: usize,
     /// Whether writes of claims, tasks and locks fail.
@@ -105,6 +107,12 @@ impl Store {
     #[must_use]
     pub fn row_count(&self) -> usize {
         self.rows.len()
+    }
+
+    /// Returns the size of the largest record, in bytes.
+    #[must_use]
+    pub fn largest_record(&self) -> usize {
+        self.records.values().map(|record| record.value.len()).max().unwrap_or(0)
     }
 
     /// Copies the records to the standby, which receives no later writes.
@@ -188,6 +196,7 @@ impl Store {
             }
             Access::Rows(_) if is_rejected => StoreResponse::Failed("disk full".to_owned()),
             Access::Rows(request) => {
+                self.row_requests += 1;
                 StoreResponse::Rows(self.rows.serve(&self.records, request, clock))
             }
         }

@@ -16,6 +16,8 @@ pub(super) type Work = (u64, Keys, Keys);
 pub struct Program {
     /// Time that it needs to stop its work on keys. It is faster if its permit ends.
     pub stop_time: Duration,
+    /// Whether it needs that time even if its permit ends, or its node has dropped the group.
+    pub is_always_slow: bool,
     /// Until when it neither reads events nor confirms them.
     pub hangs_until: Time,
     /// Whether it confirms removed keys before it has stopped. This breaks the rules.
@@ -42,7 +44,7 @@ impl Program {
     /// is valid.
     pub(super) fn finish_event(&mut self, now: Time, has_permit: bool) -> Option<Work> {
         let (_, _, removed) = self.events.front()?;
-        let is_slow = has_permit && !self.is_behind && !removed.is_empty();
+        let is_slow = (has_permit || self.is_always_slow) && !self.is_behind && !removed.is_empty();
         if is_slow && now < *self.stopped_at.get_or_insert(now + self.stop_time) {
             return None;
         }

@@ -9,7 +9,6 @@ use crate::random::Random;
 
 const VOTERS_REPLACED: &str = "a mistaken list had replaced half of the voters";
 const CALLER_KILLED: &str = "a process exited before it could withdraw its call";
-const EXIT_UNSEEN: &str = "a caller exited behind a cut or vanished, so its outcome is unknown";
 
 struct Win {
     at: Time,
@@ -72,7 +71,7 @@ impl Claims {
     }
 
     /// Records that a process is about to exit while it is cut off from voters, or to vanish with its address.
-    /// They cannot distinguish that from a cut that lasts, so they keep their votes for its calls.
+    /// They cannot distinguish that from a cut that lasts, so its calls are settled only after a time.
     pub(crate) fn exits_unseen(&mut self, node: usize) {
         for call in self.calls.values().filter(|call| call.node == node) {
             self.names.entry(call.name.clone()).or_default().is_stranded = true;
@@ -150,7 +149,9 @@ impl Claims {
                 (Some(_), _) => Verdict::Held,
                 (None, false) => continue,
                 (None, true) if self.is_called(name) => continue,
-                (None, true) if state.is_abandoned => Verdict::Excused(CALLER_KILLED),
+                (None, true) if state.is_abandoned || state.is_stranded => {
+                    Verdict::Excused(CALLER_KILLED)
+                }
                 (None, true) => Verdict::Violated(format!(
                     "{name:?} is taken and has no winner; node {node} failed {error}"
                 )),
@@ -159,23 +160,25 @@ impl Claims {
         }
     }
 
-    /// Checks that no name has an open call, or only failed ones.
-    pub(crate) fn check_decisions(&self) -> Verdict {
+    /// Returns the names that have an open call, or only failed ones.
+    fn undecided(&self) -> impl Iterator<Item = &String> {
         let only_fails = |it: &Name| it.failure.is_some() && it.win.is_none() && !it.is_taken;
-        // Applications retry such a name, so it has open calls too. A caller that has never listed the
-        // stranded process gets false meanwhile.
-        let is_excused = |it: &Name| it.is_stranded && it.failure.is_some();
-        let failed = self.names.iter().filter(|(_, it)| only_fails(it));
-        let open = self.calls.values().map(|call| &call.name);
-        let undecided: Vec<_> = open.chain(failed.map(|(name, _)| name)).collect();
-        match undecided.iter().find(|name| !is_excused(&self.names[**name])) {
-            Some(name) => Verdict::Violated(format!(
-                "{name:?} is not decided after the faults: {}",
-                self.last_error(name)
-            )),
-            None if undecided.is_empty() => Verdict::Held,
-            None => Verdict::Excused(EXIT_UNSEEN),
-        }
+        let failed = self.names.iter().filter(move |(_, it)| only_fails(it));
+        self.calls.values().map(|call| &call.name).chain(failed.map(|(name, _)| name))
+    }
+
+    /// Returns whether names are undecided, and all of them only because a caller has exited unseen.
+    pub(crate) fn awaits_settlement(&self) -> bool {
+        self.undecided().next().is_some()
+            && self.undecided().all(|name| self.names[name].is_stranded)
+    }
+
+    /// Checks that each name is decided.
+    pub(crate) fn check_decisions(&self) -> Verdict {
+        self.undecided().next().map_or(Verdict::Held, |name| {
+            let error = self.last_error(name);
+            Verdict::Violated(format!("{name:?} is not decided after the faults: {error}"))
+        })
     }
 
     /// Returns a random name that was claimed before.

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
-use seafoam_proto::Time;
+use seafoam_proto::{ErrorCode, Time};
 
 /// A node, and the number of the process on it. Each process joins the group once.
 pub type Process = (usize, u64);
@@ -91,6 +91,13 @@ pub enum What {
         /// Why there is no answer.
         error: Option<String>,
     },
+    /// The caller or the receiver of a stream takes a step.
+    Streams {
+        /// Number of the request.
+        number: u64,
+        /// The step.
+        step: Step,
+    },
     /// TCP repeats lost segments for another process for a second or longer.
     Stalls {
         /// The receiver.
@@ -123,6 +130,41 @@ pub enum What {
         now: usize,
         /// Maximum number.
         most: usize,
+    },
+}
+
+/// What happens to a stream.
+#[derive(Clone, Debug)]
+pub enum Step {
+    /// The caller sends the request.
+    Opens {
+        /// The receiver.
+        to: Process,
+    },
+    /// The receiver starts no handler.
+    Declines,
+    /// The handler starts.
+    Starts,
+    /// The handler returns.
+    Completes {
+        /// The number of parts that it has sent.
+        parts: u64,
+    },
+    /// The handler fails.
+    Fails,
+    /// The handler is told to stop.
+    Stops,
+    /// A part arrives.
+    GetsPart {
+        /// Its position among those that the handler has sent.
+        index: u64,
+    },
+    /// The caller cancels the request.
+    Cancels,
+    /// The caller gets the end.
+    Ends {
+        /// The code and the text of the error, unless the stream is complete.
+        error: Option<(ErrorCode, String)>,
     },
 }
 
@@ -250,6 +292,7 @@ impl Facts {
             | What::Lagged
             | What::Asks { .. }
             | What::IsAnswered { .. }
+            | What::Streams { .. }
             | What::Stalls { .. }
             | What::Stores(_)
             | What::Works { .. }

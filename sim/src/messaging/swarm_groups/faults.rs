@@ -130,6 +130,9 @@ impl Swarm {
         }
         let Some(program) = self.programs.get_mut(&node) else { return };
         let (own, name) = ((node, program.group()), crate::World::name(other));
+        if self.scene.random.chance(200) {
+            program.streams.open(&mut self.scene, own, other);
+        }
         match self.random.below(10) {
             0 => self.broadcast(node),
             1 | 2 if node != other => _ = self.scene.ask(own, &name),

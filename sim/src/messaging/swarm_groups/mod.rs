@@ -8,6 +8,7 @@ mod faults;
 pub mod program;
 pub mod promises;
 pub mod scene;
+mod streams;
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
@@ -17,7 +18,7 @@ use seafoam_proto::{Event, GroupEvent, Notice, Time};
 
 use crate::driver::{Length, drive_catching_panic};
 use crate::random::Random;
-use deeds::{Deed, Process, What};
+use deeds::{Deed, Process, Step, What};
 use drawn::Drawn;
 use program::Program;
 use promises::Promises;
@@ -43,6 +44,8 @@ pub struct Outcome {
     pub handled: usize,
     /// Number of times that programs learned that they had missed messages.
     pub lagged: usize,
+    /// Number of streams that have arrived whole.
+    pub streams: usize,
     /// What went wrong.
     pub violations: Vec<String>,
     /// The last deeds before the first violation.
@@ -70,6 +73,7 @@ struct Swarm {
     node_micros: u128,
     handled: usize,
     lagged: usize,
+    streams: usize,
     recent: VecDeque<Deed>,
 }
 
@@ -97,6 +101,7 @@ pub fn run_with(seed: u64, only: &str, drawn: Drawn) -> Outcome {
         node_hours: swarm.node_micros as f64 / 3.6e9,
         handled: swarm.handled,
         lagged: swarm.lagged,
+        streams: swarm.streams,
         violations,
         story: swarm.recent.iter().map(line).collect(),
         trace: swarm.scene.world.trace(),
@@ -120,6 +125,7 @@ impl Swarm {
             node_micros: 0,
             handled: 0,
             lagged: 0,
+            streams: 0,
             recent: VecDeque::new(),
         }
     }
@@ -182,9 +188,17 @@ impl Swarm {
         for deed in std::mem::take(&mut self.scene.deeds) {
             self.handled += usize::from(matches!(deed.what, What::Handles { .. }));
             self.lagged += usize::from(matches!(deed.what, What::Lagged));
+            let is_whole =
+                matches!(deed.what, What::Streams { step: Step::Ends { error: None }, .. });
+            self.streams += usize::from(is_whole);
             let is_first = self.promises.violations.is_empty();
             self.promises.observe(&deed);
-            if is_first && !matches!(deed.what, What::Holds { .. }) {
+            if is_first
+                && !matches!(
+                    deed.what,
+                    What::Holds { .. } | What::Streams { step: Step::GetsPart { .. }, .. }
+                )
+            {
                 self.recent.push_back(deed);
             }
         }
@@ -219,6 +233,9 @@ impl Swarm {
 
     fn take_result(&mut self, node: usize, notice: Notice) {
         let Some(program) = self.programs.get_mut(&node) else { return };
+        if program.streams.take(&mut self.scene, node, &notice) {
+            return;
+        }
         let now = self.scene.world.now;
         if let Notice::GroupCurrent { group } = notice
             && group == program.group()

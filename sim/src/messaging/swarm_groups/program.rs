@@ -13,9 +13,13 @@ use seafoam_proto::{GroupEvent, Time, limits};
 
 use super::deeds::What;
 use super::scene::{Message, Scene, Task};
+use super::streams::Streams;
 
 /// Time after which a function counts as hanging.
 const HANGS_AFTER: Duration = Duration::from_secs(1);
+
+/// Interval at which a loop that looks for events reports that to the engine.
+const SIGN_OF_LIFE: Duration = Duration::from_secs(1);
 
 /// Maximum number and size of the events that the loop reads while a function runs.
 const KEPT_EVENTS: usize = 4096;
@@ -77,8 +81,11 @@ pub struct Program {
     function: Option<Function>,
     /// When the answers to requests are ready: the time, the id and the length.
     answers: BTreeMap<(Time, u64), usize>,
+    pub(super) streams: Streams,
     /// The program does nothing until then, as in an endless loop.
     frozen: Time,
+    /// When the loop last gave a sign of life.
+    looked: Time,
     /// Whether the loop has ended, and the program goes on.
     has_stopped: bool,
     state: BTreeSet<u64>,
@@ -96,6 +103,7 @@ impl Program {
         scene.note(node, What::Joins);
         let joined = scene.world.command(node, |engine, now| {
             let group = engine.join_group(now, "service", true)?;
+            engine.serve_group(group);
             engine.share_work(now, group, keys.to_vec(), 1).map(|()| group)
         });
         let mut program = Self {
@@ -109,7 +117,9 @@ impl Program {
             kept_bytes: 0,
             function: None,
             answers: BTreeMap::new(),
+            streams: Streams::default(),
             frozen: Time::ZERO,
+            looked: Time::ZERO,
             has_stopped: false,
             state: BTreeSet::new(),
             others: 0,
@@ -159,7 +169,10 @@ impl Program {
     #[must_use]
     pub fn is_idle(&self) -> bool {
         let has_events = !(self.inbox.is_empty() && self.kept.is_empty());
-        !has_events && self.function.is_none() && self.answers.is_empty()
+        !has_events
+            && self.function.is_none()
+            && self.answers.is_empty()
+            && !self.streams.has_handlers()
     }
 
     /// Makes the whole program hang, or only its present function.
@@ -219,7 +232,13 @@ impl Program {
             Returns::After(_) => Time::NEVER,
         });
         let answer = self.answers.keys().next().map(|(at, _)| *at);
-        function.into_iter().chain(answer).min().unwrap_or(Time::NEVER).max(self.frozen)
+        function
+            .into_iter()
+            .chain(answer)
+            .chain(self.streams.next())
+            .min()
+            .unwrap_or(Time::NEVER)
+            .max(self.frozen)
     }
 
     /// Takes an event from the engine into the inbox.
@@ -284,6 +303,7 @@ impl Program {
         if is_idle || self.frozen > now || scene.world.is_held(self.node) {
             return;
         }
+        self.streams.advance(scene, self.node);
         loop {
             self.give_answers(scene);
             if self.function.is_some_and(|it| !matches!(it.returns, Returns::At(at) if at <= now)) {
@@ -307,7 +327,7 @@ impl Program {
 
     /// Leaves the cluster when no event follows and all answers are given.
     fn finish(&mut self, scene: &mut Scene) {
-        if self.stage == Stage::Closed && self.answers.is_empty() {
+        if self.stage == Stage::Closed && self.answers.is_empty() && !self.streams.has_handlers() {
             self.stage = Stage::Done;
             scene.world.begin_shutdown(self.node);
         }
@@ -323,6 +343,10 @@ impl Program {
 
     /// Reads an event, so that the engine has room for another one.
     fn read(&mut self, scene: &mut Scene) -> Option<GroupEvent> {
+        if self.looked + SIGN_OF_LIFE <= scene.world.now {
+            self.looked = scene.world.now;
+            scene.world.command(self.node, |engine, now| engine.group_alive(now, self.group));
+        }
         let event = self.inbox.pop_front()?;
         let cost = cost(&event);
         self.unread -= cost;
@@ -363,13 +387,16 @@ impl Program {
                 let returns = self.begin(scene, message, &sender.name);
                 self.function = Some(Function { message, began: now, returns });
             }
+            GroupEvent::Request { id, bytes, .. } if Message::read(&bytes).task == Task::Stream => {
+                self.streams.start(scene, self.node, id, Message::read(&bytes).number);
+            }
             GroupEvent::Request { id, bytes, .. } => {
                 let Message { number, millis, .. } = Message::read(&bytes);
                 let length = if number.is_multiple_of(10) { 200_000 } else { 8 };
                 self.answers.insert((now + Duration::from_millis(millis.into()), id), length);
             }
             GroupEvent::State { id, wanted, bytes, .. } => {
-                let numbers = bytes.chunks_exact(8).filter_map(|it| it.first_chunk().copied());
+                let numbers = bytes.as_chunks().0.iter().copied();
                 let new = numbers.map(u64::from_le_bytes).filter(|it| self.state.insert(*it));
                 scene.note(self.node, What::Stores(new.collect()));
                 let own = self.state.iter().flat_map(|number| number.to_le_bytes());
@@ -397,7 +424,7 @@ impl Program {
     fn begin(&mut self, scene: &mut Scene, message: Message, sender: &str) -> Returns {
         let (now, own) = (scene.world.now, (self.node, self.group));
         let call = match message.task {
-            Task::Store | Task::Fail => None,
+            Task::Store | Task::Fail | Task::Stream => None,
             Task::Wait => {
                 return Returns::At(now + Duration::from_millis(message.millis.into()));
             }

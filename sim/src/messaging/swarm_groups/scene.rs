@@ -29,6 +29,8 @@ pub enum Task {
     Reply,
     /// Publish another message without waiting.
     Publish,
+    /// Respond in parts. Only a request has this task.
+    Stream,
 }
 
 /// The first bytes of a payload.
@@ -45,8 +47,8 @@ pub struct Message {
 }
 
 impl Message {
-    const TASKS: [Task; 6] =
-        [Task::Store, Task::Fail, Task::Wait, Task::Ask, Task::Reply, Task::Publish];
+    const TASKS: [Task; 7] =
+        [Task::Store, Task::Fail, Task::Wait, Task::Ask, Task::Reply, Task::Publish, Task::Stream];
     const BYTES: usize = 11;
 
     /// Reads the first bytes of a payload.
@@ -58,7 +60,7 @@ impl Message {
         Self { number: u64::from_le_bytes(*number), task, millis, is_shared: is_shared == 1 }
     }
 
-    fn write(self, length: usize) -> Arc<[u8]> {
+    pub(super) fn write(self, length: usize) -> Arc<[u8]> {
         let task = Self::TASKS.iter().position(|task| *task == self.task).unwrap_or(0);
         let mut bytes = self.number.to_le_bytes().to_vec();
         bytes.extend([u8::try_from(task).unwrap_or(0), self.millis, u8::from(self.is_shared)]);

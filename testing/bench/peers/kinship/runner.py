@@ -3,8 +3,6 @@
 testing/bench/peers/README.md describes the commands.
 """
 
-from __future__ import annotations
-
 import asyncio
 import base64
 import json

@@ -4,12 +4,12 @@ TOP := ../../../..
 TARGET := $(or $(CARGO_TARGET_DIR),$(TOP)/target)
 include $(TOP)/tools/library.mk
 
-STRICT := -std=c11 -D_GNU_SOURCE -Wall -Wextra -Werror -pedantic -g -I$(TOP)/include
+STRICT_C += -D_GNU_SOURCE -g
 
 $(OUT)/calls-sanitized: SANITIZE := -fsanitize=address,undefined -fno-sanitize-recover=all
 
 $(OUT)/calls $(OUT)/calls-sanitized: $(wildcard *.c *.h) $(TOP)/include/seafoam.h Makefile | library
-	$(CC) $(STRICT) $(SANITIZE) $(filter %.c,$^) -o $@ -L$(OUT) -Wl,-rpath,$(OUT) -lseafoam -lpthread
+	$(CC) $(STRICT_C) $(SANITIZE) $(filter %.c,$^) -o $@ -L$(OUT) -Wl,-rpath,$(OUT) -lseafoam -lpthread
 
 .PHONY: library
 library:

@@ -62,8 +62,7 @@ static seafoam_code send_message(Context* context) {
                             : seafoam_cluster_broadcast(cluster, "x", 1, NULL, NULL);
 }
 
-static void on_event(void* context, const seafoam_event* event) {
-  (void)event;
+static void on_event(void* context, const seafoam_event*) {
   careless(context);
 }
 

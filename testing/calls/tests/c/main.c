@@ -28,9 +28,7 @@ static Context quiet_context(Context* seeded) {
 
 static atomic_int is_starting = 1, is_stuck = 1;
 
-static void stuck(void* data, const seafoam_event* event) {
-  (void)data;
-  (void)event;
+static void stuck(void*, const seafoam_event*) {
   is_starting = 0;
   wait_for_zero(&is_stuck);
 }

@@ -15,7 +15,7 @@ typedef struct {
 } Stopwatch;
 
 /* Prints one line with one system call, so that the lines of different threads do not mix. */
-__attribute__((format(printf, 1, 2))) void emit(const char* format, ...);
+[[gnu::format(printf, 1, 2)]] void emit(const char* format, ...);
 void violation(const char* kind, const char* detail);
 
 double now_s(void);

@@ -55,10 +55,10 @@ call('closeUnderALock', { weight: 1, nests: false, bound: null }, async () => {
   try {
     await cluster[Symbol.asyncDispose]()
     const second = await world.observer.tryLock(name)
-    if (kept.acquired && second.acquired) violation('close has released a lock', name)
-    await second.release()
+    if (kept && second) violation('close has released a lock', name)
+    await second?.release()
   } finally {
-    await kept.release()
+    await kept?.release()
   }
   await observerGets('lock', name)
 })

@@ -33,8 +33,9 @@ call('tryLock', { weight: 3 }, async (context) => {
   const { cluster, random, signal } = context
   const [name, atMostMillis] = [random.pick(...LOCKS), random.pick(undefined, 2000)]
   const lock = await cluster.tryLock(name, { timeoutMillis: 500, atMostMillis, signal })
+  if (!lock) return
   try {
-    if (lock.acquired) await work(name, lock, context)
+    await work(name, lock, context)
   } finally {
     await Promise.all([lock.release(), lock.release()])
   }
@@ -88,5 +89,6 @@ call('runTask', { weight: 3 }, (context) => {
 call('claim', { weight: 1 }, (context) => {
   const { cluster, random, signal } = context
   const name = `claim${Math.floor(random.below(20))}`
-  return random.chance(0.7) ? cluster.claim(name, briefly(context)) : cluster.tasks({ signal })
+  const options = { ...briefly(context), rememberMillis: Infinity }
+  return random.chance(0.7) ? cluster.claim(name, options) : cluster.tasks({ signal })
 })

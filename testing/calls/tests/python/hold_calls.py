@@ -110,5 +110,7 @@ async def run_task(context):
 async def claim(context):
     cluster, name = context.cluster, f"claim{context.random.randrange(20)}"
     await result(
-        cluster.claim(name, timeout=context.timeout()) if context.chance(0.7) else cluster.tasks()
+        cluster.claim(name, remember=86_400, timeout=context.timeout())
+        if context.chance(0.7)
+        else cluster.tasks()
     )

@@ -1,7 +1,5 @@
 """The application's own use of its database, with the same role and URL as seafoam."""
 
-from __future__ import annotations
-
 import contextlib
 import threading
 import time

@@ -1,7 +1,5 @@
 """Counts the connections of each node at the server, which also sees the abandoned ones."""
 
-from __future__ import annotations
-
 import contextlib
 import threading
 import time

@@ -1,7 +1,5 @@
 """The checks of a history. A new one needs an entry in CHECKS, and a control in the tests."""
 
-from __future__ import annotations
-
 import math
 from collections import defaultdict
 from collections.abc import Callable, Iterator

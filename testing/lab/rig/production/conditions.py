@@ -1,7 +1,5 @@
 """What a seed decides before the first fault."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 DATABASES = ("postgres", "pgbouncer")

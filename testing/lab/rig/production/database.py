@@ -1,7 +1,5 @@
 """PostgreSQL as a managed service: one endpoint, a synchronous standby and default limits."""
 
-from __future__ import annotations
-
 import shutil
 from typing import Any
 

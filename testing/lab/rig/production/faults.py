@@ -1,7 +1,5 @@
 """The faults. Each repairs what it has broken, and declares its excuses while they apply."""
 
-from __future__ import annotations
-
 import contextlib
 import itertools
 import math

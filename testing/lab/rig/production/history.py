@@ -1,7 +1,5 @@
 """What happened in a run. Times are seconds of CLOCK_MONOTONIC, which all processes share."""
 
-from __future__ import annotations
-
 import contextlib
 import enum
 import json
@@ -12,7 +10,7 @@ from collections import Counter
 from collections.abc import Iterator
 from dataclasses import asdict, dataclass, field
 from pathlib import Path
-from typing import Literal, TypeVar
+from typing import Literal
 
 from rig.production.conditions import Conditions
 
@@ -203,7 +201,6 @@ Record = (
     | Breakdown
     | Window
 )
-R = TypeVar("R", bound=Record)
 
 
 class History:
@@ -240,7 +237,7 @@ class History:
                     self.last_done[record.kind] = record.end
             self._records[key] = record
 
-    def all(self, kind: type[R]) -> list[R]:
+    def all[R: Record](self, kind: type[R]) -> list[R]:
         """Return the records of one type, in the order of their arrival."""
         with self._lock:
             return [record for record in self._records.values() if isinstance(record, kind)]

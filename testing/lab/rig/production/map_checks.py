@@ -1,7 +1,5 @@
 """The checks of what `agents/map_user.py` reports."""
 
-from __future__ import annotations
-
 import json
 import re
 import subprocess

@@ -1,7 +1,5 @@
 """The checks of what `agents/messenger.py` reports."""
 
-from __future__ import annotations
-
 import bisect
 from collections import defaultdict
 from collections.abc import Iterator

@@ -1,7 +1,5 @@
 """The processes of the application under test."""
 
-from __future__ import annotations
-
 import json
 import signal
 import subprocess

@@ -1,7 +1,5 @@
 """One rig: its network, its store, and the platform that runs the replicas."""
 
-from __future__ import annotations
-
 import contextlib
 import random
 import secrets

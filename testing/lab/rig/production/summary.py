@@ -1,7 +1,5 @@
 """The result of one rig, or the sum of several."""
 
-from __future__ import annotations
-
 import statistics
 from collections import Counter
 from collections.abc import Sequence

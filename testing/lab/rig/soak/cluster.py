@@ -1,7 +1,5 @@
 """The cluster of a soak test: the load on its nodes, and what they report."""
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import random

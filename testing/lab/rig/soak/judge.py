@@ -1,7 +1,5 @@
 """Checks of a soak test. Each function returns the violations that it finds."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass
 from statistics import linear_regression, median

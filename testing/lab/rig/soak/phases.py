@@ -1,7 +1,5 @@
 """The phases of a soak test, in random order. Each ends with a healthy cluster."""
 
-from __future__ import annotations
-
 import asyncio
 import random
 from collections.abc import Awaitable, Callable

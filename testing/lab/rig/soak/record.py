@@ -1,7 +1,5 @@
 """The observations of a soak test. Times are nanoseconds of CLOCK_MONOTONIC."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterable
 from copy import copy

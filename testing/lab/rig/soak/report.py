@@ -1,7 +1,5 @@
 """The report of a soak: tables and charts."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Callable, Sequence
 from itertools import pairwise

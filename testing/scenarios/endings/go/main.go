@@ -103,11 +103,9 @@ func main() {
 	defer cancel()
 	var callers sync.WaitGroup
 	start := func() {
-		callers.Add(1)
-		go func() {
-			defer callers.Done()
+		callers.Go(func() {
 			call(ctx)
-		}()
+		})
 	}
 	start()
 	if kind == "twins" {

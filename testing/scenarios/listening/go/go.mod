@@ -1,9 +1,9 @@
 module seafoam-listener
 
-go 1.23
+go 1.27
 
 require seafoam.internal/seafoam v0.0.0
 
-require github.com/ebitengine/purego v0.10.2 // indirect
+require github.com/ebitengine/purego v0.11.3 // indirect
 
 replace seafoam.internal/seafoam => ../../../../go

@@ -4,8 +4,6 @@ This compiles the optimised engine twice, so `pytest tools/packaging` does not c
 names a module that was built already.
 """
 
-from __future__ import annotations
-
 import json
 import os
 import re

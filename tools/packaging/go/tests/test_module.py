@@ -4,8 +4,6 @@ The library is that of `cargo build --release -p seafoam-ffi`. The module proxy 
 dependency.
 """
 
-from __future__ import annotations
-
 import os
 import re
 import resource

@@ -2,59 +2,40 @@
 
 import assert from 'node:assert/strict'
 import { spawn } from 'node:child_process'
-import { createRequire } from 'node:module'
 import { createInterface } from 'node:readline'
-import test, { after, afterEach, before, beforeEach } from 'node:test'
-import { chromium as executablePath, QUIET } from '../../../../../core/src/admin/page/test/endpoint.js'
-import { PROGRAM } from '../../../../../core/src/admin/page/test/nodes.js'
+import test, { afterEach, beforeEach } from 'node:test'
+import {
+  appears,
+  assertFits,
+  page,
+  row,
+  skip,
+  slow,
+} from '../../../../../core/src/admin/page/test/browser.js'
+import { PROGRAM, until } from '../../../../../core/src/admin/page/test/nodes.js'
 
-const require = createRequire(new URL('../../../../../node/package.json', import.meta.url))
-const { chromium } = /** @type {typeof import('playwright-core')} */ (require('playwright-core'))
-
-const WAIT_MILLIS = 30_000
-const skip = executablePath ? false : 'Chromium is not installed'
-const slow = skip || (process.env.SLOW_TESTS !== '1' && 'slow; runs with SLOW_TESTS=1')
-
-/** @type {import('playwright-core').Browser} */
-let browser
-/** @type {import('playwright-core').Page} */
-let page
 /** @type {import('node:child_process').ChildProcess} */
 let program
 let url = ''
-/** @type {string[]} */
-let faults = []
 
-before(async () => {
-  if (skip) return
-  browser = await chromium.launch({ executablePath, args: QUIET })
-})
-after(() => browser?.close())
-beforeEach(async () => {
-  if (skip) return
-  const child = spawn(PROGRAM, ['play', '--no-open', '--nodes', '7', '--speed', '5'], {
+/** @param {string[]} options */
+async function start(...options) {
+  const child = spawn(PROGRAM, ['play', '--no-open', '--nodes', '7', '--speed', '5', ...options], {
     stdio: ['ignore', 'pipe', 'inherit'],
   })
   program = child
-  url = ''
-  for await (const line of createInterface(child.stdout)) {
-    url = line
-    break
-  }
-  const context = await browser.newContext({ viewport: { width: 1280, height: 800 } })
-  page = await context.newPage()
-  page.setDefaultTimeout(WAIT_MILLIS)
-  faults = []
-  page.on('pageerror', (error) => faults.push(error.message))
+  for await (const line of createInterface(child.stdout)) return line
+  throw new Error('seafoam play has ended')
+}
+
+beforeEach(async () => {
+  if (skip) return
+  url = await start()
   await page.goto(url)
   await headline('All 7 members are healthy')
   await node('leads').waitFor()
 })
-afterEach(async () => {
-  program?.kill()
-  await page?.context().close()
-  assert.deepEqual(faults, [])
-})
+afterEach(() => program?.kill())
 
 /** @param {string | RegExp} name */
 const headline = (name) => page.getByRole('heading', { name }).waitFor()
@@ -67,6 +48,24 @@ const viewpoint = () => page.getByLabel('Node whose view is shown')
 
 /** @type {() => Promise<Frame>} */
 const frame = async () => (await fetch(`${url}play`)).json()
+
+/** @param {Wish} wish */
+const send = (wish) => fetch(`${url}play`, { method: 'POST', body: JSON.stringify(wish) })
+
+/** Returns the first time in a text, in seconds. @param {string} text */
+function seconds(text) {
+  const [, minutes, rest] = /(\d+):([\d.]+)/.exec(text) ?? []
+  return Number(minutes) * 60 + Number(rest)
+}
+
+/** @param {number} nodes */
+async function newRun(nodes) {
+  await press('New run')
+  await page.getByRole('spinbutton', { name: 'Nodes' }).fill(`${nodes}`)
+  await assertFits()
+  await press('Start')
+  await headline(`All ${nodes} members are healthy`)
+}
 
 test('a killed node turns dead, the story says how fast, and a click says why', { skip }, async () => {
   await node('n5:').click()
@@ -103,8 +102,12 @@ test('a split takes the lead from the smaller side, until the network heals', { 
     .waitFor()
   await viewpoint().selectOption(name)
   await headline('The quorum is lost')
+  await send({ do: 'skip', millis: 20_000 })
   await press('Heal the network')
   await headline('All 7 members are healthy')
+  const elected = await story().locator('li', { hasText: 'is elected' }).first().locator('time').innerText()
+  const since = await page.locator('#tenure', { hasText: 'since' }).innerText()
+  assert.ok(Math.abs(seconds(since) - seconds(elected)) < 2, `${since}, but elected at ${elected}`)
 })
 
 test('everything works by keyboard', { skip: slow }, async () => {
@@ -125,23 +128,95 @@ test('a replay repeats everything at the same times', { skip: slow }, async () =
   await press('Resume')
   await story().getByText('n5 resumes').waitFor()
   const times = (/** @type {Frame} */ { deeds }) => deeds.map((deed) => [deed.at, deed.do, deed.suspected])
-  const before = times(await frame())
+  const first = await frame()
+  const before = times(first)
   await press('Replay')
   let now = await frame()
-  while (now.run !== 2 || now.deeds.length < before.length) now = await frame()
+  while (now.run === first.run || now.deeds.length < before.length) now = await frame()
   assert.deepEqual(times(now), before)
 })
 
-test('a hundred nodes fit a phone, and the time can stand still', { skip: slow }, async () => {
-  await page.setViewportSize({ width: 360, height: 640 })
-  await press('New run')
-  await page.getByRole('spinbutton', { name: 'Nodes' }).fill('100')
-  await press('Start')
-  await headline('All 100 members are healthy')
-  assert.ok(await page.evaluate(() => document.documentElement.scrollWidth <= 360))
+test('300 nodes fit a phone, and the time can stand still', { skip: slow }, async () => {
+  await page.setViewportSize({ width: 320, height: 640 })
+  await newRun(300)
+  assert.equal(await page.locator('.row').count(), 300)
+  await send({ do: 'kill', node: 'n299' })
+  await headline('n299 is dead')
+  await send({ do: 'broadcast', node: 'n7' })
+  await appears('received by 298 of 299 other nodes')
+  await assertFits()
   await press('Stop the clock')
   await page.getByRole('button', { name: 'Start the clock' }).waitFor()
   const { now } = await frame()
-  await press('+0.1 s')
-  assert.equal((await frame()).now, now + 100)
+  await page.getByRole('button', { name: '+0.1 s' }).dblclick()
+  await until(async () => assert.equal((await frame()).now, now + 200))
+})
+
+test('the sliders keep their values, and a replay begins with the first ones', { skip }, async () => {
+  const loss = page.getByRole('slider', { name: 'Packet loss' })
+  await loss.fill('30')
+  await page.getByRole('slider', { name: 'Latency' }).fill('195')
+  await story().getByText('Packets take 195 ms').waitFor()
+  assert.deepEqual(await page.locator('#network output').allTextContents(), ['30 %', '195 ms'])
+  await loss.press('Home')
+  await story()
+    .getByText(/^0 % of packets/)
+    .waitFor()
+  await press('Stop the clock')
+  await press('Replay')
+  await appears('Replaying until')
+  assert.deepEqual(await page.locator('#network output').allTextContents(), ['0 %', '1 ms'])
+  await press('20×')
+  await story().getByText('Packets take 195 ms').waitFor()
+  await page.getByText('Replaying until').waitFor({ state: 'detached' })
+})
+
+test('a broadcast spreads from node to node', { skip }, async () => {
+  await press('Stop the clock')
+  await node('n5:').click()
+  await page.getByRole('button', { name: 'Broadcast' }).dblclick({ delay: 100 })
+  await appears('received by 0 of 6 other nodes')
+  assert.equal(await node('has the last broadcast').count(), 1)
+  await press('Start the clock')
+  await appears(/received by 6 of 6 other nodes within \d/)
+  assert.equal(await node('has the last broadcast').count(), 7)
+  await page.locator('#timeline li', { hasText: 'n5 sent a broadcast' }).waitFor()
+  assert.deepEqual(await page.locator('#timeline q').allTextContents(), ['hello 1'])
+})
+
+test('at a high speed, the details and the story have the same times', { skip }, async () => {
+  await press('20×')
+  for (const action of /** @type {const} */ (['pause', 'resume', 'kill']))
+    await send({ do: action, node: 'n5' })
+  await row('n5').filter({ hasText: 'dead' }).click()
+  const declared = await page.locator('.why li', { hasText: 'declared dead' }).innerText()
+  const killed = await story()
+    .locator('li', { hasText: /n5 is killed.*known to all/ })
+    .innerText()
+  const [delay, known] = [seconds(declared) - seconds(killed), Number(/all after ([\d.]+)/.exec(killed)?.[1])]
+  assert.ok(delay >= 0 && delay <= known + 0.02, `${declared}; ${killed}`)
+  assert.doesNotMatch(await story().locator('li', { hasText: 'n5 is paused' }).innerText(), /all agree/)
+})
+
+test('Tab reaches a node after a run with fewer nodes has begun', { skip: slow }, async () => {
+  await node('n6:').click()
+  await newRun(3)
+  await page.getByRole('button', { name: '20×' }).press('Tab')
+  await page.keyboard.press('Enter')
+  await page.locator('#chosen b', { hasText: 'n0' }).waitFor()
+})
+
+test('the view of a paused node is not shown', { skip: slow }, async () => {
+  await send({ do: 'pause', node: 'n0' })
+  await row('n1').getByText('this node').waitFor()
+  await headline('n0 is dead')
+})
+
+test('the page says when the command has ended, until it runs again', { skip: slow }, async () => {
+  program.kill()
+  await page.getByRole('alert').getByText('Check that "seafoam play" still runs').waitFor()
+  await press('Split the network')
+  await start('--port', new URL(url).port)
+  await page.locator('#refusal').waitFor({ state: 'hidden' })
+  await headline('All 7 members are healthy')
 })

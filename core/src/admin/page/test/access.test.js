@@ -39,15 +39,15 @@ test('requests carry the token, names are encoded, and errors keep their message
   const { port } = /** @type {import('node:net').AddressInfo} */ (server.address())
   const source = httpSource(`http://127.0.0.1:${port}/`)
   await assert.rejects(
-    source.actions.ping('a'),
+    source.actions.ping(member('a')),
     (error) =>
       error instanceof AnswerError &&
       error.status === 401 &&
-      error.message === 'This node asks for its token. Enter it under Actions.',
+      /^This node asks for its token.*admin_token_file.*Enter token/.test(error.message),
   )
   setToken('s3cret')
-  await assert.rejects(source.actions.ping('gone'), { message: 'No such node.' })
-  assert.deepEqual(await source.actions.ping('[::1]:9/x'), { millis: 1 })
+  await assert.rejects(source.actions.ping(member('gone')), { message: 'No such node.' })
+  assert.deepEqual(await source.actions.ping(member('[::1]:9/x')), { millis: 1 })
   assert.equal(asked[2], 'POST /members/%5B%3A%3A1%5D%3A9%2Fx/ping Bearer s3cret')
 })
 
@@ -77,16 +77,22 @@ function reports(answers, retry = false) {
         found.push(next)
         if (retry) queueMicrotask(() => connection.retry())
       },
-      begin() {},
-      snapshot() {},
+      expect: () => () => {},
       event() {},
+      heard() {},
     })
     connection.run()
   })
 }
 
+test('an error keeps the case of a name at its start', async (t) => {
+  const body = { error: { message: 'n1 does not run' } }
+  t.mock.method(globalThis, 'fetch', async () => Response.json(body, { status: 409 }))
+  await assert.rejects(httpSource('').config(), { message: 'n1 does not run.' })
+})
+
 test('the page connects again after a failure and after the end of the stream', async () => {
-  const found = await reports([new TypeError('Failed to fetch'), null, null])
+  const found = await reports([new Error('The node does not answer.'), null, null])
   assert.deepEqual(
     found.map(({ state }) => state),
     ['reconnecting', 'live', 'reconnecting', 'live'],

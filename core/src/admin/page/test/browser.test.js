@@ -1,71 +1,36 @@
 // The page in a browser, with the mock or with real nodes. See endpoint.js.
 
 import assert from 'node:assert/strict'
-import { execFileSync } from 'node:child_process'
-import { createRequire } from 'node:module'
-import test, { after, afterEach, before, beforeEach } from 'node:test'
-import { chromium as executablePath, QUIET, startEndpoint, startMock } from './endpoint.js'
-import { PROGRAM, startNodes } from './nodes.js'
-
-// The tools of JavaScript are installed in one place, for all of the project.
-const require = createRequire(new URL('../../../../../node/package.json', import.meta.url))
-const { chromium } = /** @type {typeof import('playwright-core')} */ (require('playwright-core'))
-
-const WAIT_MILLIS = 60_000
-const skip = executablePath ? false : 'Chromium is not installed'
+import test, { after, before } from 'node:test'
+import {
+  appears,
+  assertFits,
+  click,
+  field,
+  heading,
+  page,
+  row,
+  skip,
+  visit,
+  writeBroadcast,
+} from './browser.js'
+import { startEndpoint, startMock } from './endpoint.js'
 
 const isReal = process.env.SEAFOAM_PAGE === 'nodes'
 const needsMock = skip || (isReal && 'runs only with the mock endpoint, in the step `page`')
 // With real nodes, each push runs only the tests of reading, writing and the token.
 const isLeftOut = isReal && process.env.SLOW_TESTS !== '1'
-const needsNodes = skip || (!isReal && 'runs only with real nodes')
 const slowIfReal = skip || (isLeftOut && 'slow; runs with SLOW_TESTS=1')
 
 /** @type {import('./endpoint.js').Endpoint} */
 let endpoint
-/** @type {import('playwright-core').Browser} */
-let browser
-/** @type {import('playwright-core').Page} */
-let page
-/** Everything that the page must not do. @type {string[]} */
-let faults = []
 
 before(async () => {
-  if (skip) return
-  endpoint = await startEndpoint()
-  browser = await chromium.launch({ executablePath, args: QUIET })
+  if (!skip) endpoint = await startEndpoint()
 })
-after(async () => {
-  await browser?.close()
-  endpoint?.stop()
-})
-afterEach(() => page?.context().close())
-beforeEach(async () => {
-  if (skip) return
-  const context = await browser.newContext({ viewport: { width: 1280, height: 800 } })
-  page = await context.newPage()
-  page.setDefaultTimeout(WAIT_MILLIS)
-  faults = []
-  page.on('pageerror', (error) => faults.push(error.message))
-  page.on('console', (message) => {
-    // Chromium reports refused requests by itself; some tests want them.
-    if (message.type() === 'error' && !message.text().startsWith('Failed to load'))
-      faults.push(message.text())
-  })
-  page.on('request', (request) => {
-    if (!request.url().startsWith(endpoint.url)) faults.push(`asked for ${request.url()}`)
-  })
-})
+after(() => endpoint?.stop())
 
-/** Opens the page of a node, with its token. @type {(url?: string, token?: string) => Promise<void>} */
-async function open(url = endpoint.url, token = endpoint.token) {
-  await page.goto(url)
-  if (token) {
-    await field('Token').fill(token)
-    await click('Continue')
-  }
-  await page.locator('body[data-state=live]').waitFor()
-}
+const open = () => visit(endpoint)
 
 /** @type {(path: string, options?: RequestInit) => Promise<Response>} */
 const ask = (path, options) =>
@@ -82,12 +47,6 @@ async function nextDeath() {
   await reader?.cancel()
 }
 
-const click = (/** @type {string | RegExp} */ name) => page.getByRole('button', { name }).click()
-const appears = (/** @type {string | RegExp} */ text) => page.getByText(text).waitFor()
-const heading = (/** @type {string} */ name) => page.getByRole('heading', { name })
-const field = (/** @type {string} */ name) => page.getByRole('textbox', { name })
-const row = (/** @type {string} */ name) => page.locator(`.row[data-name="${name}"]`)
-
 test('every member appears, and who leads', { skip }, async () => {
   await open()
   const { members, local } = await read('members')
@@ -96,7 +55,6 @@ test('every member appears, and who leads', { skip }, async () => {
   assert.equal(await page.locator('.row').count(), members.length)
   assert.match((await row(local).textContent()) ?? '', /this node/)
   if (leader) await page.locator('#facts', { hasText: leader.name }).waitFor()
-  assert.deepEqual(faults, [])
 })
 
 test('a killed member turns dead, and a click says why', { skip: slowIfReal }, async () => {
@@ -119,7 +77,6 @@ test('a killed member turns dead, and a click says why', { skip: slowIfReal }, a
   assert.match(page.url(), /member=/)
   await page.reload()
   await appears('It was declared dead')
-  assert.deepEqual(faults, [])
 })
 
 test('a member can be pinged, and gets a message', { skip: slowIfReal }, async () => {
@@ -133,7 +90,6 @@ test('a member can be pinged, and gets a message', { skip: slowIfReal }, async (
   await field('Text').fill('hello')
   await click(`Send to ${other}`)
   await appears(`${other} has received it.`)
-  assert.deepEqual(faults, [])
 })
 
 test('a broadcast shows who confirmed it', { skip }, async () => {
@@ -146,7 +102,6 @@ test('a broadcast shows who confirmed it', { skip }, async () => {
   await field('Text').fill('hello')
   await click(/Send to/)
   await appears(/Confirmed by \d+ member/)
-  assert.deepEqual(faults, [])
 })
 
 test('tags can be edited, and are never HTML', { skip: slowIfReal }, async (t) => {
@@ -162,7 +117,6 @@ test('tags can be edited, and are never HTML', { skip: slowIfReal }, async (t) =
   await row(local).getByText(`note=${tag}`, { exact: true }).waitFor()
   assert.equal((await read('tags')).note, tag)
   assert.equal(await page.locator('img').count(), 1, 'only the logo')
-  assert.deepEqual(faults, [])
 })
 
 test('nothing works without the token', { skip }, async () => {
@@ -172,43 +126,42 @@ test('nothing works without the token', { skip }, async () => {
   }
   await open()
   await page.evaluate(() => sessionStorage.setItem('seafoam-token', 'wrong'))
-  await click('Actions')
-  await click('Broadcast')
-  await field('Text').fill('hello')
-  await click(/Send to/)
-  await page.locator('dialog [data-tone=bad]').waitFor()
   await page.reload()
   await heading('A token is required').waitFor()
   assert.equal(await page.locator('.row').count(), 0)
 })
 
-test('with a key, reading needs no token, and sending does', { skip: needsNodes }, async (t) => {
-  const key = 'ab'.repeat(32)
-  const nodes = await startNodes(key)
-  t.after(nodes.stop)
-  await open(nodes.url, '')
-  await nodes.kill()
-  await row(nodes.victim).filter({ hasText: 'dead' }).waitFor()
-  assert.equal(await page.locator('dialog[open]').count(), 0)
-
-  const broadcast = async () => {
-    await click('Actions')
-    await click('Broadcast')
-    await field('Text').fill('hello')
-    await click(/Send to/)
-  }
-  await broadcast()
-  await page.getByText('Enter it under Actions.').waitFor()
-  await click('Close')
-  const words = ['keys', 'token', '--admin', new URL(nodes.url).host]
-  const token = execFileSync(PROGRAM, words, { env: { SEAFOAM_KEYS: key }, encoding: 'utf8' })
-  await click('Actions')
-  await click('Enter token')
-  await field('Token').fill(token.trim())
-  await Promise.all([page.waitForEvent('load'), click('Continue')])
+test('a token is checked when it is entered, and may have spaces around it', { skip }, async () => {
+  await page.goto(endpoint.url)
+  await appears(/asks for its token.*admin_token_file/)
+  await field('Token').fill('wrong')
+  await click('Continue')
+  await page.locator('dialog [data-tone=bad]', { hasText: 'The token is wrong.' }).waitFor()
+  assert.equal(await page.evaluate(() => sessionStorage.length), 0)
+  await field('Token').fill(` ${endpoint.token} `)
+  await click('Continue')
   await page.locator('body[data-state=live]').waitFor()
-  await broadcast()
-  await page.getByText('Confirmed by 1 member.').waitFor()
+})
+
+test('a link brings its token into an open tab, and leaves it out of the address', { skip }, async () => {
+  await page.goto(endpoint.url)
+  await field('Token').waitFor()
+  await open()
+  assert.equal(page.url(), endpoint.url)
+})
+
+test('a double click and a second Enter send one broadcast', { skip }, async () => {
+  /** @type {(string | null)[]} */
+  const sent = []
+  page.on('request', (request) => request.method() === 'POST' && sent.push(request.postData()))
+  await open()
+  await writeBroadcast()
+  await page.getByRole('button', { name: /Send to/ }).dblclick({ delay: 100 })
+  await appears('Confirmed by')
+  await page.keyboard.press('Enter')
+  await field('Text').fill('again')
+  await Promise.all([page.waitForResponse(/broadcast/), click(/Send to/)])
+  assert.deepEqual(sent, ['hello', 'again'])
 })
 
 test('the list works by keyboard', { skip: slowIfReal }, async () => {
@@ -254,21 +207,27 @@ test('the view of work loads on demand and keeps keys as text', { skip: slowIfRe
   const view = page.getByRole('dialog', { name: 'Work' })
   const rows = [/^<img src=x> none: worker-1 has been silent/, /^mailer db-1 28771234567890 12 min/]
   rows.push(/^logins 7 1 KiB \(25 %\) db-1 available/)
-  if (isReal) await view.getByText('No member reports shared keys or jobs.').waitFor()
+  if (isReal) await view.getByRole('heading', { name: 'Jobs and keys', exact: true }).waitFor()
   else for (const name of rows) await view.getByRole('row', { name }).waitFor()
   assert.equal(await page.locator('img').count(), 1, 'only the logo')
-  assert.deepEqual([requests, faults], [1, []])
+  await view.getByText(/Only maps that .* has opened/).waitFor()
 })
 
 /**
- * Starts a mock for one test, and returns a function that changes its cluster.
- * @type {(t: import('node:test').TestContext, ...options: string[]) => Promise<(action: string, name: string) => Promise<unknown>>}
+ * Starts a mock for one test. Returns it with a function that changes its cluster.
+ * @param {import('node:test').TestContext} t @param {string[]} options
  */
 async function ownMock(t, ...options) {
   const mock = await startMock(...options)
-  t.after(mock.stop)
+  const shared = endpoint
+  t.after(() => {
+    mock.stop()
+    endpoint = shared
+  })
   endpoint = { ...endpoint, url: mock.url, token: '' }
-  return (action, name) => fetch(`${mock.url}mock/${action}?name=${name}`, { method: 'POST' })
+  /** @type {(action: string, name: string) => Promise<unknown>} */
+  const change = (action, name) => fetch(`${mock.url}mock/${action}?name=${name}`, { method: 'POST' })
+  return { ...mock, change }
 }
 
 const focused = () => page.evaluate(() => document.activeElement?.getAttribute('data-name'))
@@ -283,13 +242,12 @@ test('the dead are found by search, and forgotten', { skip: slowIfReal }, async 
   await click('Forget 1 member')
   await row(endpoint.victim).waitFor({ state: 'detached' })
   assert.equal((await ask(`members/${endpoint.victim}`)).status, 404)
-  assert.deepEqual(faults, [])
 })
 
-test('a cluster without voters shows its running jobs', { skip: needsMock }, async (t) => {
+test('a cluster without voters shows its leader and its running jobs', { skip: needsMock }, async (t) => {
   await ownMock(t, '--story', 'fallback')
   await open()
-  await page.locator('#facts', { hasText: /^Jobs1 runningmailer on db-1$/ }).waitFor()
+  await page.locator('#facts', { hasText: /^Leaderdb-2.*Jobs1 runningmailer on db-1$/ }).waitFor()
 })
 
 test('a large cluster shows its zones and versions', { skip: needsMock }, async (t) => {
@@ -304,13 +262,12 @@ test('a large cluster shows its zones and versions', { skip: needsMock }, async 
   await page
     .locator('#details dl', { hasText: /shop 2.15.*python.*host-\d+Process40\d\d.*Uptime3 d/ })
     .waitFor()
-  assert.deepEqual(faults, [])
 })
 
 test('a row keeps the focus when its member dies, and its duration runs', {
   skip: needsMock,
 }, async (t) => {
-  const change = await ownMock(t, '--members', '6')
+  const { change } = await ownMock(t, '--members', '6')
   await open()
   await page.route('**/members', () => {}) // no snapshot redraws the row
   await row('db-1').focus()
@@ -338,10 +295,9 @@ test('long names and other writing directions stay in their place', { skip: need
   await appears('The process has ended.')
   for (const part of ['html', '#details'])
     assert.ok(await page.locator(part).evaluate(({ scrollWidth }) => scrollWidth <= 360), part)
-  assert.deepEqual(faults, [])
 })
 
-test('pods show the ends of their names, and those that left come last', {
+test('pods that left come last', {
   skip: needsMock,
 }, async (t) => {
   await ownMock(t, '--members', '7', '--datacenters', '0', '--story', 'deployment')
@@ -350,24 +306,10 @@ test('pods show the ends of their names, and those that left come last', {
   await page.getByRole('rowheader', { name: 'Left · 2' }).waitFor()
   const statuses = await page.locator('.row .status').allTextContents()
   assert.deepEqual(statuses.slice(-3), ['alive', 'left', 'left'])
-  /** Returns the hidden pixels at the beginning and the end of a name. */
-  const hidden = () =>
-    page
-      .locator('.row[data-name^=shop] b')
-      .first()
-      .evaluate((box) => {
-        const [outer, inner] = [box, box.children[0] ?? box].map((each) => each.getBoundingClientRect())
-        return outer && inner ? [outer.left - inner.left, inner.right - outer.right].map(Math.round) : []
-      })
-  assert.deepEqual(await hidden(), [0, 0])
-  await page.setViewportSize({ width: 320, height: 640 })
-  const [beginning = 0, end] = await hidden()
-  assert.deepEqual([beginning > 0, end], [true, 0])
-  assert.deepEqual(faults, [])
 })
 
 test('a member whose program hangs is marked, with advice', { skip: needsMock }, async (t) => {
-  const change = await ownMock(t, '--members', '6')
+  const { change } = await ownMock(t, '--members', '6')
   await change('hang', 'worker-1')
   await open()
   await heading('worker-1 does not read from a group').waitFor()
@@ -378,19 +320,143 @@ test('a member whose program hangs is marked, with advice', { skip: needsMock },
   await card.getByText('Its program does not read from the groups chat and <img src=x>.').waitFor()
   await card.getByText('The process hangs, or one of its handlers waits').waitFor()
   assert.equal(await page.locator('img').count(), 1, 'only the logo')
-  assert.deepEqual(faults, [])
 })
 
 test('without a connection the data is marked as old', { skip: needsMock }, async (t) => {
-  const first = await startMock('--members', '3')
-  t.after(first.stop)
-  endpoint = { ...endpoint, url: first.url }
-  await open(first.url, '')
+  const first = await ownMock(t, '--members', '3')
+  await open()
   first.stop()
   await heading('No connection to db-1').waitFor()
   await appears('What you see is the state of')
   assert.equal(await page.locator('.row').count(), 3)
+  await writeBroadcast()
+  await click(/Send to/)
+  await appears(/does not answer. Check that it runs.*unknown whether the action took effect/)
+  await click('Close')
+  await click('Work')
+  await heading('Locks (unknown)').waitFor()
+  assert.doesNotMatch(await page.locator('#work').innerText(), /fetch/)
   const second = await startMock('--members', '4', '--port', new URL(first.url).port)
   t.after(second.stop)
+  await page.getByRole('row', { name: /^mailer db-1/ }).waitFor()
+  await click('Close')
   await heading('All 4 members are healthy').waitFor()
+})
+
+/**
+ * Reads the next response to a request, and withholds it. Returns a function that delivers it.
+ * @type {(pattern: string) => Promise<() => Promise<void>>}
+ */
+const withhold = (pattern) =>
+  new Promise((resolve) => {
+    /** @param {import('playwright-core').Route} route */
+    const hold = async (route) => {
+      const response = await route.fetch()
+      resolve(() => route.fulfill({ response }))
+    }
+    page.route(pattern, hold, { times: 1 })
+  })
+
+test('a late response does not bring a dead leader back', { skip: needsMock }, async (t) => {
+  const { change } = await ownMock(t, '--members', '3')
+  await open()
+  await appears('since')
+  const deliver = await withhold('**/quorum')
+  await page.route('**/members', () => {}) // no later snapshot corrects the page
+  await change('kill', 'db-2')
+  await change('lead', 'db-3')
+  await page.locator('#facts', { hasText: /^Leaderdb-3/ }).waitFor()
+  await deliver()
+  await row('db-2')
+    .getByText(/dead for [2-9]/)
+    .waitFor()
+  assert.match((await page.locator('#facts').textContent()) ?? '', /^Leaderdb-3/)
+  assert.deepEqual(await page.locator('.row[data-rank=leader] b').allTextContents(), ['db-3'])
+})
+
+test('a verdict from before a death is not shown', { skip: needsMock }, async (t) => {
+  const { change } = await ownMock(t, '--members', '3')
+  await open()
+  await heading('All 3 members are healthy').waitFor()
+  const deliver = await withhold('**/status?*')
+  await page.route('**/status?*', () => {})
+  await change('kill', 'db-3')
+  await heading('Waiting for the node').waitFor()
+  await deliver()
+  await row('db-3')
+    .getByText(/dead for [3-9]/)
+    .waitFor()
+  assert.equal(await heading('Waiting for the node').count(), 1)
+})
+
+test('work that cannot be read again is marked as old', { skip: needsMock }, async (t) => {
+  await ownMock(t, '--members', '3')
+  await open()
+  await click('Work')
+  await page.getByRole('row', { name: /^mailer db-1/ }).waitFor()
+  await page.route('**/work?*', () => {})
+  await heading('Jobs and keys (out of date)').waitFor()
+})
+
+test('a ping reaches a member named .., and tells a refusal from silence', { skip: needsMock }, async (t) => {
+  const { change } = await ownMock(t, '--members', '7', '--story', 'long')
+  await open()
+  await row('..').click()
+  await click('Ping')
+  await appears(/Answered in \d/)
+  await change('token', 'sesame')
+  await click('Ping')
+  await page
+    .locator('#details')
+    .getByText(/^This node asks for its token.*Enter token/)
+    .waitFor()
+})
+
+test('long names are whole and tags are shown, at each width', { skip: needsMock }, async (t) => {
+  await ownMock(t, '--members', '7', '--story', 'long')
+  await open()
+  const long = page.locator('.row[data-name^=billing0]')
+  for (const width of [1920, 1280, 1200, 390, 320]) {
+    await page.setViewportSize({ width, height: 800 })
+    assert.ok(await long.locator('b').evaluate((name) => name.scrollWidth <= name.clientWidth), `${width}`)
+    await long.getByTitle('team=payments-and-billing').waitFor()
+    await assertFits()
+  }
+  await long.click()
+  await click('Send a message')
+  await assertFits()
+  await click('Cancel')
+  await click('Close')
+  await click('Work')
+  await appears('feed-4')
+  await assertFits()
+})
+
+test('a burst of deaths among 300 members does not cause a burst of surveys', {
+  skip: needsMock,
+}, async (t) => {
+  const { change } = await ownMock(t, '--members', '300', '--story', 'fallback')
+  /** @type {number[]} */
+  const surveys = []
+  page.on('request', (request) => request.url().includes('/work?') && surveys.push(Date.now()))
+  await open()
+  for (let number = 1; number <= 50; number++) await change('kill', `api-${number}`)
+  await heading('50 members are dead').waitFor()
+  await row('api-1')
+    .getByText(/dead for [2-9]/)
+    .waitFor()
+  assert.equal(await page.locator('.row[data-status=dead]').count(), 50)
+  assert.ok(surveys.length <= 1 + (Date.now() - (surveys[0] ?? 0)) / 9000, `${surveys}`)
+})
+
+test('the dialogs work by keyboard, and return the focus', { skip: needsMock }, async (t) => {
+  await ownMock(t, '--members', '3')
+  await open()
+  await page.getByRole('button', { name: 'Work' }).press('Enter')
+  await appears('feed-4')
+  for (const key of ['Escape', 'Tab', 'Enter', 'Tab', 'Enter', 'h', 'Tab', 'Tab', 'Enter'])
+    await page.keyboard.press(key)
+  await appears('Confirmed by 2 members')
+  await page.keyboard.press('Escape')
+  await page.locator('.bar button:focus, .row:focus').waitFor()
 })

@@ -1,7 +1,5 @@
 """The state of a cluster that does not exist, and stories of what happens to it."""
 
-from __future__ import annotations
-
 import base64
 import queue
 import random
@@ -362,6 +360,15 @@ def deployment(cluster: Cluster) -> None:
         cluster.nodes[name] = {**cluster.nodes.pop(old), "name": name, "status": status}
 
 
+def long_names(cluster: Cluster) -> None:
+    """Names of 60 characters differ at the beginning, the middle or the end. One member is `..`."""
+    parts = (("billing0", "a", "x"), ("payments", "a", "x"), ("payments", "b", "x"))
+    names = [f"{a}-api-production-eu-{b}-deployment-5d8f7c9b64-x2k9p-{c}0000" for a, b, c in parts]
+    tags = {"release": "2027-01-05-" + "f" * 40, "team": "payments-and-billing", "zone": "eu-1"}
+    for old, name in zip(list(cluster.nodes)[VOTERS:], [*names, ".."], strict=False):
+        cluster.nodes[name] = {**cluster.nodes.pop(old), "name": name, "tags": tags}
+
+
 def busy(cluster: Cluster) -> None:
     """One change each second."""
     names = [name for name in cluster.nodes if name != cluster.local]
@@ -392,6 +399,7 @@ STORIES: dict[str, Callable[[Cluster], None]] = {
     "fallback": lambda cluster: cluster.set_quorum("fallback"),
     "names": odd_names,
     "deployment": deployment,
+    "long": long_names,
     "busy": busy,
     "demo": demo,
 }

@@ -10,9 +10,8 @@ It serves the page from this checkout, so the page can be developed without a bu
 `token` (only `name` is accepted).
 """
 
-from __future__ import annotations
-
 import argparse
+import contextlib
 import json
 import queue
 import re
@@ -38,7 +37,7 @@ POLICY = (
     "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; connect-src 'self'; "
     "base-uri 'none'; form-action 'none'; frame-ancestors 'none'"
 )
-KEEP_ALIVE_S = 10
+KEEP_ALIVE_S = 1
 _HELD = {
     "holders": [{"name": "db-1", "token": 28771234567890, "since_millis": 754000}],
     "idle": None,
@@ -106,7 +105,8 @@ class Handler(BaseHTTPRequestHandler):
         self.send_header("Content-Security-Policy", POLICY)
         self.send_header("X-Content-Type-Options", "nosniff")
         self.end_headers()
-        self.wfile.write(body)
+        with contextlib.suppress(OSError):  # The page has gone.
+            self.wfile.write(body)
 
     def handle_request(self) -> None:
         """Answer a request of any method."""
@@ -195,6 +195,8 @@ class Handler(BaseHTTPRequestHandler):
             "GET /config": cluster.config,
             "GET /keys": cluster.keys,
             "GET /work": lambda: WORK,
+            "GET /tasks": list,
+            "GET /locks": list,
             "GET /maps": lambda: [MAP],
             "GET /tags": lambda: dict(cluster.nodes[cluster.local]["tags"]),
         }

@@ -11,15 +11,15 @@ const NOW = Date.UTC(2026, 5, 1)
 /** @type {(members: Member[], changes?: Partial<Snapshot>) => Model} */
 function modelOf(members, changes) {
   const model = new Model()
-  model.replace(snapshot(members, changes))
+  model.expect()(snapshot(members, changes))
   return model
 }
 
 /** @type {(model: Model) => string[]} */
 const lines = ({ entries }) => entries.map((entry) => list(entry.names) + predicate(entry))
 
-/** @type {(model: Model) => string[]} */
-const titles = (model) => headlines(model).map(({ title }) => title)
+/** @type {(model: Model, findings?: Finding[]) => string[]} */
+const titles = (model, findings = []) => headlines(findings, model).map(({ title }) => title)
 
 test('the present state, with which a stream begins, is no news', () => {
   const model = modelOf([member('a'), member('b')], { leader: member('b'), quorum: quorum() })
@@ -30,6 +30,17 @@ test('the present state, with which a stream begins, is no news', () => {
   assert.equal(model.leader?.term, 7)
 })
 
+test('a node that has left names no leader', () => {
+  const b = member('b', { rank: 'leader' })
+  const model = modelOf([member('a'), b], { leader: b })
+  model.apply(changed(member('a', { status: 'left' }), 'alive'))
+  // A new stream begins with the last leader that the node has heard of.
+  model.apply(changed(b, 'unknown'))
+  model.apply({ kind: 'leader', leader: b, term: 7, scope: null })
+  assert.deepEqual([model.leader, model.members.get('b')?.rank], [null, 'normal'])
+  assert.equal(lines(model).length, 1)
+})
+
 test('what changed while the page was away is news', () => {
   const model = modelOf([member('a'), member('b')])
   model.apply(changed(member('b', { status: 'dead' }), 'unknown'))
@@ -38,12 +49,36 @@ test('what changed while the page was away is news', () => {
 
 test('an event that arrives during a request is newer than the answer', () => {
   const model = modelOf([member('a'), member('b'), member('c')])
-  model.heard.clear()
+  const receive = model.expect()
   model.apply(changed(member('b', { status: 'dead' })))
-  model.replace(snapshot([member('a'), member('b')]))
+  receive(snapshot([member('a'), member('b')]))
   assert.equal(model.members.get('b')?.status, 'dead')
   assert.ok(!model.members.has('c'), 'a forgotten member disappears')
   assert.ok(model.changed.has('c'))
+})
+
+test('the same holds for the leader, its rank and the quorum', () => {
+  const old = member('c', { rank: 'leader' })
+  const state = snapshot([member('a'), member('b'), old], { leader: old, quorum: quorum() })
+  const model = modelOf(state.members, state)
+  const receive = model.expect()
+  model.apply({ kind: 'validity', validity: quorum({ seen: ['a', 'b'], missing: ['c'] }) })
+  model.apply({ kind: 'leader', leader: member('b', { rank: 'leader' }), term: 9, scope: null })
+  receive(state)
+  const ranks = [...model.members.values()].map(({ rank }) => rank)
+  assert.deepEqual([model.leader?.name, model.quorum?.missing], ['b', ['c']])
+  assert.deepEqual(ranks, ['normal', 'leader', 'normal'])
+})
+
+test('a snapshot that is overtaken, or requested before a reset, is ignored', () => {
+  const model = modelOf([member('a'), member('b')])
+  const [first, second, third] = [model.expect(), model.expect(), model.expect()]
+  second(snapshot([member('a')]))
+  first(snapshot([member('a'), member('b')]))
+  assert.deepEqual([...model.members.keys()], ['a'])
+  model.reset()
+  third(snapshot([member('a')]))
+  assert.equal(model.members.size, 0)
 })
 
 test('members that die together share a line', () => {
@@ -59,11 +94,13 @@ test('it is known since when a member leads, also after a reload', () => {
   const model = new Model()
   const since = NOW - HOUR_MILLIS
   const leader = member('b', { rank: 'leader' })
-  model.replace(snapshot([member('a'), leader], { leader, since }))
+  model.expect()(snapshot([member('a'), leader], { leader, since }))
   model.apply({ kind: 'leader', leader, term: 7, scope: null }, NOW)
   assert.equal(model.leader?.since, since, 'the stream begins with the present leader')
   model.apply({ kind: 'leader', leader: member('a', { rank: 'leader' }), term: 9, scope: null }, NOW)
-  assert.equal(model.leader?.since, NOW)
+  assert.equal(model.leader?.since, null, 'an event does not say when the election was')
+  model.expect()(snapshot([member('a'), leader], { leader: member('a'), since: NOW - 20_000 }))
+  assert.equal(model.leader?.since, NOW - 20_000)
   assert.equal(model.members.get('b')?.rank, 'normal')
   assert.ok(model.leads)
 })
@@ -77,11 +114,11 @@ test('events that the page does not know change nothing', () => {
 test('one-way links are known after a reload, and newer events count', () => {
   const model = new Model()
   const members = [member('a'), member('b'), member('c')]
-  model.replace(snapshot(members, { links: { b: 'inbound', c: 'outbound' } }))
+  model.expect()(snapshot(members, { links: { b: 'inbound', c: 'outbound' } }))
   assert.deepEqual([...model.links.keys()], ['b', 'c'])
-  model.heard.clear()
+  const receive = model.expect()
   model.apply({ kind: 'link', node: member('b'), direction: 'both' }, NOW)
-  model.replace(snapshot(members, { links: { b: 'inbound' } }))
+  receive(snapshot(members, { links: { b: 'inbound' } }))
   assert.deepEqual([...model.links.keys()], [])
 })
 
@@ -94,8 +131,7 @@ test('without a stream, the timeline has the differences between snapshots', () 
   const model = modelOf([member('a'), member('b')])
   const next = snapshot([member('a'), member('b', { status: 'dead' }), member('c')], { leader: member('a') })
   for (let poll = 0; poll < 2; poll++) {
-    model.catchUp(next)
-    model.replace(next)
+    model.expect()(next)
   }
   assert.deepEqual(lines(model), ['b is dead', 'c joined', 'a leads now'])
 })
@@ -131,9 +167,10 @@ test('a flood of messages leaves the deaths in the timeline', () => {
 test('a finding gets a tone, a filter and short names', () => {
   const name = 'x'.repeat(100)
   const model = modelOf([member('a'), member(name)])
-  model.findings = [{ check: 'dead', state: 'problem', title: `${name} is dead`, detail: '' }]
+  /** @type {Finding[]} */
+  const findings = [{ check: 'dead', state: 'problem', title: `${name} is dead`, detail: '' }]
   const title = `${list([name])} is dead`
-  assert.deepEqual(headlines(model), [{ tone: 'bad', title, detail: '', status: 'dead' }])
+  assert.deepEqual(headlines(findings, model), [{ tone: 'bad', title, detail: '', status: 'dead' }])
 })
 
 test('an event keeps the groups that a program does not read', () => {
@@ -147,13 +184,14 @@ test('a handover is no problem and one line, and a longer gap is shown', () => {
   /** @type {(name: string, at: number) => void} */
   const lead = (name, at) =>
     model.apply({ kind: 'leader', leader: name ? member(name) : null, term: at, scope: null }, at)
-  model.findings = [{ check: 'leader', state: 'problem', title: 'Nobody leads', detail: '' }]
+  /** @type {Finding[]} */
+  const findings = [{ check: 'leader', state: 'problem', title: 'Nobody leads', detail: '' }]
   const now = Date.now()
   lead('', now - 9000)
-  assert.deepEqual(titles(model), ['Nobody leads'])
+  assert.deepEqual(titles(model, findings), ['Nobody leads'])
   lead('b', now - 5000)
   lead('', now + 60_000)
-  assert.deepEqual(titles(model), ['The leader is changing'])
+  assert.deepEqual(titles(model, findings), ['The leader is changing'])
   lead('a', now + 60_300)
   assert.deepEqual(lines(model), ['Nobody leads', 'b leads now', 'a leads now'])
 })

@@ -15,6 +15,24 @@ export const PROGRAM = join(TARGET, 'debug', 'seafoam')
 const TOKEN = 'a token of the tests'.replaceAll(' ', '-')
 const START_MILLIS = 60_000
 
+/** The environment without the machine's own configuration. */
+export const OWN_ENV = Object.fromEntries(
+  Object.entries(env).filter(([name]) => !name.startsWith('SEAFOAM_')),
+)
+
+/** Repeats a check until it no longer throws. After the time limit, its error is thrown. @param {() => unknown} check */
+export async function until(check) {
+  const deadline = Date.now() + START_MILLIS
+  for (;;) {
+    try {
+      return await check()
+    } catch (error) {
+      if (Date.now() > deadline) throw error
+    }
+    await new Promise((resolve) => setTimeout(resolve, 100))
+  }
+}
+
 /**
  * Starts three nodes that elect a leader. The page is that of the first, and the last can be killed.
  * With a key, they have the settings for production instead of a token file.
@@ -27,8 +45,6 @@ export async function startNodes(key) {
   const names = ['north', 'south', 'west']
   const [admin, ...ports] = await Promise.all([freePort(), freePort(), freePort(), freePort()])
   const voters = names.map((name, index) => `${name}=127.0.0.1:${ports[index]}`).join()
-  // Nothing of the machine's own configuration, and nobody else's cluster.
-  const own = Object.entries(env).filter(([name]) => !name.startsWith('SEAFOAM_'))
   const nodes = names.map((name, index) => {
     const address = index ? `unix:${join(folder, name)}` : `127.0.0.1:${admin}`
     const options = {
@@ -41,7 +57,7 @@ export async function startNodes(key) {
       ...(key ? { keys: key } : index === 0 && { 'admin-token-file': file }),
     }
     const words = Object.entries(options).map(([key, value]) => `--${key}=${value}`)
-    return spawn(PROGRAM, ['agent', ...words], { env: Object.fromEntries(own), stdio: 'ignore' })
+    return spawn(PROGRAM, ['agent', ...words], { env: OWN_ENV, stdio: 'ignore' })
   })
   const stop = () => {
     for (const node of nodes) node.kill('SIGKILL')

@@ -36,7 +36,6 @@ export const snapshot = (members, changes = {}) => ({
   links: {},
   leader: null,
   since: null,
-  leads: false,
   quorum: quorum({ state: 'fallback', seen: [], needed: 0 }),
   ...changes,
 })

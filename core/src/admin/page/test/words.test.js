@@ -71,6 +71,7 @@ test('every other kind of event has its sentence', () => {
   assert.match(told({ kind: 'merged', members: 4 }) ?? '', /4 members returned/)
   assert.equal(told({ kind: 'datacenter', number: 3, lost: true }), 'Datacenter 3 is lost')
   assert.match(told({ kind: 'lagged', missed: 7 }) ?? '', /missed 7 events/)
+  assert.ok(!told({ kind: 'lagged', missed: 0 }))
   assert.equal(
     told({ kind: 'closed', error: { code: 'conflict', message: 'another node has this name' } }),
     'This node has closed: another node has this name',

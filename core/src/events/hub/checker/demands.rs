@@ -4,14 +4,14 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::hosts::{Call, Callback};
 use super::{Millis, Run, STEPS};
-use crate::events::turns::{MEMBER_PATIENCE, STEP};
+use crate::events::turns::STEP;
 use crate::{Event, EventKind, Node};
 
 pub(super) const ONCE: &str = "no callback gets a change twice";
 pub(super) const ALL: &str = "each status and each broadcast arrives";
-pub(super) const TABLE: &str = "a naive table equals the member table, unless `lagged` came";
+pub(super) const TABLE: &str = "a naive table equals the member table";
 pub(super) const REVIVAL: &str = "no `node` event follows the departure of its process";
-pub(super) const LAGGED: &str = "only a call of many seconds causes `lagged`";
+pub(super) const LAGGED: &str = "no slow call causes `lagged`";
 pub(super) const ORDER: &str = "quick callbacks get all events in one order";
 pub(super) const BLAME: &str = "a warning needs a slow callback";
 pub(super) const PROCESSOR: &str = "a waiting callback seldom reads";
@@ -25,9 +25,9 @@ pub(super) fn violated(run: &Run) -> Vec<&'static str> {
     let demands = [
         (ONCE, callbacks.iter().all(|it| has_no_repetition(run, it))),
         (ALL, callbacks.iter().all(|it| has_everything(run, it))),
-        (TABLE, run.has_lagged || tables.iter().all(|it| is_table_right(run, *it))),
-        (REVIVAL, run.has_lagged || tables.iter().all(|it| has_no_revival(run, *it))),
-        (LAGGED, !run.has_lagged || u128::from(slowest) >= MEMBER_PATIENCE.as_millis()),
+        (TABLE, tables.iter().all(|it| is_table_right(run, *it))),
+        (REVIVAL, tables.iter().all(|it| has_no_revival(run, *it))),
+        (LAGGED, !run.has_lagged),
         (ORDER, !is_quick || is_in_order(run)),
         (BLAME, slowest > 1 || run.warnings.is_empty()),
         (PROCESSOR, callbacks.iter().all(|it| it.futile_reads <= most_reads)),

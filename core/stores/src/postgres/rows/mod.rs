@@ -18,7 +18,8 @@ use super::connection::{Failure, Row};
 use super::migration::Table;
 use super::pace::ROW_WAIT;
 use super::pipeline::INSUFFICIENT_PRIVILEGE;
-use super::records::{LOCK_NOT_AVAILABLE, Records, UNDEFINED_TABLE};
+use super::pool::TABLE_TIMEOUT;
+use super::records::{LOCK_NOT_AVAILABLE, Records, UNDEFINED_TABLE, lock_timeout};
 use super::table::columns;
 use crate::host::{Reminder, logged};
 use sql::Tables;
@@ -30,13 +31,10 @@ const PLANS: &str = "set_config('enable_seqscan', 'off', true), set_config('enab
     set_config('jit', 'off', true), set_config('plan_cache_mode', 'force_generic_plan', true)";
 
 /// Replaces [`ROW_WAIT`] while commits outlast it. The wait is then likely to fail, and renewals would be late by it.
+/// It also applies to the retry that skips locked rows, and to a sweep.
 const SHORT_ROW_WAIT: Duration = Duration::from_millis(50);
-/// The timeout of the retry that skips locked rows, and therefore waits for none.
-const RETRY_TIMEOUTS: &str = "set_config('lock_timeout', '50ms', true)";
-/// A sweep locks rows in any order, and must be the one that gives up in a deadlock. Renewals wait behind it, and a
-/// long transaction can leave any number of dead rows in its way.
-const SWEEP_TIMEOUTS: &str =
-    "set_config('lock_timeout', '50ms', true), set_config('statement_timeout', '400ms', true)";
+/// Renewals wait behind a sweep, and a long transaction can leave any number of dead rows in its way.
+const SWEEP_TIMEOUT: &str = "set_config('statement_timeout', '400ms', true)";
 /// Number of consecutive failed sweeps from which a node warns. A single one can lose against another node.
 const FAILED_SWEEPS: u32 = 5;
 /// Follows the names of all records, so the writes that lock the header are the last of their transaction.
@@ -108,15 +106,14 @@ impl Rows {
         tables: &Tables,
         request: &RowRequest,
     ) -> Result<Vec<Row>, Failure> {
-        let (sql, values) = tables.statement(&records.cluster, request);
         let first_record = match request {
             RowRequest::Exchange(exchange) => exchange.rows.first().map(|row| &*row.record),
             RowRequest::Recover(_) | RowRequest::List(_) => None,
         };
         let (order, began) = (first_record.unwrap_or(HEADER_ORDER), Instant::now());
         let wait = if records.pool.outlasts_row_wait() { SHORT_ROW_WAIT } else { ROW_WAIT };
-        let timeouts = format!("set_config('lock_timeout', '{}ms', true)", wait.as_millis());
-        let result = run(records, tables, order, &timeouts, &sql, &values).await;
+        let (sql, values) = tables.statement(&records.cluster, request, wait);
+        let result = run(records, order, wait, TABLE_TIMEOUT, &sql, &values).await;
         let (Err(failure), RowRequest::Exchange(exchange)) = (&result, request) else {
             return result;
         };
@@ -124,8 +121,8 @@ impl Rows {
         if !failure.has_code(LOCK_NOT_AVAILABLE) || began.elapsed() < wait {
             return result;
         }
-        let sql = tables.exchange_unlocked(exchange);
-        let rows = run(records, tables, order, RETRY_TIMEOUTS, &sql, &values).await?;
+        let sql = tables.exchange_unlocked(exchange, SHORT_ROW_WAIT);
+        let rows = run(records, order, SHORT_ROW_WAIT, TABLE_TIMEOUT, &sql, &values).await?;
         // While commits are slow, it is normal that another node keeps a row locked for that long.
         if !records.pool.outlasts_row_wait() && self.locked_reminder.lock().is_due(Instant::now()) {
             logged!(
@@ -166,7 +163,10 @@ impl Rows {
         // A second advisory lock lets only one node of the cluster delete at a time.
         let lock = !advisory_lock(&records.cluster);
         let values = [records.cluster.clone(), record, key, count.to_string(), lock.to_string()];
-        match run(records, &tables, HEADER_ORDER, SWEEP_TIMEOUTS, &tables.sweep(), &values).await {
+        // A sweep locks rows in any order, so it must be the one that gives up in a deadlock.
+        match run(records, HEADER_ORDER, SHORT_ROW_WAIT, SWEEP_TIMEOUT, &tables.sweep(), &values)
+            .await
+        {
             Ok(last) => self.sweeper.lock().continue_after(columns(last)),
             Err(failure) if failure.has_code(INSUFFICIENT_PRIVILEGE) => {
                 if !grants::copy(&records.pool, &schema).await.unwrap_or(false) {
@@ -192,25 +192,21 @@ impl Rows {
     }
 }
 
-/// Runs a statement on the rows, after the planner settings, the timeouts and the shared advisory
-/// lock.
+/// Runs a statement on the rows under `timeouts`, after it has waited at most `wait` for the shared advisory lock.
 async fn run(
     records: &Records,
-    tables: &Tables,
     order: &str,
+    wait: Duration,
     timeouts: &str,
     sql: &str,
     values: &[String],
 ) -> Result<Vec<Row>, Failure> {
-    // The subquery locks both tables while the shorter timeout of the pool still applies.
-    let begin = format!(
-        "SELECT {PLANS}, {timeouts}, pg_advisory_xact_lock_shared($1::bigint), \
-         EXISTS (SELECT FROM {}, {} WHERE false)",
-        tables.records, tables.names
-    );
-    let lock = advisory_lock(&records.cluster).to_string();
+    // The statement cannot take this lock itself, because its snapshot would be older than the lock.
+    let lock =
+        format!("pg_advisory_xact_lock_shared('{}'::bigint)", advisory_lock(&records.cluster));
+    let preparation = [PLANS, &lock_timeout(wait), &lock, timeouts];
     let values: Vec<_> = values.iter().map(String::as_str).collect();
-    records.pool.write_shared(order, &[(&begin, &[&*lock]), (sql, &values)]).await
+    records.pool.write_shared(order, &preparation, (sql, &values)).await
 }
 
 /// Returns the query that counts the records of the cluster `$1` that have the marker.

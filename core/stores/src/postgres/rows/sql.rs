@@ -21,7 +21,7 @@ use seafoam_proto::unstable::rows::{
 
 use crate::postgres::connection::Row;
 use crate::postgres::migration::Table;
-use crate::postgres::records::{SERVER, TRANSACTION};
+use crate::postgres::records::{SERVER, TRANSACTION, await_row};
 use crate::postgres::table::VISIBLE_SCHEMA;
 
 /// Maximum number of rows that a conversion reads. No record can hold that many.
@@ -47,8 +47,13 @@ impl Tables {
         }
     }
 
-    /// Returns the statement of a request, and its parameters.
-    pub(super) fn statement(&self, cluster: &str, request: &RowRequest) -> (String, Vec<String>) {
+    /// Returns the statement of a request, and its parameters. A write waits for a locked row for `wait`.
+    pub(super) fn statement(
+        &self,
+        cluster: &str,
+        request: &RowRequest,
+        wait: Duration,
+    ) -> (String, Vec<String>) {
         let mut values = vec![cluster.to_owned()];
         let sql = match request {
             RowRequest::Exchange(exchange) => {
@@ -59,12 +64,12 @@ impl Tables {
                     || [i64::MAX.to_string(), String::new()],
                     |premise| [premise.least_token.to_string(), premise.is_recovering.to_string()],
                 ));
-                self.exchange(exchange, "is_allowed")
+                self.exchange(exchange, "is_allowed", wait)
             }
             RowRequest::Recover(Header { version, token, recovery, .. }) => {
                 values.extend([version.clone(), token.to_string()]);
                 values.push(recovery.as_micros().to_string());
-                self.recover()
+                self.recover(wait)
             }
             RowRequest::List(Page { after: (record, key), examined, records, has_locks }) => {
                 let kind = if *has_locks { "lock" } else { "task" };
@@ -77,13 +82,13 @@ impl Tables {
     }
 
     /// Returns a statement with the same parameters that leaves out the rows which other transactions have locked.
-    pub(super) fn exchange_unlocked(&self, exchange: &Exchange) -> String {
+    pub(super) fn exchange_unlocked(&self, exchange: &Exchange, wait: Duration) -> String {
         let condition = format!(
             "is_allowed AND (place IS NULL OR EXISTS ( \
                SELECT FROM {} WHERE ctid = place FOR NO KEY UPDATE SKIP LOCKED))",
             self.names
         );
-        self.exchange(exchange, &condition)
+        self.exchange(exchange, &condition, wait)
     }
 
     /// Returns a common table expression with one row: the clock and the header.
@@ -113,7 +118,7 @@ impl Tables {
     /// The conditions are checked in the snapshot, so a caller that loses takes no lock and writes
     /// no WAL. The write then demands the row of that snapshot. All nodes lock rows in the same
     /// order, which rules out deadlocks.
-    fn exchange(&self, exchange: &Exchange, condition: &str) -> String {
+    fn exchange(&self, exchange: &Exchange, condition: &str, wait: Duration) -> String {
         let adds = exchange.rows.iter().any(|row| row.write.is_some() && row.expected.is_none());
         let write = if adds { self.upsert(condition) } else { self.update(condition) };
         let (Self { records, names }, header) = (self, self.header());
@@ -130,10 +135,12 @@ impl Tables {
                LEFT JOIN LATERAL (SELECT starts_with(value, '{MARKER}') AS is_moved FROM {records} \
                  WHERE cluster = $1 AND name = i.record LIMIT 1) m ON true \
                LEFT JOIN LATERAL (SELECT ctid AS place, xmin::text AS writer, token, held_until, kept_until, value FROM {names} \
-                 WHERE cluster = $1 AND record = i.record AND key = i.key LIMIT 1) r ON true), \
+                 WHERE cluster = $1 AND record = i.record AND key = i.key LIMIT 1) r ON true \
+               WHERE {await_row}), \
              written AS ({write} RETURNING r.key) \
              {results} WHERE is_allowed IS NOT TRUE \
              UNION ALL SELECT 'written', encode(key, 'hex'), server || {TRANSACTION}, 0, 0, 0, '' FROM written, header",
+            await_row = await_row(wait),
             clock = micros("clock"),
             results = results(),
         )
@@ -204,14 +211,14 @@ impl Tables {
     ///
     /// The version of a missing header names only the server. Without a recovery, the start is the
     /// epoch, so that a clock that is set back does not make the header lost.
-    fn recover(&self) -> String {
-        let names = &self.names;
+    fn recover(&self, wait: Duration) -> String {
+        let (names, await_row) = (&self.names, await_row(wait));
         format!(
             "INSERT INTO {names} AS r ({COLUMNS}) \
              SELECT $1::text, '', '', 'header', '', '', $3::bigint, began + $4::bigint * {MICROSECOND}, began, \
                decode({SERVER} {TRANSACTION}, 'escape') \
              FROM (SELECT CASE $4::bigint WHEN 0 THEN 'epoch' ELSE clock_timestamp() END AS began) recovery \
-             WHERE $2::text = {SERVER} '' OR EXISTS (SELECT FROM {names} r WHERE {IS_HEADER}) \
+             WHERE {await_row} AND ($2::text = {SERVER} '' OR EXISTS (SELECT FROM {names} r WHERE {IS_HEADER})) \
              ON CONFLICT (cluster, record, key) DO UPDATE SET token = greatest(r.token, excluded.token), \
                held_until = excluded.held_until, kept_until = excluded.kept_until, value = excluded.value \
              WHERE {SERVER} r.xmin = $2::text"

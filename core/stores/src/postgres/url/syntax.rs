@@ -12,6 +12,10 @@ use crate::net::{decoded, is_parameter_name};
 const MALFORMED_KEYWORDS: &str = "the connection string is malformed: it takes pairs such as \
     host=db password='two words', with a backslash before ' and \\ in a value";
 
+const MISPLACED_PASSWORD: &str = "the password seems to be part of another parameter: separate pairs such \
+    as host=db password=word by spaces, and those of a URL by &. In postgres://user:password@host/database, \
+    characters such as / ? # @ in the password must be percent-encoded";
+
 pub(super) fn parse(text: &str) -> Result<Parameters, String> {
     let parameters = match text.split_once(':').filter(|(scheme, _)| !scheme.contains('=')) {
         Some((scheme, rest)) => url(scheme, rest).ok_or(MALFORMED)?,
@@ -20,7 +24,24 @@ pub(super) fn parse(text: &str) -> Result<Parameters, String> {
     if parameters.iter().any(|(_, value)| value.contains('\0')) {
         return Err("the URL must not contain %00".to_owned());
     }
+    if parameters.iter().any(|(name, value)| has_swallowed_password(name, value)) {
+        return Err(MISPLACED_PASSWORD.to_owned());
+    }
     Ok(parameters)
+}
+
+/// Returns whether a wrong separator has made the password a part of another parameter. Errors and the
+/// server's log quote those, and a host goes to the name server.
+fn has_swallowed_password(name: &str, value: &str) -> bool {
+    let value = Zeroizing::new(value.to_ascii_lowercase().replace(' ', ""));
+    let has_credentials = match name {
+        // A socket's directory can have any name.
+        "host" => value.contains('@') && !value.starts_with(['/', '@']),
+        "dbname" => value.contains('@') && value.contains([':', '/']),
+        _ => false,
+    };
+    let has_keyword = value.contains("password=") || value.contains("pwd=");
+    has_credentials || (has_keyword && !name.to_ascii_lowercase().contains("password"))
 }
 
 /// Reads the form `host=db password='two words'`. Returns `None` if it is malformed.

@@ -177,3 +177,20 @@ proptest::proptest! {
         proptest::prop_assert!(!parse(&url).is_err_and(|error| error.contains("hunter")));
     }
 }
+
+#[test]
+fn a_password_in_another_parameter_is_rejected_and_not_quoted() {
+    for case in [
+        "user=u;password=hunter2",
+        "host=db,user=u,password=hunter2",
+        "host=postgres://u:hunter2@db/shop",
+        "jdbc:postgresql://db/shop;user=u;password=hunter2",
+        "postgres://u@db/shop&password=hunter2",
+        "postgres://db/shop?user=u;Password=hunter2",
+        "postgres:///u:hunter2@db/shop",
+        "postgres://u:a@b/hunter2@db/shop",
+    ] {
+        assert!(!rejected(case).contains("hunter2"), "{case}");
+    }
+    accepted("host=db password=password=");
+}

@@ -95,6 +95,17 @@ final class C {
     }
   }
 
+  static void clusterLeave(Handle cluster, long timeoutMillis) {
+    var raw = cluster.acquire();
+    try {
+      var stored = new long[1];
+      var result = Jni.clusterLeave(raw, timeoutMillis, stored);
+      Native.check((int) result, stored[0]);
+    } finally {
+      cluster.release();
+    }
+  }
+
   static void clusterClose(Handle cluster) {
     var raw = cluster.acquire();
     try {
@@ -540,15 +551,24 @@ final class C {
     }
   }
 
-  record ClusterGroupResult(long group, long events) {}
+  record ClusterGroupWithWeightResult(long group, long events) {}
 
-  static ClusterGroupResult clusterGroup(Handle cluster, String name, boolean sharesState) {
+  static ClusterGroupWithWeightResult clusterGroupWithWeight(
+      Handle cluster,
+      String name,
+      boolean sharesState,
+      int weight) {
     var raw = cluster.acquire();
     try {
       var stored = new long[3];
-      var result = Jni.clusterGroup(raw, Native.text("name", name), sharesState ? 1 : 0, stored);
+      var result = Jni.clusterGroupWithWeight(
+          raw,
+          Native.text("name", name),
+          sharesState ? 1 : 0,
+          weight,
+          stored);
       Native.check((int) result, stored[2]);
-      return new ClusterGroupResult(stored[0], stored[1]);
+      return new ClusterGroupWithWeightResult(stored[0], stored[1]);
     } finally {
       cluster.release();
     }
@@ -618,6 +638,23 @@ final class C {
     }
   }
 
+  static long groupStream(Handle group, String node, byte[] bytes, long timeoutMillis) {
+    var raw = group.acquire();
+    try {
+      var stored = new long[2];
+      var result = Jni.groupStream(
+          raw,
+          Native.text("node", node),
+          Objects.requireNonNull(bytes, "bytes"),
+          timeoutMillis,
+          stored);
+      Native.check((int) result, stored[1]);
+      return stored[0];
+    } finally {
+      group.release();
+    }
+  }
+
   static long groupAsk(Handle group, byte[] bytes, long timeoutMillis) {
     var raw = group.acquire();
     try {
@@ -656,6 +693,34 @@ final class C {
     var raw = group.acquire();
     try {
       Jni.groupCountFailure(raw, null);
+    } finally {
+      group.release();
+    }
+  }
+
+  static long groupOwners(Handle group, byte[] key, long most, boolean nearestFirst) {
+    var raw = group.acquire();
+    try {
+      var stored = new long[2];
+      var result = Jni.groupOwners(
+          raw,
+          Objects.requireNonNull(key, "key"),
+          Arguments.notNegative("most", most),
+          nearestFirst ? 1 : 0,
+          stored);
+      Native.check((int) result, stored[1]);
+      return stored[0];
+    } finally {
+      group.release();
+    }
+  }
+
+  static void groupSetWeight(Handle group, int weight) {
+    var raw = group.acquire();
+    try {
+      var stored = new long[1];
+      var result = Jni.groupSetWeight(raw, weight, stored);
+      Native.check((int) result, stored[0]);
     } finally {
       group.release();
     }
@@ -1262,6 +1327,103 @@ final class C {
     return result;
   }
 
+  static long flatTableRevision(Handle cluster) {
+    var raw = cluster.acquire();
+    try {
+      var result = Jni.flatTableRevision(raw, null);
+      return result;
+    } finally {
+      cluster.release();
+    }
+  }
+
+  static long flatGroupDigest(Handle group) {
+    var raw = group.acquire();
+    try {
+      var result = Jni.flatGroupDigest(raw, null);
+      return result;
+    } finally {
+      group.release();
+    }
+  }
+
+  static long flatNodeWithId(Handle cluster, long id) {
+    var raw = cluster.acquire();
+    try {
+      var stored = new long[2];
+      var result = Jni.flatNodeWithId(raw, id, stored);
+      Native.check((int) result, stored[1]);
+      return stored[0];
+    } finally {
+      cluster.release();
+    }
+  }
+
+  record FlatNodeIdResult(long id, long ageMillis) {}
+
+  static FlatNodeIdResult flatNodeId(Handle cluster, String nameOrAddress) {
+    var raw = cluster.acquire();
+    try {
+      var stored = new long[3];
+      var result = Jni.flatNodeId(raw, Native.text("nameOrAddress", nameOrAddress), stored);
+      Native.check((int) result, stored[2]);
+      return new FlatNodeIdResult(stored[0], stored[1]);
+    } finally {
+      cluster.release();
+    }
+  }
+
+  record FlatLeaderIdResult(long id, long ageMillis) {}
+
+  static FlatLeaderIdResult flatLeaderId(Handle cluster) {
+    var raw = cluster.acquire();
+    try {
+      var stored = new long[3];
+      var result = Jni.flatLeaderId(raw, stored);
+      Native.check((int) result, stored[2]);
+      return new FlatLeaderIdResult(stored[0], stored[1]);
+    } finally {
+      cluster.release();
+    }
+  }
+
+  record FlatOwnerIdResult(long id, long ageMillis) {}
+
+  static FlatOwnerIdResult flatOwnerId(
+      Handle cluster,
+      byte[] key,
+      List<String> names,
+      List<String> values) {
+    var raw = cluster.acquire();
+    try {
+      var stored = new long[3];
+      var result = Jni.flatOwnerId(
+          raw,
+          Objects.requireNonNull(key, "key"),
+          Native.texts("names", names),
+          Native.texts("values", values),
+          stored);
+      Native.check((int) result, stored[2]);
+      return new FlatOwnerIdResult(stored[0], stored[1]);
+    } finally {
+      cluster.release();
+    }
+  }
+
+  record FlatGroupOwnerIdResult(long id, long ageMillis) {}
+
+  static FlatGroupOwnerIdResult flatGroupOwnerId(Handle group, byte[] key) {
+    var raw = group.acquire();
+    try {
+      var stored = new long[3];
+      var result = Jni.flatGroupOwnerId(raw, Objects.requireNonNull(key, "key"), stored);
+      Native.check((int) result, stored[2]);
+      return new FlatGroupOwnerIdResult(stored[0], stored[1]);
+    } finally {
+      group.release();
+    }
+  }
+
   static long flatServeBegin(Handle group, long requests, long bytes) {
     var raw = group.acquire();
     try {
@@ -1279,6 +1441,41 @@ final class C {
     try {
       var stored = new long[1];
       var result = Jni.flatServeRespond(raw, id, Objects.requireNonNull(bytes, "bytes"), stored);
+      Native.check((int) result, stored[0]);
+    } finally {
+      group.release();
+    }
+  }
+
+  static boolean flatServePart(Handle group, long id, byte[] bytes) {
+    var raw = group.acquire();
+    try {
+      var stored = new long[2];
+      var result = Jni.flatServePart(raw, id, Objects.requireNonNull(bytes, "bytes"), stored);
+      Native.check((int) result, stored[1]);
+      return stored[0] != 0;
+    } finally {
+      group.release();
+    }
+  }
+
+  static boolean flatServeIsCancelled(Handle group, long id) {
+    var raw = group.acquire();
+    try {
+      var stored = new long[2];
+      var result = Jni.flatServeIsCancelled(raw, id, stored);
+      Native.check((int) result, stored[1]);
+      return stored[0] != 0;
+    } finally {
+      group.release();
+    }
+  }
+
+  static void flatServeDecline(Handle group, long id, String reason) {
+    var raw = group.acquire();
+    try {
+      var stored = new long[1];
+      var result = Jni.flatServeDecline(raw, id, Native.text("reason", reason), stored);
       Native.check((int) result, stored[0]);
     } finally {
       group.release();
@@ -1376,22 +1573,11 @@ final class C {
     }
   }
 
-  static void flatLeave(Handle cluster, long timeoutMillis) {
+  static void flatCheckDelivery(Handle cluster) {
     var raw = cluster.acquire();
     try {
       var stored = new long[1];
-      var result = Jni.flatLeave(raw, timeoutMillis, stored);
-      Native.check((int) result, stored[0]);
-    } finally {
-      cluster.release();
-    }
-  }
-
-  static void flatWorkReturned(Handle cluster, String job, long term) {
-    var raw = cluster.acquire();
-    try {
-      var stored = new long[1];
-      var result = Jni.flatWorkReturned(raw, Native.text("job", job), term, stored);
+      var result = Jni.flatCheckDelivery(raw, stored);
       Native.check((int) result, stored[0]);
     } finally {
       cluster.release();
@@ -1417,6 +1603,15 @@ final class C {
     }
   }
 
+  static void flatRunStop(Handle run) {
+    var raw = run.acquire();
+    try {
+      Jni.flatRunStop(raw, null);
+    } finally {
+      run.release();
+    }
+  }
+
   static void flatRunNoteStop(Handle run) {
     var raw = run.acquire();
     try {
@@ -1432,22 +1627,6 @@ final class C {
       Jni.flatRunNoteIdle(raw, null);
     } finally {
       run.release();
-    }
-  }
-
-  static void clusterJobLeadershipLost(Handle cluster, String job, long term, long timeoutMillis) {
-    var raw = cluster.acquire();
-    try {
-      var stored = new long[1];
-      var result = Jni.clusterJobLeadershipLost(
-          raw,
-          Native.text("job", job),
-          term,
-          timeoutMillis,
-          stored);
-      Native.check((int) result, stored[0]);
-    } finally {
-      cluster.release();
     }
   }
 
@@ -1483,18 +1662,6 @@ final class C {
       return new ClusterJobLeaseResult(stored[0] != 0, stored[1], stored[2], (int) stored[3]);
     } finally {
       cluster.release();
-    }
-  }
-
-  static String runHolder(Handle run) {
-    var raw = run.acquire();
-    try {
-      var stored = new long[2];
-      var result = Jni.runHolder(raw, stored);
-      Native.check((int) result, stored[1]);
-      return Native.takeText(stored[0]);
-    } finally {
-      run.release();
     }
   }
 
@@ -1580,17 +1747,6 @@ final class C {
     }
   }
 
-  static void runLost(Handle run, long timeoutMillis) {
-    var raw = run.acquire();
-    try {
-      var stored = new long[1];
-      var result = Jni.runLost(raw, timeoutMillis, stored);
-      Native.check((int) result, stored[0]);
-    } finally {
-      run.release();
-    }
-  }
-
   static void runProgress(Handle run) {
     var raw = run.acquire();
     try {
@@ -1671,17 +1827,6 @@ final class C {
 
   static void tasksFree(long tasks) {
     Jni.tasksFree(tasks, null);
-  }
-
-  static void clusterLeadershipLost(Handle cluster, long term, long timeoutMillis) {
-    var raw = cluster.acquire();
-    try {
-      var stored = new long[1];
-      var result = Jni.clusterLeadershipLost(raw, term, timeoutMillis, stored);
-      Native.check((int) result, stored[0]);
-    } finally {
-      cluster.release();
-    }
   }
 
   static long clusterMap(
@@ -2073,6 +2218,30 @@ final class C {
     }
   }
 
+  static long flatServeRoomAsync(Handle group, long id) {
+    var raw = group.acquire();
+    try {
+      var stored = new long[2];
+      var result = Jni.flatServeRoomAsync(raw, id, stored);
+      Native.check((int) result, stored[1]);
+      return stored[0];
+    } finally {
+      group.release();
+    }
+  }
+
+  static long flatRunWatchAsync(Handle run) {
+    var raw = run.acquire();
+    try {
+      var stored = new long[2];
+      var result = Jni.flatRunWatchAsync(raw, stored);
+      Native.check((int) result, stored[1]);
+      return stored[0];
+    } finally {
+      run.release();
+    }
+  }
+
   static long groupReadyAsync(Handle group, long minMembers, long timeoutMillis) {
     var raw = group.acquire();
     try {
@@ -2221,6 +2390,18 @@ final class C {
     try {
       var stored = new long[2];
       var result = Jni.clusterJobLeadershipAsync(raw, Native.text("job", job), afterTerm, stored);
+      Native.check((int) result, stored[1]);
+      return stored[0];
+    } finally {
+      cluster.release();
+    }
+  }
+
+  static long clusterJobLeadershipLostAsync(Handle cluster, String job, long term) {
+    var raw = cluster.acquire();
+    try {
+      var stored = new long[2];
+      var result = Jni.clusterJobLeadershipLostAsync(raw, Native.text("job", job), term, stored);
       Native.check((int) result, stored[1]);
       return stored[0];
     } finally {
@@ -2660,6 +2841,18 @@ final class C {
     try {
       var stored = new long[2];
       var result = Jni.clusterLeadershipAsync(raw, afterTerm, stored);
+      Native.check((int) result, stored[1]);
+      return stored[0];
+    } finally {
+      cluster.release();
+    }
+  }
+
+  static long clusterLeadershipLostAsync(Handle cluster, long term) {
+    var raw = cluster.acquire();
+    try {
+      var stored = new long[2];
+      var result = Jni.clusterLeadershipLostAsync(raw, term, stored);
       Native.check((int) result, stored[1]);
       return stored[0];
     } finally {

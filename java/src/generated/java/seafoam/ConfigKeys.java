@@ -370,10 +370,11 @@ abstract sealed class ConfigKeys permits Config {
 
   /**
    * Time in which the application must stop its work, in milliseconds. <code>leave</code> then
-   * continues, and exclusive keys move regardless. The lead, jobs, tasks and locks stay held until
-   * their work has ended. An application that reads no events for this long loses its shared and
-   * exclusive keys, and one that does not start a job for this long loses that job. 0 means no
-   * limit. Takes a whole number from 0 to 86400000. Default: <code>20000</code>. Variable:
+   * continues. The lead, jobs, exclusive keys, tasks and locks stay held until their work has
+   * ended. An application that reads no events for this long loses its keys of <code>share</code>
+   * and <code>owner</code>, is told to stop its work on exclusive keys, and gets no new ones. One
+   * that does not start a job for this long loses that job. 0 means no limit. Takes a whole number
+   * from 0 to 86400000. Default: <code>20000</code>. Variable:
    * <code>SEAFOAM_WORK_TIMEOUT_MILLIS</code>.
    */
   public Config workTimeoutMillis(int value) {
@@ -499,10 +500,11 @@ abstract sealed class ConfigKeys permits Config {
   }
 
   /**
-   * Require a key of the cluster for requests to the admin endpoint that send, change something or
-   * read payloads. Applies to an endpoint on loopback without <code>admin_token_file</code>.
-   * Default: <code>true</code> with a key; otherwise <code>false</code>. Takes true or false.
-   * Variable: <code>SEAFOAM_ADMIN_REQUIRES_KEY</code>.
+   * Selects nothing: a node with a key always requires it from the clients of its admin endpoint.
+   * For an endpoint on loopback without <code>admin_token_file</code>, the node does not start if
+   * this is set to <code>false</code> with a key, or to <code>true</code> without one. Default:
+   * <code>true</code> with a key; otherwise <code>false</code>. Takes true or false. Variable:
+   * <code>SEAFOAM_ADMIN_REQUIRES_KEY</code>.
    */
   public Config adminRequiresKey(boolean value) {
     return set("admin_requires_key", Boolean.toString(value));

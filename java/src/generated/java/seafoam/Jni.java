@@ -50,6 +50,8 @@ final class Jni {
 
   static native long clusterStartPrepared(long cluster, long[] stored);
 
+  static native long clusterLeave(long cluster, long timeoutMillis, long[] stored);
+
   static native long clusterClose(long cluster, long[] stored);
 
   static native long clusterIsClosed(long cluster, long[] stored);
@@ -163,7 +165,12 @@ final class Jni {
 
   static native long clusterSet(long cluster, byte[] key, byte[] value, long[] stored);
 
-  static native long clusterGroup(long cluster, byte[] name, long sharesState, long[] stored);
+  static native long clusterGroupWithWeight(
+      long cluster,
+      byte[] name,
+      long sharesState,
+      long weight,
+      long[] stored);
 
   static native long clusterGroupForSending(long cluster, byte[] name, long[] stored);
 
@@ -175,6 +182,13 @@ final class Jni {
 
   static native long groupPostTo(long group, byte[] members, byte[] bytes, long[] stored);
 
+  static native long groupStream(
+      long group,
+      byte[] node,
+      byte[] bytes,
+      long timeoutMillis,
+      long[] stored);
+
   static native long groupAsk(long group, byte[] bytes, long timeoutMillis, long[] stored);
 
   static native long groupReply(long group, long id, byte[] bytes, long[] stored);
@@ -182,6 +196,15 @@ final class Jni {
   static native long groupRefuse(long group, long id, byte[] reason, long[] stored);
 
   static native long groupCountFailure(long group, long[] stored);
+
+  static native long groupOwners(
+      long group,
+      byte[] key,
+      long most,
+      long nearestFirst,
+      long[] stored);
+
+  static native long groupSetWeight(long group, long weight, long[] stored);
 
   static native long groupShare(long group, byte[] keys, long weight, long[] stored);
 
@@ -351,9 +374,34 @@ final class Jni {
 
   static native long flatReadNodes(long nodes, ByteBuffer buffer, long[] stored);
 
+  static native long flatTableRevision(long cluster, long[] stored);
+
+  static native long flatGroupDigest(long group, long[] stored);
+
+  static native long flatNodeWithId(long cluster, long id, long[] stored);
+
+  static native long flatNodeId(long cluster, byte[] nameOrAddress, long[] stored);
+
+  static native long flatLeaderId(long cluster, long[] stored);
+
+  static native long flatOwnerId(
+      long cluster,
+      byte[] key,
+      byte[] names,
+      byte[] values,
+      long[] stored);
+
+  static native long flatGroupOwnerId(long group, byte[] key, long[] stored);
+
   static native long flatServeBegin(long group, long requests, long bytes, long[] stored);
 
   static native long flatServeRespond(long group, long id, byte[] bytes, long[] stored);
+
+  static native long flatServePart(long group, long id, byte[] bytes, long[] stored);
+
+  static native long flatServeIsCancelled(long group, long id, long[] stored);
+
+  static native long flatServeDecline(long group, long id, byte[] reason, long[] stored);
 
   static native long flatServeFail(
       long group,
@@ -377,32 +425,23 @@ final class Jni {
 
   static native long flatReadableAsync(long events, long[] stored);
 
-  static native long flatLeave(long cluster, long timeoutMillis, long[] stored);
-
-  static native long flatWorkReturned(long cluster, byte[] job, long term, long[] stored);
+  static native long flatCheckDelivery(long cluster, long[] stored);
 
   static native long flatLeaveUnconfirmed(long group, long hasStopped, long[] stored);
 
   static native long flatIsNodeRunning(long cluster, long[] stored);
 
+  static native long flatRunStop(long run, long[] stored);
+
   static native long flatRunNoteStop(long run, long[] stored);
 
   static native long flatRunNoteIdle(long run, long[] stored);
-
-  static native long clusterJobLeadershipLost(
-      long cluster,
-      byte[] job,
-      long term,
-      long timeoutMillis,
-      long[] stored);
 
   static native long clusterJobLeadershipResign(long cluster, byte[] job, long term, long[] stored);
 
   static native long clusterJobIsLeader(long cluster, byte[] job, long[] stored);
 
   static native long clusterJobLease(long cluster, byte[] job, long[] stored);
-
-  static native long runHolder(long run, long[] stored);
 
   static native long clusterRunTaskWithLease(
       long cluster,
@@ -427,8 +466,6 @@ final class Jni {
   static native long runAttempt(long run, long[] stored);
 
   static native long runIsHeld(long run, long[] stored);
-
-  static native long runLost(long run, long timeoutMillis, long[] stored);
 
   static native long runProgress(long run, long[] stored);
 
@@ -461,12 +498,6 @@ final class Jni {
   static native long tasksRunDurationMillis(long tasks, long index, long[] stored);
 
   static native long tasksFree(long tasks, long[] stored);
-
-  static native long clusterLeadershipLost(
-      long cluster,
-      long term,
-      long timeoutMillis,
-      long[] stored);
 
   static native long clusterMap(
       long cluster,
@@ -594,6 +625,10 @@ final class Jni {
 
   static native long clusterSettledAsync(long cluster, long timeoutMillis, long[] stored);
 
+  static native long flatServeRoomAsync(long group, long id, long[] stored);
+
+  static native long flatRunWatchAsync(long run, long[] stored);
+
   static native long groupReadyAsync(
       long group,
       long minMembers,
@@ -639,6 +674,12 @@ final class Jni {
       long cluster,
       byte[] job,
       long afterTerm,
+      long[] stored);
+
+  static native long clusterJobLeadershipLostAsync(
+      long cluster,
+      byte[] job,
+      long term,
       long[] stored);
 
   static native long clusterJoinAsync(
@@ -751,6 +792,8 @@ final class Jni {
   static native long clusterTasksAsync(long cluster, long[] stored);
 
   static native long clusterLeadershipAsync(long cluster, long afterTerm, long[] stored);
+
+  static native long clusterLeadershipLostAsync(long cluster, long term, long[] stored);
 
   static native long clusterLeadershipResignAsync(long cluster, long term, long[] stored);
 

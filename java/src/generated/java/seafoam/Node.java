@@ -4,11 +4,9 @@ package seafoam;
 
 import java.net.InetAddress;
 import java.util.Arrays;
-import java.util.Collections;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
-import java.util.TreeMap;
 
 /**
  * A snapshot of a node in the member table. Snapshots of one process are equal: those with the same
@@ -34,7 +32,7 @@ public record Node(
     byte[] meta) {
   /** Copies the collections. */
   public Node {
-    tags = Collections.unmodifiableMap(new TreeMap<>(tags));
+    tags = SortedCopy.of(tags);
   }
 
   /** Returns a copy of the metadata. */

@@ -455,8 +455,8 @@ public final class Stats {
   }
 
   /**
-   * Members of this node's groups whose applications have not read for a second although messages
-   * wait. A gauge.
+   * Members of this node's groups whose applications do not read: their queue has been full for a
+   * second, or they have lost their keys. A gauge.
    */
   public long groupMembersStuck() {
     return values.get("group_members_stuck");
@@ -523,6 +523,102 @@ public final class Stats {
   /** Entries that this node has evicted from full maps, as their primary. A counter. */
   public long mapEvictions() {
     return values.get("map_evictions");
+  }
+
+  /**
+   * Requests and streams that this application has addressed to members of groups, one for each
+   * member. A counter.
+   */
+  public long requestsSent() {
+    return values.get("requests_sent");
+  }
+
+  /** Sent requests that got their response, or their whole stream. A counter. */
+  public long requestsSucceeded() {
+    return values.get("requests_succeeded");
+  }
+
+  /** Sent requests that were rejected, or whose handler failed. A counter. */
+  public long requestsFailed() {
+    return values.get("requests_failed");
+  }
+
+  /**
+   * Sent requests that no handler has started, for example because the member was leaving. A
+   * counter.
+   */
+  public long requestsNotStarted() {
+    return values.get("requests_not_started");
+  }
+
+  /** Sent requests without a response in time, or whose receiver was gone. A counter. */
+  public long requestsTimedOut() {
+    return values.get("requests_timed_out");
+  }
+
+  /** Sent requests that this application has cancelled. A counter. */
+  public long requestsCancelled() {
+    return values.get("requests_cancelled");
+  }
+
+  /** Total duration of the successful requests, in microseconds. A counter. */
+  public long requestMicros() {
+    return values.get("request_micros");
+  }
+
+  /** Successful requests that took at most 1 ms. A counter. */
+  public long requestsWithin1ms() {
+    return values.get("requests_within_1ms");
+  }
+
+  /** Successful requests that took at most 5 ms. A counter. */
+  public long requestsWithin5ms() {
+    return values.get("requests_within_5ms");
+  }
+
+  /** Successful requests that took at most 25 ms. A counter. */
+  public long requestsWithin25ms() {
+    return values.get("requests_within_25ms");
+  }
+
+  /** Successful requests that took at most 100 ms. A counter. */
+  public long requestsWithin100ms() {
+    return values.get("requests_within_100ms");
+  }
+
+  /** Successful requests that took at most 500 ms. A counter. */
+  public long requestsWithin500ms() {
+    return values.get("requests_within_500ms");
+  }
+
+  /** Successful requests that took at most 2.5 s. A counter. */
+  public long requestsWithin2500ms() {
+    return values.get("requests_within_2500ms");
+  }
+
+  /** Successful requests that took at most 10 s. A counter. */
+  public long requestsWithin10s() {
+    return values.get("requests_within_10s");
+  }
+
+  /** Successful requests that took at most 60 s. A counter. */
+  public long requestsWithin60s() {
+    return values.get("requests_within_60s");
+  }
+
+  /** Requests that this node has received in groups. A counter. */
+  public long requestsReceived() {
+    return values.get("requests_received");
+  }
+
+  /** Received requests whose caller gave up or was gone before the response. A counter. */
+  public long requestsAbandoned() {
+    return values.get("requests_abandoned");
+  }
+
+  /** Received requests whose caller waits, or whose handler has not ended. A gauge. */
+  public long requestsOpen() {
+    return values.get("requests_open");
   }
 
   @Override

@@ -78,14 +78,13 @@ final class Arguments {
 
   static String pairs(String key, Map<String, String> pairs) {
     var list = new StringJoiner(",");
-    pairs.forEach(
-        (name, value) -> {
-          if (name.contains("=") || name.contains(",") || value.contains(",")) {
-            var accepted = "names without = and commas, and values without commas";
-            throw refused(key, "{" + name + ": " + value + "}", accepted);
-          }
-          list.add(name + "=" + value);
-        });
+    pairs.forEach((name, value) -> {
+      if (name.contains("=") || name.contains(",") || value.contains(",")) {
+        var accepted = "names without = and commas, and values without commas";
+        throw refused(key, "{" + name + ": " + value + "}", accepted);
+      }
+      list.add(name + "=" + value);
+    });
     return list.toString();
   }
 }

@@ -32,22 +32,9 @@ final class Blocking {
     }
   }
 
-  /** Returns false if a call fails with a timeout. */
-  static boolean inTime(Runnable call) {
-    try {
-      call.run();
-      return true;
-    } catch (SeafoamException failure) {
-      if (failure.code() != ErrorCode.TIMEOUT) {
-        throw failure;
-      }
-      return false;
-    }
-  }
-
   /** Waits for a short call that must finish. */
   static void runUninterruptibly(Runnable call) {
-    if (!Threads.isCurrentVirtual()) {
+    if (!Thread.currentThread().isVirtual()) {
       call.run();
       return;
     }
@@ -81,11 +68,11 @@ final class Blocking {
           wait.run();
           return null;
         };
-    return getAsync(threads, call, unused -> {});
+    return getAsync(threads, call, _ -> {});
   }
 
   static <T> CompletableFuture<T> getAsync(Callable<T> wait) {
-    return getAsync(wait, unused -> {});
+    return getAsync(wait, _ -> {});
   }
 
   /** Waits on a virtual thread. A result that comes after a cancellation goes to discard. */
@@ -111,12 +98,11 @@ final class Blocking {
           }
         };
     var thread = Threads.start(threads, task);
-    future.whenComplete(
-        (result, thrown) -> {
-          if (isWaiting.get()) {
-            thread.interrupt();
-          }
-        });
+    future.whenComplete((result, thrown) -> {
+      if (isWaiting.get()) {
+        thread.interrupt();
+      }
+    });
     return future;
   }
 

@@ -105,7 +105,7 @@ final class Call<T> {
   }
 
   CompletableFuture<T> async() {
-    return async(unused -> {});
+    return async(_ -> {});
   }
 
   /**
@@ -170,7 +170,7 @@ final class Call<T> {
       window.enter(this);
     }
     var left = TimeUnit.NANOSECONDS.toMillis(nanosLeft());
-    return isDone(Threads.isCurrentVirtual() ? 0 : Math.min(millis, left));
+    return isDone(Thread.currentThread().isVirtual() ? 0 : Math.min(millis, left));
   }
 
   /** Returns false after an interrupt. */
@@ -214,7 +214,7 @@ final class Call<T> {
     if (action != null && failure != null) {
       action.run();
     } else if (action != null && pointer != 0) {
-      Completions.watch(pointer, action);
+      Completions.CALLS.watch(pointer, action);
     }
   }
 
@@ -245,7 +245,7 @@ final class Call<T> {
     synchronized (this) {
       isOver = true;
       if (pointer != 0) {
-        Completions.free(pointer);
+        Completions.CALLS.free(pointer);
       }
       pointer = 0;
       entered = window;

@@ -4,8 +4,6 @@ import java.time.Duration;
 import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
-import java.util.function.BooleanSupplier;
-import java.util.function.Consumer;
 
 /** The installed handlers of a cluster. Each runs on a platform thread of its own. */
 final class Callbacks {
@@ -19,18 +17,22 @@ final class Callbacks {
   }
 
   private final class Callback implements Registration {
+    private final Events events;
     private final Thread thread;
-    private final Consumer<Thread> stop;
     private volatile boolean isRemoved;
 
-    Callback(Consumer<BooleanSupplier> loop, Consumer<Thread> stop) {
-      this.stop = stop;
-      thread = Threads.platform("seafoam-callback").newThread(() -> run(loop));
+    Callback(Events events, Handler<Event> handler, Set<EventKind> wanted) {
+      this.events = events;
+      thread = Threads.platform("seafoam-callback").newThread(() -> run(handler, wanted));
     }
 
-    private void run(Consumer<BooleanSupplier> loop) {
-      try {
-        loop.accept(() -> isRemoved);
+    private void run(Handler<Event> handler, Set<EventKind> wanted) {
+      try (events) {
+        for (var event : events) {
+          if ((wanted.isEmpty() || wanted.contains(event.kind())) && !isRemoved) {
+            call(handler, event);
+          }
+        }
       } catch (Throwable thrown) {
         recovery.close("the thread of a callback has failed", thrown);
       } finally {
@@ -41,22 +43,9 @@ final class Callbacks {
     @Override
     public void close() {
       isRemoved = true;
-      stop.accept(thread);
+      events.close();
+      Threads.join(thread, PATIENCE);
     }
-  }
-
-  /**
-   * Runs a loop, which must end if its argument returns true. Stop wakes the loop's thread and
-   * waits for it.
-   */
-  Registration install(Consumer<BooleanSupplier> loop, Consumer<Thread> stop) {
-    var callback = new Callback(loop, stop);
-    callback.thread.start();
-    installed.add(callback);
-    if (!callback.thread.isAlive()) {
-      installed.remove(callback);
-    }
-    return callback;
   }
 
   /**
@@ -66,22 +55,13 @@ final class Callbacks {
     Objects.requireNonNull(handler, "handler");
     var events = cluster.events(options);
     events.feedCallback();
-    var wanted = options.kinds();
-    return install(
-        isRemoved -> {
-          try (events) {
-            for (var event : events) {
-              var isWanted = wanted.isEmpty() || wanted.contains(event.kind());
-              if (isWanted && !isRemoved.getAsBoolean()) {
-                call(handler, event);
-              }
-            }
-          }
-        },
-        thread -> {
-          events.close();
-          Threads.join(thread, PATIENCE);
-        });
+    var callback = new Callback(events, handler, options.kinds());
+    callback.thread.start();
+    installed.add(callback);
+    if (!callback.thread.isAlive()) {
+      installed.remove(callback);
+    }
+    return callback;
   }
 
   private void call(Handler<Event> handler, Event event) {

@@ -1,10 +1,12 @@
 package seafoam;
 
 import java.time.Duration;
+import java.time.temporal.ChronoUnit;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Flow;
@@ -16,6 +18,12 @@ import java.util.function.LongSupplier;
  * have any number of them. A node runs until it is closed, even if the program drops this object.
  */
 public final class Cluster extends LockCalls implements Leadership, AutoCloseable {
+  /** The {@code remember} of a {@linkplain #claim claim} that never expires. */
+  public static final Duration REMEMBER_FOREVER = ChronoUnit.FOREVER.getDuration();
+
+  /** {@code SEAFOAM_REMEMBER_FOREVER}. */
+  private static final long FOREVER_MILLIS = -1;
+
   private static final long LEAVE_MILLIS = 5000;
 
   private final Handle handle;
@@ -23,7 +31,9 @@ public final class Cluster extends LockCalls implements Leadership, AutoCloseabl
   private final Recovery recovery;
   private final Callbacks callbacks;
   private final Role lead;
-  private final RunningWork work;
+  private final OpenTenures tenures;
+  private final Set<Group> groups = ConcurrentHashMap.newKeySet();
+  private final NodeCache nodes;
   private final Map<Object, SharedMap> openMaps = new ConcurrentHashMap<>();
   private Thread exitHook;
 
@@ -38,10 +48,11 @@ public final class Cluster extends LockCalls implements Leadership, AutoCloseabl
               maps.forEach(map -> map.handle().close());
             });
     log = new Log(handle);
-    recovery = new Recovery(log, this::close);
+    recovery = new Recovery(log, this::closeUnattended);
     callbacks = new Callbacks(recovery);
-    work = new RunningWork(handle);
-    lead = new Role(handle, null, callbacks, log, work);
+    tenures = new OpenTenures(handle);
+    nodes = new NodeCache(handle);
+    lead = new Role(handle, null, log, tenures);
   }
 
   @Override
@@ -50,8 +61,14 @@ public final class Cluster extends LockCalls implements Leadership, AutoCloseabl
   }
 
   @Override
-  RunningWork work() {
-    return work;
+  Role role(String job) {
+    return job == null ? lead : new Role(handle, job, log, tenures);
+  }
+
+  /** Returns how long the node waits for work that must stop. */
+  static Duration workTimeout(Handle cluster) {
+    var millis = Long.parseLong(C.clusterGet(cluster, "work_timeout_millis"));
+    return Duration.ofMillis(millis == 0 ? Limits.WAIT_MILLIS : millis);
   }
 
   Log log() {
@@ -80,9 +97,12 @@ public final class Cluster extends LockCalls implements Leadership, AutoCloseabl
   /**
    * Waits until the cluster has {@code minMembers} healthy members, including this node.
    *
+   * <p>With a number below 2, it waits until this node has found the other members, or knows that
+   * there are none.
+   *
    * <p>Before it returns, the call waits up to 1 s for the other members to learn of this node.
    * After it has returned, this node receives every broadcast, or a {@link LaggedEvent} reports
-   * that some are missing.
+   * that some are missing. After {@link #leave}, the call fails with {@code CLOSED}.
    *
    * @throws SeafoamException {@code TIMEOUT}, whose message gives the number of members, the
    *     missing voters and the state of each seed (an address in {@code initial_hosts}).
@@ -155,31 +175,33 @@ public final class Cluster extends LockCalls implements Leadership, AutoCloseabl
    * the leader of the cluster or of a job), and takes away the keys of work that groups have
    * assigned to it. Its leadership, jobs and exclusive keys move to other nodes when the
    * application has stopped that work. The call waits for the work, and for running tasks and
-   * locks, for up to {@code work_timeout_millis}. Its own timeout begins only after this wait. The
-   * exception is a timeout of 0: the call then does not wait for the work, and the node continues
-   * to leave in the background.
+   * locks, for up to {@code work_timeout_millis}, and then as long again for open requests. Its own
+   * timeout begins only after these waits. The exception is a timeout of 0: the call then does not
+   * wait for the work, and the node continues to leave in the background.
    *
-   * <p>If work has not stopped by then, the node logs a warning. It keeps the lead, job, task or
-   * lock of that work, and stays a member, until the work has ended or the process exits. Exclusive
-   * keys move anyway.
+   * <p>Work has stopped only when its tenure, run or lock is given back, so do that before you make
+   * this call. If work has not stopped in time, the node logs a warning. It keeps the lead, job,
+   * exclusive keys, task or lock of that work, and stays a member, until the work has ended or the
+   * process exits.
    *
-   * <p>Groups and locks remain usable while the node waits for the work. There is one exception: if
-   * the work runs a group's {@code serve} and has never checked whether its tenure has ended, the
-   * node leaves that group first.
+   * <p>Groups and locks remain usable while the node waits for the work.
    *
    * <p>The node delivers its queued broadcasts and messages until the timeout expires, and logs a
-   * warning about any that remain. The call completes when enough members have acknowledged that
-   * this node leaves, or if no other member is reachable. It is safe to make this call more than
-   * once. Read-only calls work until {@link #close}.
+   * warning about any that remain. That includes those that wait for its first search for members.
+   * The call completes when enough members have acknowledged that this node leaves, or if no other
+   * member is reachable. It is safe to make this call more than once. Read-only calls work until
+   * {@link #close}.
    *
    * @throws SeafoamException {@code TIMEOUT} if too few members acknowledged the announcement in
    *     time; {@code TIMEOUT} if some members of a group have not received all of this node's
-   *     messages. After a timeout, the node has left nevertheless.
+   *     messages; {@code TIMEOUT} if messages still wait because the node has not found its
+   *     cluster; {@code TIMEOUT} if it has cut off a request whose caller still waited. After a
+   *     timeout, the node has left nevertheless.
    */
   public void leave(Duration timeout) throws InterruptedException {
     var millis = Arguments.millis(timeout);
-    var caller = Thread.currentThread();
-    Blocking.run(() -> work.leave(caller, millis));
+    Work.beforeWaiting(handle, any -> true);
+    Blocking.run(() -> C.clusterLeave(handle, millis));
   }
 
   /** See {@link #leave}. */
@@ -194,18 +216,31 @@ public final class Cluster extends LockCalls implements Leadership, AutoCloseabl
    *
    * <p>Tenures end, which interrupts the work of {@link #onLeadership}, and groups lose their keys.
    * The call waits up to {@code work_timeout_millis} until that work has returned. Leaving then
-   * takes 5 s at most. The work of a tenure can make this call itself, and then counts as stopped.
-   * Work that is still running keeps its lead, job, task or lock until it ends.
+   * takes 5 s at most. Work that is still running keeps its lead, job, task or lock until it ends.
+   *
+   * <p>The call does not wait for a function, block or handler that makes it, and a task or block
+   * can then still succeed. It does wait for a {@link Tenure} from {@link #leadership}, so close
+   * that first.
+   *
+   * @throws SeafoamException {@code TIMEOUT} if messages were not delivered, unless {@link #leave}
+   *     has reported that. The cluster is closed nevertheless.
    */
   @Override
   public void close() {
     try {
-      var caller = Thread.currentThread();
-      Runnable leave = () -> Blocking.runUninterruptibly(() -> work.leave(caller, LEAVE_MILLIS));
+      Work.beforeWaiting(handle, any -> true);
+      Runnable leave =
+          () -> Blocking.runUninterruptibly(() -> C.clusterLeave(handle, LEAVE_MILLIS));
       SeafoamException.ignoring(leave, ErrorCode.TIMEOUT, ErrorCode.CLOSED);
+      SeafoamException.ignoring(() -> C.flatCheckDelivery(handle), ErrorCode.CLOSED);
     } finally {
       abort();
     }
+  }
+
+  /** Closes the cluster where no caller could handle the loss of messages. The node logs it. */
+  void closeUnattended() {
+    SeafoamException.ignoring(this::close, ErrorCode.TIMEOUT);
   }
 
   /** See {@link #close}. */
@@ -220,10 +255,11 @@ public final class Cluster extends LockCalls implements Leadership, AutoCloseabl
    * keeps it, and leaves when that work has ended.
    */
   public void abort() {
+    Work.beforeWaiting(handle, Objects::isNull); // spares a task or block that makes this call
     Runnable stop = () -> Blocking.runUninterruptibly(() -> C.clusterClose(handle));
-    SeafoamException.ignoring(stop, ErrorCode.CLOSED);
-    work.groups().forEach(Group::closeHandle);
-    work.closeHandle();
+    SeafoamException.ignoring(stop, ErrorCode.CLOSED, ErrorCode.TIMEOUT);
+    groups.forEach(Group::closeHandle);
+    tenures.closeHandle();
     callbacks.finish();
     log.finish();
     closeAtExit(false);
@@ -244,7 +280,7 @@ public final class Cluster extends LockCalls implements Leadership, AutoCloseabl
    */
   public synchronized void closeAtExit(boolean closes) {
     if (closes && exitHook == null && !isClosed()) {
-      var hook = new Thread(this::close, "seafoam-exit");
+      var hook = new Thread(this::closeUnattended, "seafoam-exit");
       Runtime.getRuntime().addShutdownHook(hook);
       exitHook = hook;
     } else if (!closes && exitHook != null) {
@@ -268,6 +304,16 @@ public final class Cluster extends LockCalls implements Leadership, AutoCloseabl
 
   // Members
 
+  @Override
+  public List<Node> allNodes() {
+    return nodes.aged("all", super::allNodes);
+  }
+
+  @Override
+  public List<Node> healthyNodes() {
+    return nodes.aged("healthy", super::healthyNodes);
+  }
+
   /** Returns this node. */
   public Node localNode() {
     return Results.node(C.clusterLocalNode(handle));
@@ -279,7 +325,8 @@ public final class Cluster extends LockCalls implements Leadership, AutoCloseabl
    * <p>The result is empty if the member table has no such node.
    */
   public Optional<Node> node(String node) {
-    return Results.nodeIfAny(C.clusterNode(handle, node));
+    var found = C.flatNodeId(handle, node);
+    return nodes.found(found.id(), found.ageMillis(), () -> C.clusterNode(handle, node));
   }
 
   /**
@@ -347,7 +394,8 @@ public final class Cluster extends LockCalls implements Leadership, AutoCloseabl
    * <p>Nodes that see the same members get the same owner, in every language. Only members that
    * have all of the given tags are considered.
    *
-   * <p>The result is empty if there is no such member.
+   * <p>The result is empty if there is no such member, or if this node has left, waits for its
+   * name, or has failed to find its cluster.
    */
   public Optional<Node> owner(String key) {
     return owner(key, Map.of());
@@ -361,14 +409,17 @@ public final class Cluster extends LockCalls implements Leadership, AutoCloseabl
   /** Returns the owner of a key among the healthy members that have all of these tags. */
   public Optional<Node> owner(byte[] key, Map<String, String> tags) {
     var pairs = Tags.of(tags);
-    return Results.nodeIfAny(C.clusterOwner(handle, key, pairs.names(), pairs.values()));
+    var found = C.flatOwnerId(handle, key, pairs.names(), pairs.values());
+    LongSupplier fetch = () -> C.clusterOwner(handle, key, pairs.names(), pairs.values());
+    return nodes.found(found.id(), found.ageMillis(), fetch);
   }
 
   /**
    * Returns the first {@code count} owners of a key, in order of preference.
    *
-   * <p>The list is shorter if there are not enough members. Its first entry is the member that
-   * {@link #owner} returns, and the tags select members in the same way as in that call.
+   * <p>The list is shorter if there are not enough members, and empty if this node has left, waits
+   * for its name, or has failed to find its cluster. Its first entry is the member that {@link
+   * #owner} returns, and the tags select members in the same way as in that call.
    */
   public List<Node> owners(String key, int count, Map<String, String> tags) {
     return owners(Arguments.utf8(key), count, tags);
@@ -382,7 +433,12 @@ public final class Cluster extends LockCalls implements Leadership, AutoCloseabl
   }
 
   private record Tags(List<String> names, List<String> values) {
+    private static final Tags NONE = new Tags(List.of(), List.of());
+
     static Tags of(Map<String, String> tags) {
+      if (tags.isEmpty()) {
+        return NONE;
+      }
       var copy = Map.copyOf(tags);
       var names = List.copyOf(copy.keySet());
       return new Tags(names, names.stream().map(copy::get).toList());
@@ -456,7 +512,7 @@ public final class Cluster extends LockCalls implements Leadership, AutoCloseabl
     handle.acquire(); // the new handle must be listed before the cluster frees all of them
     try {
       return openMaps.computeIfAbsent(
-          options.cacheKey(name), unused -> new SharedMap(handle, name, options));
+          options.cacheKey(name), _ -> new SharedMap(handle, name, options));
     } finally {
       handle.release();
     }
@@ -495,7 +551,8 @@ public final class Cluster extends LockCalls implements Leadership, AutoCloseabl
    * Sends a short payload to every other healthy member, and returns its label.
    *
    * <p>The label identifies the broadcast. It has the form {@code ip:port:index}, and is unique
-   * until this node restarts. The call does not wait for the network.
+   * until this node restarts. The call does not wait for the network. A new node queues the
+   * broadcast until it has found its cluster.
    *
    * <p>Each member receives the broadcast at most once, as a {@link BroadcastEvent}. Members that
    * join later do not receive it. Broadcasts can arrive out of order; the index in the event shows
@@ -523,11 +580,13 @@ public final class Cluster extends LockCalls implements Leadership, AutoCloseabl
    * <p>The call waits until every member has confirmed the broadcast, has died or has left, or
    * until the timeout. The call considers only the members that are healthy when it begins. The
    * node retransmits the payload directly to members that have not confirmed it. A missing
-   * confirmation is not an error, and the member may have received the broadcast nevertheless.
+   * confirmation is not an error, and the member may have received the broadcast nevertheless. A
+   * new node first waits until it has found its cluster.
    *
-   * @throws SeafoamException {@code PAYLOAD_TOO_LARGE} if the payload exceeds {@code
-   *     max_broadcast_bytes}; {@code BUSY} if the queue is full, or if 64 broadcasts are already
-   *     waiting for their receipts. On failure, nothing was sent.
+   * @throws SeafoamException {@code TIMEOUT} if the node has not found its cluster in time; {@code
+   *     PAYLOAD_TOO_LARGE} if the payload exceeds {@code max_broadcast_bytes}; {@code BUSY} if the
+   *     queue is full, or if 64 broadcasts are already waiting for their receipts. On failure,
+   *     nothing was sent, unless the error says that the broadcast is still queued.
    */
   public Receipt broadcastWithReceipt(byte[] bytes, Duration timeout) throws InterruptedException {
     return broadcasting(bytes, timeout).get();
@@ -577,7 +636,12 @@ public final class Cluster extends LockCalls implements Leadership, AutoCloseabl
    *     {@code BUSY} if this node is in too many groups.
    */
   public Group group(String name) {
-    return joinGroup(name, false);
+    return group(name, 1);
+  }
+
+  /** Joins a group with a weight from 0 to 100. See {@link Group#setWeight}. */
+  public Group group(String name, int weight) {
+    return joinGroup(name, false, weight);
   }
 
   /**
@@ -585,7 +649,12 @@ public final class Cluster extends LockCalls implements Leadership, AutoCloseabl
    * the network was cut, and once a minute. See {@link Handlers#onState}.
    */
   public Group groupWithState(String name) {
-    return joinGroup(name, true);
+    return groupWithState(name, 1);
+  }
+
+  /** Joins a group as {@link #groupWithState(String)} does, with a weight from 0 to 100. */
+  public Group groupWithState(String name, int weight) {
+    return joinGroup(name, true, weight);
   }
 
   /**
@@ -598,14 +667,12 @@ public final class Cluster extends LockCalls implements Leadership, AutoCloseabl
    */
   public Group groupForSending(String name) {
     var joined = C.clusterGroupForSending(handle, name);
-    return new Group(
-        name, joined.group(), new Events(joined.events(), recovery), work.groups(), recovery);
+    return new Group(name, joined.group(), joined.events(), handle, groups, nodes, recovery);
   }
 
-  private Group joinGroup(String name, boolean sharesState) {
-    var joined = C.clusterGroup(handle, name, sharesState);
-    return new Group(
-        name, joined.group(), new Events(joined.events(), recovery), work.groups(), recovery);
+  private Group joinGroup(String name, boolean sharesState, int weight) {
+    var joined = C.clusterGroupWithWeight(handle, name, sharesState, Group.checkedWeight(weight));
+    return new Group(name, joined.group(), joined.events(), handle, groups, nodes, recovery);
   }
 
   // Events
@@ -646,7 +713,7 @@ public final class Cluster extends LockCalls implements Leadership, AutoCloseabl
   /** Returns a publisher that opens a subscription with these options for each subscriber. */
   public Flow.Publisher<Event> publisher(EventOptions options) {
     Objects.requireNonNull(options, "options");
-    return new EventPublisher(() -> events(options));
+    return new PullPublisher<>(() -> PullPublisher.of(events(options)));
   }
 
   /**
@@ -706,8 +773,16 @@ public final class Cluster extends LockCalls implements Leadership, AutoCloseabl
 
   // Leadership
 
-  Role role() {
-    return lead;
+  @Override
+  public void resign() throws InterruptedException {
+    Work.beforeWaiting(handle, lead::equals);
+    super.resign();
+  }
+
+  @Override
+  public void transferLeadership(String node) throws InterruptedException {
+    Work.beforeWaiting(handle, lead::equals);
+    super.transferLeadership(node);
   }
 
   @Override
@@ -745,7 +820,8 @@ public final class Cluster extends LockCalls implements Leadership, AutoCloseabl
    * <p>The result is empty if no leader is known.
    */
   public Optional<Node> leader() {
-    return Results.nodeIfAny(C.clusterLeader(handle));
+    var found = C.flatLeaderId(handle);
+    return nodes.found(found.id(), found.ageMillis(), () -> C.clusterLeader(handle));
   }
 
   /**
@@ -785,7 +861,7 @@ public final class Cluster extends LockCalls implements Leadership, AutoCloseabl
    * @throws SeafoamException {@code INVALID_CONFIG} for a name that is not accepted.
    */
   public Job job(String name) {
-    var role = new Role(handle, Objects.requireNonNull(name, "name"), callbacks, log, work);
+    var role = role(Objects.requireNonNull(name, "name"));
     role.lease(); // refuses a wrong name
     return new Job(role);
   }
@@ -794,8 +870,13 @@ public final class Cluster extends LockCalls implements Leadership, AutoCloseabl
    * Claims a name, which only the first caller in the cluster wins.
    *
    * <p>The name has 1 to 1024 bytes. The result is true for the winner. It is false for all other
-   * callers for as long as the cluster remembers the claim, by default 35 days. Two calls in one
-   * process count as two callers, so at most one of them wins.
+   * callers for as long as the cluster remembers the claim. Two calls in one process count as two
+   * callers, so at most one of them wins.
+   *
+   * <p>If this call wins, {@code remember} sets how long the claim is remembered: 1 s to 3650 days,
+   * or forever. It has no default. Choose forever if the work must never run again. Choose a time
+   * if you keep claiming new names, such as one for each order, because each remembered claim takes
+   * space in the store.
    *
    * <p>A store or a majority of the voters decides which caller wins, and remembers that across
    * restarts.
@@ -803,42 +884,37 @@ public final class Cluster extends LockCalls implements Leadership, AutoCloseabl
    * <p>The name stays claimed if the winner crashes. A call that its caller has stopped waiting for
    * can still win the name, and in that case no caller gets the result true.
    *
+   * <p>Note: Forever is {@link #REMEMBER_FOREVER}.
+   *
    * @throws SeafoamException {@code TIMEOUT}; {@code INVALID_CONFIG} for a name or a time that is
-   *     not accepted, or if {@code cluster_name} is required; {@code BUSY} if too many claims are
-   *     remembered or undecided; {@code NOT_VALID} if no store or voters can decide and remember;
-   *     the message names the setting that is missing. In these cases the call has not won, and can
-   *     be retried.
+   *     missing or not accepted, or if {@code cluster_name} is required; {@code BUSY} if too many
+   *     claims are remembered or undecided; {@code NOT_VALID} if no store or voters can decide and
+   *     remember; the message names the setting that is missing. In these cases the call has not
+   *     won, and can be retried.
    */
-  public boolean claim(String name, Duration timeout) throws InterruptedException {
-    return claiming(name, () -> 0, timeout).get();
-  }
-
-  /** Claims a name for 1 s to 3650 days. See {@link #claim(String, Duration)}. */
   public boolean claim(String name, Duration remember, Duration timeout)
       throws InterruptedException {
-    return claiming(name, () -> remembered(remember), timeout).get();
+    return claiming(name, remember, timeout).get();
   }
 
-  /** See {@link #claim(String, Duration)}. */
-  public CompletableFuture<Boolean> claimAsync(String name, Duration timeout) {
-    return claiming(name, () -> 0, timeout).async();
-  }
-
-  /** See {@link #claim(String, Duration, Duration)}. */
+  /** See {@link #claim}. */
   public CompletableFuture<Boolean> claimAsync(String name, Duration remember, Duration timeout) {
-    return claiming(name, () -> remembered(remember), timeout).async();
+    return claiming(name, remember, timeout).async();
   }
 
-  private Call<Boolean> claiming(String name, LongSupplier remember, Duration timeout) {
+  private Call<Boolean> claiming(String name, Duration remember, Duration timeout) {
     LongSupplier start =
-        () -> C.clusterClaimAsync(handle, name, remember.getAsLong(), Arguments.millis(timeout));
+        () -> C.clusterClaimAsync(handle, name, remembered(remember), Arguments.millis(timeout));
     return Call.of(start, C::callFinishBool).to(Window.ANY_MEMBER);
   }
 
   private static long remembered(Duration remember) {
-    if (remember.isNegative() || remember.isZero()) {
-      throw Arguments.refused("remember", remember, "1 s to 3650 days");
+    if (remember == null) {
+      return 0; // the library rejects this, and explains the choice
     }
-    return Arguments.millis(remember);
+    if (remember.isNegative()) {
+      throw Arguments.refused("remember", remember, "1 s to 3650 days, or REMEMBER_FOREVER");
+    }
+    return remember.equals(REMEMBER_FOREVER) ? FOREVER_MILLIS : Arguments.millis(remember);
   }
 }

@@ -4,13 +4,11 @@ import java.time.Duration;
 import java.util.Optional;
 
 /**
- * The lock of a block of {@link Cluster#lock}, or the result of {@link Cluster#tryLock}. Closing it
- * releases the lock if that was acquired.
+ * A lock that {@link Cluster#lock} or {@link Cluster#tryLock} has acquired. Closing releases it.
  */
 public final class ClusterLock implements AutoCloseable {
   private final Handle runs;
   private final Run run;
-  private final Optional<String> holder;
 
   /**
    * The code that {@link Cluster#lock} runs with the lock.
@@ -23,36 +21,44 @@ public final class ClusterLock implements AutoCloseable {
     void run(ClusterLock lock) throws E, InterruptedException;
   }
 
-  ClusterLock(Handle runs) {
+  private ClusterLock(Handle runs) {
     this.runs = runs;
     run = new Run(runs);
-    holder = isAcquired() ? Optional.empty() : Optional.of(C.runHolder(runs));
-    if (!isAcquired()) {
-      runs.close();
+  }
+
+  /** Returns the lock that a call has acquired, if any. */
+  static Optional<ClusterLock> finish(long call) {
+    try {
+      return Optional.of(new ClusterLock(Runner.handle(C.callFinishRun(call))));
+    } catch (SeafoamException error) {
+      if (error.code() == ErrorCode.CONFLICT) {
+        return Optional.empty();
+      }
+      throw error;
     }
   }
 
-  static ClusterLock finish(long call) {
-    return new ClusterLock(Runner.handle(C.callFinishRun(call)));
-  }
-
   /** Runs a block, releases the lock, and throws if that was lost meanwhile. */
-  <E extends Exception> void run(Block<E> block, RunningWork work) throws E, InterruptedException {
-    var watch = new LossWatch(runs);
-    var hasInterrupted = false;
-    work.beginFunction(runs);
+  <E extends Exception> void run(Block<E> block, Handle cluster) throws E, InterruptedException {
+    var work = Work.of(cluster, null, runs);
+    var wasTold = false;
     try {
       try {
-        block.run(this);
+        var watch = run.watch(work);
+        try (watch) {
+          block.run(this);
+        }
       } finally {
-        work.endFunction(runs);
-        hasInterrupted = watch.detach();
+        wasTold = work.end();
+        if (wasTold) {
+          SeafoamException.ignoring(() -> C.flatRunNoteStop(runs), ErrorCode.CLOSED);
+        }
       }
     } catch (Exception failure) {
       try {
         unlock();
       } catch (SeafoamException lost) {
-        if (failure instanceof InterruptedException && !hasInterrupted) {
+        if (failure instanceof InterruptedException && !wasTold) {
           Thread.currentThread().interrupt(); // the application's own interrupt must not vanish
         }
         lost.addSuppressed(failure);
@@ -67,17 +73,7 @@ public final class ClusterLock implements AutoCloseable {
     Call.of(() -> C.runUnlockAsync(runs)).getUninterruptibly();
   }
 
-  /** Returns whether the lock was acquired. */
-  public boolean isAcquired() {
-    return run.token() != 0;
-  }
-
-  /** Returns the name of the member that holds the lock, unless it was acquired. */
-  public Optional<String> holder() {
-    return holder;
-  }
-
-  /** Returns the fencing token, which is higher than those of all earlier holders, or 0. */
+  /** Returns the fencing token, which is higher than those of all earlier holders. */
   public long token() {
     return run.token();
   }
@@ -93,7 +89,7 @@ public final class ClusterLock implements AutoCloseable {
    * @return false if the lock has expired, or if nobody can decide within its {@link
    *     LockOptions#decisionTimeout}. It then counts as lost.
    * @throws SeafoamException {@code INVALID_CONFIG} if the lock has a lease, or for a time that is
-   *     not accepted; {@code CLOSED} if it was released or not acquired.
+   *     not accepted; {@code CLOSED} if it was released.
    */
   public boolean extend(Duration atLeast, Duration atMost) {
     var least = atLeast.isZero() ? 0 : TaskCalls.positive("atLeast", atLeast);
@@ -102,11 +98,25 @@ public final class ClusterLock implements AutoCloseable {
         .getUninterruptibly();
   }
 
-  /** Returns when others can acquire the lock, or after 2 s if its release cannot be recorded. */
+  /**
+   * Releases the lock. Returns when others can acquire it, or after 2 s if that cannot be recorded.
+   * Further calls do nothing.
+   *
+   * @throws SeafoamException {@code NOT_LEADER} if the lock was lost, so that another holder may
+   *     have begun.
+   */
   @Override
   public void close() {
-    SeafoamException.ignoring(
-        Call.of(() -> C.runEndAsync(runs, ""))::getUninterruptibly, ErrorCode.CLOSED);
-    runs.close();
+    try {
+      SeafoamException.ignoring(
+          Call.of(() -> C.runEndAsync(runs, ""))::getUninterruptibly, ErrorCode.CLOSED);
+    } finally {
+      runs.close();
+    }
+  }
+
+  /** Releases a lock under which no work has run, so that its loss does not matter. */
+  void discard() {
+    SeafoamException.ignoring(this::close, ErrorCode.NOT_LEADER);
   }
 }

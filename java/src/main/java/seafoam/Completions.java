@@ -3,63 +3,106 @@ package seafoam;
 import java.util.HashMap;
 import java.util.Map;
 
-/** The completion queue of the C library. One platform thread reads it while any call waits. */
+/** A completion queue of the C library. One platform thread reads it while any call waits. */
 final class Completions {
-  private static final long IDLE_MILLIS = 1000;
+  /** Its actions can allocate, so a full heap delays them. */
+  static final Completions CALLS = new Completions("seafoam-completions", true);
 
   /**
-   * By the pointer of each call, which is also its tag. Guarded by the class, as {@code queue} is.
+   * Reports the ends of holds. Neither its thread nor its actions allocate, so busy carriers, other
+   * calls and a full heap cannot delay the stop of work.
    */
-  private static final Map<Long, Runnable> WAKES = new HashMap<>();
+  static final Completions LOSSES = new Completions("seafoam-losses", false);
 
-  private static long queue;
+  private static final long IDLE_MILLIS = 1000;
 
-  private Completions() {}
+  private final String name;
+  private final boolean allocates;
+
+  // Guarded by this.
+  private final Map<Tag, Runnable> wakes = new HashMap<>();
+  private final Tag sought = new Tag(0);
+  private long queue;
+
+  /** The pointer of a call. Unlike a Long, one object serves for all lookups. */
+  private static final class Tag {
+    private long call;
+
+    Tag(long call) {
+      this.call = call;
+    }
+
+    @Override
+    public boolean equals(Object other) {
+      return other instanceof Tag that && call == that.call;
+    }
+
+    @Override
+    public int hashCode() {
+      return (int) (call >>> 4); // the lower bits of a pointer are 0
+    }
+  }
+
+  private Completions(String name, boolean allocates) {
+    this.name = name;
+    this.allocates = allocates;
+  }
 
   /**
    * Runs an action whenever a call should be polled, and rarely without a reason. The action must
    * not block, and is retried if the heap is full.
    */
-  static synchronized void watch(long call, Runnable wake) {
+  synchronized void watch(long call, Runnable wake) {
     if (queue == 0) {
-      Threads.internal("seafoam-completions", Completions::run).start();
+      var stored = new long[2];
+      Threads.internal(name, () -> run(stored)).start();
       queue = C.completionsNew();
     }
-    WAKES.put(call, wake);
+    wakes.put(new Tag(call), wake);
     C.callNotify(call, queue, call);
   }
 
   /** Frees a call, which cancels it unless it is finished. */
-  static void free(long call) {
-    synchronized (Completions.class) {
-      WAKES.remove(call);
+  void free(long call) {
+    synchronized (this) {
+      sought.call = call;
+      wakes.remove(sought);
     }
     C.callFree(call);
   }
 
-  private static synchronized long queue() {
+  private synchronized long queue() {
     return queue;
   }
 
-  private static synchronized Runnable wakeOf(long tag) {
-    return WAKES.getOrDefault(tag, () -> {});
+  private synchronized Runnable wakeOf(long call) {
+    sought.call = call;
+    return wakes.get(sought);
   }
 
-  private static synchronized boolean closeIfIdle() {
-    if (WAKES.isEmpty()) {
+  private synchronized boolean closeIfIdle() {
+    if (wakes.isEmpty()) {
       C.completionsFree(queue);
       queue = 0;
     }
     return queue == 0;
   }
 
-  private static void run() {
+  /** Does what {@code C.completionsNext} does, without allocating. Returns 0 after the timeout. */
+  private static long next(long queue, long[] stored) {
+    var code = (int) Jni.completionsNext(queue, IDLE_MILLIS, stored);
+    if (stored[1] != 0) {
+      Native.check(code, stored[1]);
+    }
+    return code == 0 ? stored[0] : 0;
+  }
+
+  private void run(long[] stored) {
     for (long own = queue(), tag = 0; ; ) {
       try {
-        tag = tag != 0 ? tag : C.completionsNext(own, IDLE_MILLIS);
+        tag = tag != 0 ? tag : next(own, stored);
         if (tag != 0) {
-          Recovery.awaitMemory();
-          wakeOf(tag).run();
+          wake(tag);
           tag = 0;
         } else if (closeIfIdle()) {
           return;
@@ -71,6 +114,16 @@ final class Completions {
         var thread = Thread.currentThread();
         thread.getUncaughtExceptionHandler().uncaughtException(thread, thrown);
       }
+    }
+  }
+
+  private void wake(long call) {
+    if (allocates) {
+      Recovery.awaitMemory();
+    }
+    var wake = wakeOf(call);
+    if (wake != null) {
+      wake.run();
     }
   }
 }

@@ -21,10 +21,9 @@ public record EventOptions(Set<EventKind> kinds, OptionalInt capacity, boolean i
    */
   public EventOptions {
     kinds = Set.copyOf(kinds);
-    capacity.ifPresent(
-        events ->
-            Arguments.within(
-                "capacity", events, Limits.EVENT_CAPACITY_MINIMUM, Limits.EVENT_CAPACITY_MAXIMUM));
+    capacity.ifPresent(events ->
+        Arguments.within(
+            "capacity", events, Limits.EVENT_CAPACITY_MINIMUM, Limits.EVENT_CAPACITY_MAXIMUM));
   }
 
   /** Returns the default options for these kinds, or for all kinds if none is given. */

@@ -83,7 +83,7 @@ final class EventQueue {
     lock.lockInterruptibly();
     try {
       var begin = System.nanoTime();
-      var mayWaitDirectly = !Threads.isCurrentVirtual();
+      var mayWaitDirectly = !Thread.currentThread().isVirtual();
       for (var nanos = timeoutNanos; ; ) {
         var event = pulled.take();
         if (event != null) {
@@ -147,13 +147,13 @@ final class EventQueue {
   private void watch(Recovery recovery) {
     if (!isWatched && !isPulling) {
       var call = C.flatReadableAsync(handle);
-      Completions.watch(call, () -> arrived(call, recovery));
+      Completions.CALLS.watch(call, () -> arrived(call, recovery));
       isWatched = true;
     }
   }
 
   private void arrived(long call, Recovery recovery) {
-    Completions.free(call);
+    Completions.CALLS.free(call);
     try {
       wakeReaders();
     } catch (OutOfMemoryError full) {

@@ -36,7 +36,6 @@ public final class Events implements Iterable<Event>, AutoCloseable {
   private final EventQueue queue;
   private final Recovery recovery;
   private final Cleaner.Cleanable cleanable;
-  private final Workers workers = new Workers();
 
   Events(long pointer, Recovery recovery) {
     this.recovery = recovery;
@@ -67,19 +66,10 @@ public final class Events implements Iterable<Event>, AutoCloseable {
     queue.feedCallback();
   }
 
-  /** Returns the threads that have received work events. */
-  Workers workers() {
-    return workers;
-  }
-
   /** Returns the next event, or null after the timeout. */
   Event read(long timeoutNanos) throws InterruptedException {
     try {
-      var event = queue.read(timeoutNanos, recovery);
-      if (event instanceof WorkEvent) {
-        workers.addCurrent();
-      }
-      return event;
+      return queue.read(timeoutNanos, recovery);
     } finally {
       Reference.reachabilityFence(this);
     }

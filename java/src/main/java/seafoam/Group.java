@@ -9,6 +9,7 @@ import java.util.OptionalLong;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
+import java.util.concurrent.Flow;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.LongSupplier;
 import java.util.function.LongUnaryOperator;
@@ -25,17 +26,33 @@ import java.util.stream.Stream;
  * one has arrived. {@link #post(byte[])} is faster.
  */
 public final class Group implements AutoCloseable {
+  /** {@code SEAFOAM_SAME_WEIGHT}. */
+  private static final int SAME_WEIGHT = 255;
+
   private final String name;
   private final Handle handle;
+  private final Handle cluster;
+  private final Duration workTimeout;
   private final Events events;
   private final Set<Group> ofCluster;
+  private final NodeCache nodes;
   private final Recovery recovery;
   private final AtomicReference<Server> server = new AtomicReference<>();
 
-  Group(String name, long pointer, Events events, Set<Group> ofCluster, Recovery recovery) {
+  Group(
+      String name,
+      long pointer,
+      long events,
+      Handle cluster,
+      Set<Group> ofCluster,
+      NodeCache nodes,
+      Recovery recovery) {
+    this.cluster = cluster;
+    workTimeout = Cluster.workTimeout(cluster);
     this.name = name;
     this.handle = new Handle(pointer, "the group " + name, C::groupFree);
-    this.events = events;
+    this.events = new Events(events, recovery);
+    this.nodes = nodes;
     this.ofCluster = ofCluster;
     this.recovery = recovery;
     ofCluster.add(this);
@@ -48,18 +65,25 @@ public final class Group implements AutoCloseable {
 
   /** Returns the members of the group, including this node, sorted by name. */
   public List<Node> members() {
-    return Results.nodes(C.groupMembers(handle));
+    return nodes.members(handle);
   }
 
   /**
-   * Returns the group's member that owns a key, skipping those that do not read events.
+   * Returns the group's member that owns a key.
    *
-   * <p>The owner is chosen as in {@link Cluster#owner}.
+   * <p>Each member owns keys in proportion to its weight (see {@link #setWeight}). If members share
+   * keys, the owner is the worker that {@link #share} chooses, even if this node shares nothing. A
+   * key that no worker lists also gets one of the workers. Otherwise the owner is one of the
+   * members that read. The time of a lookup does not grow with the group.
    *
-   * <p>The result is empty if the group has no member that reads messages.
+   * <p>The result is empty if no member reads with a weight above 0, if all workers hang, or if
+   * this node waits for its name or has failed to find its cluster.
+   *
+   * @throws SeafoamException {@code CONFLICT} if a member of the group shares keys exclusively.
    */
   public Optional<Node> owner(byte[] key) {
-    return Results.nodeIfAny(C.groupOwner(handle, key));
+    var found = C.flatGroupOwnerId(handle, key);
+    return nodes.found(found.id(), found.ageMillis(), () -> C.groupOwner(handle, key));
   }
 
   /** See {@link #owner(byte[])}. */
@@ -71,7 +95,8 @@ public final class Group implements AutoCloseable {
    * Waits until the group has {@code minMembers} members, including this node.
    *
    * <p>If the group shares state and has other members, the call also waits until this application
-   * has merged the state of one of those members.
+   * has merged the state of one of those members. With a number below 2, it waits until this node
+   * has found its cluster.
    *
    * <p>Before it returns, the call waits up to 1 s for the other members to learn that this node is
    * in the group. After it has returned, this node receives every message, or a {@link LaggedEvent}
@@ -138,7 +163,10 @@ public final class Group implements AutoCloseable {
    * not reading its messages, and 4 s for a member that this node cannot reach. The receipt lists
    * such a member as missing, and the message stays queued for that member.
    *
-   * @throws SeafoamException {@code PAYLOAD_TOO_LARGE}; {@code BUSY} if the send queue for a member
+   * <p>The messages and requests of a new node wait, in order, until it has found its cluster.
+   *
+   * @throws SeafoamException {@code TIMEOUT} if the call waits for that until its timeout, or for
+   *     30 s if it has none; {@code PAYLOAD_TOO_LARGE}; {@code BUSY} if the send queue for a member
    *     is full (64 MiB). Nothing was sent in these cases.
    */
   public Receipt publish(byte[] bytes) throws InterruptedException {
@@ -157,12 +185,12 @@ public final class Group implements AutoCloseable {
 
   /** See {@link #publish(byte[])}. */
   public CompletableFuture<Receipt> publishAsync(byte[] bytes) {
-    return inOrder(publishing(bytes), bytes);
+    return inOrder(publishing(bytes.clone()), bytes);
   }
 
   /** See {@link #publish(byte[], Duration)}. */
   public CompletableFuture<Receipt> publishAsync(byte[] bytes, Duration timeout) {
-    return inOrder(publishing(bytes, timeout), bytes);
+    return inOrder(publishing(bytes.clone(), timeout), bytes);
   }
 
   /**
@@ -173,14 +201,12 @@ public final class Group implements AutoCloseable {
   }
 
   private Call<Receipt> publishing(byte[] bytes) {
-    var copy = bytes.clone();
-    return Call.of(() -> C.groupPublishAsync(handle, copy), Results::receipt);
+    return Call.of(() -> C.groupPublishAsync(handle, bytes), Results::receipt);
   }
 
   private Call<Receipt> publishing(byte[] bytes, Duration timeout) {
-    var copy = bytes.clone();
     var millis = Arguments.millis(timeout);
-    return Call.of(() -> C.groupPublishWithinAsync(handle, copy, millis), Results::receipt);
+    return Call.of(() -> C.groupPublishWithinAsync(handle, bytes, millis), Results::receipt);
   }
 
   /**
@@ -203,27 +229,25 @@ public final class Group implements AutoCloseable {
 
   /** See {@link #publishTo(Collection, byte[])}. */
   public CompletableFuture<Receipt> publishToAsync(Collection<String> members, byte[] bytes) {
-    return inOrder(publishingTo(members, bytes), bytes);
+    return inOrder(publishingTo(members, bytes.clone()), bytes);
   }
 
   /** See {@link #publishTo(Collection, byte[], Duration)}. */
   public CompletableFuture<Receipt> publishToAsync(
       Collection<String> members, byte[] bytes, Duration timeout) {
-    return inOrder(publishingTo(members, bytes, timeout), bytes);
+    return inOrder(publishingTo(members, bytes.clone(), timeout), bytes);
   }
 
   private Call<Receipt> publishingTo(Collection<String> members, byte[] bytes, Duration timeout) {
     var names = List.copyOf(members);
-    var copy = bytes.clone();
     var millis = Arguments.millis(timeout);
     return Call.of(
-        () -> C.groupPublishToWithinAsync(handle, names, copy, millis), Results::receipt);
+        () -> C.groupPublishToWithinAsync(handle, names, bytes, millis), Results::receipt);
   }
 
   private Call<Receipt> publishingTo(Collection<String> members, byte[] bytes) {
     var names = List.copyOf(members);
-    var copy = bytes.clone();
-    return Call.of(() -> C.groupPublishToAsync(handle, names, copy), Results::receipt);
+    return Call.of(() -> C.groupPublishToAsync(handle, names, bytes), Results::receipt);
   }
 
   /**
@@ -284,23 +308,21 @@ public final class Group implements AutoCloseable {
 
   /** See {@link #send(String, byte[])}. */
   public CompletableFuture<Void> sendAsync(String node, byte[] bytes) {
-    return inOrder(sending(node, bytes), bytes);
+    return inOrder(sending(node, bytes.clone()), bytes);
   }
 
   /** See {@link #send(String, byte[], Duration)}. */
   public CompletableFuture<Void> sendAsync(String node, byte[] bytes, Duration timeout) {
-    return inOrder(sending(node, bytes, timeout), bytes);
+    return inOrder(sending(node, bytes.clone(), timeout), bytes);
   }
 
   private Call<Void> sending(String node, byte[] bytes) {
-    var copy = bytes.clone();
-    return Call.of(() -> C.groupSendAsync(handle, node, copy));
+    return Call.of(() -> C.groupSendAsync(handle, node, bytes));
   }
 
   private Call<Void> sending(String node, byte[] bytes, Duration timeout) {
-    var copy = bytes.clone();
     var millis = Arguments.millis(timeout);
-    return Call.of(() -> C.groupSendWithinAsync(handle, node, copy, millis));
+    return Call.of(() -> C.groupSendWithinAsync(handle, node, bytes, millis));
   }
 
   /**
@@ -322,12 +344,11 @@ public final class Group implements AutoCloseable {
 
   /** See {@link #request}. The request can overtake messages and other requests. */
   public CompletableFuture<byte[]> requestAsync(String node, byte[] bytes, Duration timeout) {
-    return requesting(node, bytes, timeout).async();
+    return requesting(node, bytes.clone(), timeout).async();
   }
 
   private Call<byte[]> requesting(String node, byte[] bytes, Duration timeout) {
-    var copy = bytes.clone();
-    return requesting(node, timeout, left -> C.groupRequestAsync(handle, node, copy, left));
+    return requesting(node, timeout, left -> C.groupRequestAsync(handle, node, bytes, left));
   }
 
   /** Passes {@code start} the milliseconds that are left when the request has its turn. */
@@ -339,6 +360,41 @@ public final class Group implements AutoCloseable {
     return Call.of(() -> start.applyAsLong(left.getAsLong()), Results::answer)
         .to(to)
         .within(millis, true, () -> text.formatted(to, millis));
+  }
+
+  /**
+   * Sends a request to one member, and yields the parts of its response.
+   *
+   * <p>The parts arrive in order, while the member's handler is still running. That handler waits
+   * while 1 MiB is unread. If it sends no parts, its response is the only one, unless that is
+   * empty. The timeout covers the whole stream.
+   *
+   * <p>A stream ends without an error only if it is complete. Otherwise the error follows the parts
+   * that have arrived.
+   *
+   * <p>The argument {@code node} is a name or an address.
+   *
+   * <p>Note: The timeout covers the whole stream. Close the stream, which cancels the request
+   * unless it is complete. Reading throws if the response is broken. An interrupt cancels the
+   * request, gives {@code CLOSED}, and stays set.
+   *
+   * @throws SeafoamException {@code NOT_AVAILABLE} if the member runs seafoam 0.6.0; those of
+   *     {@link #request}.
+   */
+  public Stream<byte[]> stream(String node, byte[] bytes, Duration timeout) {
+    return parts(node, bytes, Arguments.millis(timeout)).stream();
+  }
+
+  /** See {@link #stream}. Each subscription sends the request, and can cancel it. */
+  public Flow.Publisher<byte[]> streamAsync(String node, byte[] bytes, Duration timeout) {
+    Objects.requireNonNull(node, "node");
+    var copy = bytes.clone();
+    var millis = Arguments.millis(timeout);
+    return new PullPublisher<>(() -> parts(node, copy, millis));
+  }
+
+  private Parts parts(String node, byte[] bytes, long millis) {
+    return new Parts(new Events(C.groupStream(handle, node, bytes, millis), recovery));
   }
 
   /**
@@ -441,25 +497,23 @@ public final class Group implements AutoCloseable {
 
   /** See {@link #publishSubject(String, byte[])}. */
   public CompletableFuture<Receipt> publishSubjectAsync(String subject, byte[] bytes) {
-    return inOrder(publishingSubject(subject, bytes), bytes);
+    return inOrder(publishingSubject(subject, bytes.clone()), bytes);
   }
 
   /** See {@link #publishSubject(String, byte[], Duration)}. */
   public CompletableFuture<Receipt> publishSubjectAsync(
       String subject, byte[] bytes, Duration timeout) {
-    return inOrder(publishingSubject(subject, bytes, timeout), bytes);
+    return inOrder(publishingSubject(subject, bytes.clone(), timeout), bytes);
   }
 
   private Call<Receipt> publishingSubject(String subject, byte[] bytes) {
-    var copy = bytes.clone();
-    return Call.of(() -> C.groupPublishSubjectAsync(handle, subject, copy), Results::receipt);
+    return Call.of(() -> C.groupPublishSubjectAsync(handle, subject, bytes), Results::receipt);
   }
 
   private Call<Receipt> publishingSubject(String subject, byte[] bytes, Duration timeout) {
-    var copy = bytes.clone();
     var millis = Arguments.millis(timeout);
     return Call.of(
-        () -> C.groupPublishSubjectWithinAsync(handle, subject, copy, millis), Results::receipt);
+        () -> C.groupPublishSubjectWithinAsync(handle, subject, bytes, millis), Results::receipt);
   }
 
   /**
@@ -495,13 +549,13 @@ public final class Group implements AutoCloseable {
   /** See {@link #requestSubject}. The request can overtake messages and other requests. */
   public CompletableFuture<byte[]> requestSubjectAsync(
       String subject, byte[] bytes, Duration timeout) {
-    return requestingSubject(subject, bytes, timeout).async();
+    return requestingSubject(subject, bytes.clone(), timeout).async();
   }
 
   private Call<byte[]> requestingSubject(String subject, byte[] bytes, Duration timeout) {
-    var copy = bytes.clone();
     var to = "the subject " + Objects.requireNonNull(subject, "subject");
-    return requesting(to, timeout, left -> C.groupRequestSubjectAsync(handle, subject, copy, left));
+    return requesting(
+        to, timeout, left -> C.groupRequestSubjectAsync(handle, subject, bytes, left));
   }
 
   // Presence
@@ -604,8 +658,9 @@ public final class Group implements AutoCloseable {
    * its event: the exception is logged and counted in {@link Stats#groupFailures}, and the event is
    * {@linkplain #refuse refused}.
    *
-   * @throws InterruptedException after an orderly end of 10 s at most: the program has left the
-   *     group, handled what had arrived, and finished its answers
+   * @throws InterruptedException after an orderly end: the program has left the group, handled what
+   *     had arrived, and finished its answers. As after {@code leave}, open requests have {@code
+   *     work_timeout_millis}, and the work on exclusive keys has no limit to stop.
    * @throws CompletionException with the exception of a handler, after {@link Handlers#stopOnError}
    * @throws SeafoamException the reason if the cluster closed itself; {@code BUSY} if the group is
    *     served already
@@ -625,7 +680,7 @@ public final class Group implements AutoCloseable {
   }
 
   private Server reserve(Handlers handlers) {
-    var next = new Server(handle, handlers.copy(), recovery);
+    var next = new Server(cluster, handle, handlers.copy(), recovery);
     if (!server.compareAndSet(null, next)) {
       throw new SeafoamException(ErrorCode.BUSY, "the group " + name + " is served already");
     }
@@ -709,34 +764,84 @@ public final class Group implements AutoCloseable {
   // Work
 
   /**
+   * Returns the first {@code count} owners of a key, spread over datacenters.
+   *
+   * <p>The first is the member that {@link #owner} returns. Each further one is from a datacenter
+   * that has the fewest so far. The list is shorter if there are not enough members, and empty if
+   * the key has no owner.
+   *
+   * <p>With {@code nearestFirst}, the same members are sorted for reading a copy: this node, then
+   * its datacenter, then the others. Suspected members come last.
+   *
+   * @throws SeafoamException {@code CONFLICT} if a member of the group shares keys exclusively.
+   */
+  public List<Node> owners(byte[] key, int count, boolean nearestFirst) {
+    var most = Arguments.notNegative("count", count);
+    return Results.nodes(C.groupOwners(handle, key, most, nearestFirst));
+  }
+
+  /** See {@link #owners(byte[], int, boolean)}. */
+  public List<Node> owners(String key, int count, boolean nearestFirst) {
+    return owners(Arguments.utf8(key), count, nearestFirst);
+  }
+
+  /** Returns up to {@code count} owners of a key, beginning with its {@link #owner(String)}. */
+  public List<Node> owners(String key, int count) {
+    return owners(key, count, false);
+  }
+
+  /**
+   * Changes the weight of this node in the group.
+   *
+   * <p>The weight is a number from 0 to 100, and is 1 by default. The node gets keys in proportion
+   * to it, from {@link #owner}, {@link #owners}, {@link #share} and {@link #shareExclusively}
+   * alike. With 0, it still sends and receives, but owns nothing, as a gateway or a worker that
+   * drains. Only keys that this node gains or loses move.
+   *
+   * @throws SeafoamException {@code INVALID_CONFIG} for a weight above 100; {@code CONFLICT} if
+   *     this node has joined the group only to send.
+   */
+  public void setWeight(int weight) {
+    C.groupSetWeight(handle, checkedWeight(weight));
+  }
+
+  static int checkedWeight(int weight) {
+    return Arguments.within("weight", weight, 0, 100);
+  }
+
+  /**
    * Divides keys of work among the members that list them.
    *
    * <p>A {@link WorkEvent} reports the keys that this application gains and loses. Each member gets
-   * a number of keys in proportion to its weight (1 to 100). The application gets its first keys
-   * after one second, which gives the node time to find the other members. When a member joins or
-   * leaves, the only keys that move are those that this member gains or loses. During a network
-   * partition, both sides work on all keys, so the work must do no harm if it is done twice.
+   * a number of keys in proportion to its weight. A weight that you pass has the effect of {@link
+   * #setWeight}. The application gets its first keys after one second, which gives the node time to
+   * find the other members. When a member joins or leaves, the only keys that move are those that
+   * this member gains or loses. During a network partition, both sides work on all keys, so the
+   * work must do no harm if it is done twice.
+   *
+   * <p>An application that reads no events of the group for {@code work_timeout_millis} loses its
+   * keys, and gets them back when it reads again.
    *
    * <p>Each call replaces the list of keys from the previous call. With an empty list, this
    * application gives up all its keys.
    *
-   * <p>Note: The weight is 1.
+   * <p>Note: This node keeps its weight.
    *
    * @throws SeafoamException {@code INVALID_CONFIG} for more than 100,000 keys, for a weight that
    *     is not accepted, or for a key that is empty, has more than one line or is longer than 1024
    *     bytes.
    */
   public void share(Collection<String> keys) {
-    share(keys, 1);
+    C.groupShare(handle, List.copyOf(keys), SAME_WEIGHT);
   }
 
   /**
    * Shares keys, such as feeds to poll, with the members that share the same keys. Each gets a part
-   * in proportion to its weight, 1 to 100, and a {@link WorkEvent} reports it. A new list replaces
+   * in proportion to its weight, 0 to 100, and a {@link WorkEvent} reports it. A new list replaces
    * the earlier one. While the network is cut, both sides work on all keys.
    */
   public void share(Collection<String> keys, int weight) {
-    C.groupShare(handle, List.copyOf(keys), Arguments.within("weight", weight, 1, 100));
+    C.groupShare(handle, List.copyOf(keys), checkedWeight(weight));
   }
 
   /**
@@ -757,7 +862,8 @@ public final class Group implements AutoCloseable {
    * removes all of its keys, and they move to other members when the application has replied to
    * that event. Do not free or drop the group object until the work has stopped.
    *
-   * <p>Note: The weight is 1. {@link #serve} confirms when {@link Handlers#onWork} has returned.
+   * <p>Note: This node keeps its weight. {@link #serve} confirms when {@link Handlers#onWork} has
+   * returned.
    *
    * @throws SeafoamException {@code NOT_VALID} if this node listens on loopback without an arbiter
    *     or voters, but has a seed (an address in {@code initial_hosts}) on another machine, or
@@ -766,7 +872,7 @@ public final class Group implements AutoCloseable {
    *     has called {@link #share} in the group; those of {@link #share}.
    */
   public void shareExclusively(Collection<String> keys) {
-    shareExclusively(keys, 1);
+    C.groupShareExclusively(handle, List.copyOf(keys), SAME_WEIGHT);
   }
 
   /**
@@ -778,7 +884,7 @@ public final class Group implements AutoCloseable {
    *     {@link #share(Collection)}
    */
   public void shareExclusively(Collection<String> keys, int weight) {
-    C.groupShareExclusively(handle, List.copyOf(keys), Arguments.within("weight", weight, 1, 100));
+    C.groupShareExclusively(handle, List.copyOf(keys), checkedWeight(weight));
   }
 
   /**
@@ -816,18 +922,19 @@ public final class Group implements AutoCloseable {
    * Leaves the group, without waiting.
    *
    * <p>The other members stop sending to this node. Messages that they have already sent still
-   * arrive, and the group's stream of events ends a fraction of a second later. The application has
-   * up to 10 s more to respond to the requests that it has received. {@link Cluster#leave} waits
-   * until all of these steps are complete. It is safe to leave a group more than once.
+   * arrive, and the group's stream of events ends when the members have confirmed that. The
+   * application can respond to each request that it has received until that request's timeout, for
+   * up to {@code work_timeout_millis}. {@link Cluster#leave} waits until all of these steps are
+   * complete. It is safe to leave a group more than once.
    */
   public void leave() {
     SeafoamException.ignoring(() -> C.groupLeave(handle), ErrorCode.CLOSED);
   }
 
   /**
-   * Leaves the group and releases it. If it is served, waits up to 10 s for the orderly end of
-   * {@link #serve}, unless a handler makes this call. Otherwise, open requests are refused and
-   * other members get this program's keys at once, so stop working on them first.
+   * Leaves the group and releases it. If it is served, waits up to {@code work_timeout_millis} for
+   * the orderly end of {@link #serve}, unless a handler makes this call. Otherwise, open requests
+   * are refused and other members get this program's keys at once, so stop working on them first.
    */
   @Override
   public void close() {
@@ -836,18 +943,7 @@ public final class Group implements AutoCloseable {
     if (running == null) {
       free();
     } else {
-      running.awaitEnd();
-    }
-  }
-
-  /**
-   * Ends the wait for this group's work if its events cannot be handled while the caller leaves.
-   */
-  void skipIdleWork(Thread caller) {
-    var running = server.get();
-    if (events.workers().areIdle(caller)) {
-      var hasStopped = running == null; // work that a handler has started may still be running
-      SeafoamException.ignoring(() -> C.flatLeaveUnconfirmed(handle, hasStopped), ErrorCode.CLOSED);
+      running.awaitEnd(workTimeout);
     }
   }
 

@@ -4,7 +4,8 @@ import java.util.Objects;
 import java.util.concurrent.Callable;
 
 /**
- * The functions that {@link Group#serve} calls. All are optional.
+ * The functions that {@link Group#serve} calls. All are optional. The handler of a request is
+ * interrupted if the caller cancels the request, or when its timeout passes.
  *
  * <pre>{@code
  * group.serve(new Handlers()
@@ -22,6 +23,7 @@ public final class Handlers {
   Callable<byte[]> state = () -> new byte[0];
   Responder request;
   SubjectResponder subjectRequest;
+  AnyResponder anyRequest;
   Handler<LaggedEvent> lagged;
   boolean stopsOnError;
 
@@ -37,6 +39,16 @@ public final class Handlers {
   public interface SubjectResponder {
     /** Returns the response. The sender gets an exception as {@code NOT_AVAILABLE}. */
     byte[] answer(SubjectRequestEvent request) throws Exception;
+  }
+
+  /** Responds to requests with and without a subject, optionally in parts. */
+  @FunctionalInterface
+  public interface AnyResponder {
+    /**
+     * Returns the response. After {@link Request#sendPart}, it is the last part unless it is empty.
+     * The sender gets an exception as {@code NOT_AVAILABLE}.
+     */
+    byte[] answer(Request request) throws Exception;
   }
 
   /** Merges states. */
@@ -70,6 +82,12 @@ public final class Handlers {
   /** Sets the handler of requests to subscribed subjects. Its calls run concurrently. */
   public Handlers onSubjectRequest(SubjectResponder responder) {
     subjectRequest = Objects.requireNonNull(responder, "responder");
+    return this;
+  }
+
+  /** Sets the handler of the requests that have no other handler. Its calls run concurrently. */
+  public Handlers onAnyRequest(AnyResponder responder) {
+    anyRequest = Objects.requireNonNull(responder, "responder");
     return this;
   }
 
@@ -117,6 +135,7 @@ public final class Handlers {
     var copy = new Handlers().onMessage(message).onMember(member).onWork(work);
     copy.request = request;
     copy.subjectRequest = subjectRequest;
+    copy.anyRequest = anyRequest;
     copy.lagged = lagged;
     copy.stopsOnError = stopsOnError;
     return copy.onState(state, merge).onSubjectMessage(subjectMessage).onPresence(presence);

@@ -37,7 +37,7 @@ public final class Invalidator implements AutoCloseable {
     this.name = name;
     this.evict = Objects.requireNonNull(evict, "evict");
     this.clear = Objects.requireNonNull(clear, "clear");
-    recovery = new Recovery(cluster.log(), cluster::close);
+    recovery = new Recovery(cluster.log(), cluster::closeUnattended);
     handle =
         new Handle(C.flatCacheOpen(cluster.handle(), name), "the invalidator", C::flatCacheFree);
     reader = Threads.start(Threads.platform("seafoam-cache"), this::serve);
@@ -71,9 +71,10 @@ public final class Invalidator implements AutoCloseable {
 
   /**
    * Waits until the others are found and have all earlier invalidations, or are too slow: at most 1
-   * s, or until 4 s after the node's start.
+   * s, or until 5 s after the first invalidator was created.
    *
-   * @throws SeafoamException {@code BUSY} if too many messages are queued; {@code CLOSED}.
+   * @throws SeafoamException {@code TIMEOUT} if the node has not found its cluster by then; {@code
+   *     BUSY} if too many messages are queued; {@code CLOSED}.
    */
   public void flush() throws InterruptedException {
     flushing().get();

@@ -45,8 +45,8 @@ public sealed interface Leadership permits Cluster, Job {
   /**
    * Runs work in each tenure of this node, on a platform thread. The thread is interrupted when the
    * tenure ends, the cluster leaves or the registration is closed. When the work returns or throws,
-   * the node resigns and waits for its next tenure; after an exception, which is logged, it first
-   * pauses for 1 s.
+   * the node resigns, and competes again after the delays of {@link Cluster#runAsLeader}. No other
+   * node begins before the work has returned, even if the work closes its tenure.
    *
    * @throws SeafoamException as {@link #leadership()} does
    */

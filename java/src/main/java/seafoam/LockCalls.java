@@ -2,6 +2,7 @@ package seafoam;
 
 import java.time.Duration;
 import java.util.Objects;
+import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.LongSupplier;
 import java.util.function.Supplier;
@@ -44,8 +45,8 @@ abstract sealed class LockCalls extends TaskCalls permits Cluster {
                 options.atMostMillis,
                 options.leaseMillis,
                 wait);
-    try (var lock = Call.of(start, ClusterLock::finish).get()) {
-      lock.run(block, work());
+    try (var lock = Call.of(start, ClusterLock::finish).get().orElseThrow()) {
+      lock.run(block, handle());
     }
   }
 
@@ -61,26 +62,27 @@ abstract sealed class LockCalls extends TaskCalls permits Cluster {
    */
   public CompletableFuture<Void> lockAsync(
       String name, Duration timeout, LockOptions options, ClusterLock.Block<Exception> block) {
-    return Blocking.getAsync(
-        () -> {
-          lock(name, timeout, options, block);
-          return null;
-        });
+    return Blocking.getAsync(() -> {
+      lock(name, timeout, options, block);
+      return null;
+    });
   }
 
   /**
    * Acquires a lock if it is free, without waiting for its holder.
    *
-   * <p>If the lock is held, the result names the member that holds it. The name of a lock has 1 to
-   * 1024 bytes. While a lock is held, no other call can acquire it, not even a call in the same
-   * process. The lock has a lease, which the node renews until the lock is released. If the process
-   * dies, the lease expires.
+   * <p>The name of a lock has 1 to 1024 bytes. While a lock is held, no other call can acquire it,
+   * not even a call in the same process. The lock has a lease, which the node renews until the lock
+   * is released. If the process dies, the lease expires. If the lock was lost before its release,
+   * the release fails with {@code NOT_LEADER}.
    *
    * <p>If you set a minimum hold time, the lock stays held for that long, even if it is released or
    * its process exits. If you set a maximum hold time, the lock has no lease: it stays held even if
    * its process exits, and expires after that time.
    *
-   * <p>Note: {@code atMost} is null for a lock with a lease. The wait cannot be interrupted.
+   * <p>Note: The result is empty if another caller holds the lock. Any thread can use the lock, so
+   * a loss interrupts none: long work should check {@link ClusterLock#isHeld}. {@code atMost} is
+   * null for a lock with a lease. The wait cannot be interrupted.
    *
    * @throws SeafoamException {@code TIMEOUT} if the cluster could not decide in time (by default 5
    *     s) whether this call gets the lock; {@code INVALID_CONFIG} for an argument that is not
@@ -89,33 +91,37 @@ abstract sealed class LockCalls extends TaskCalls permits Cluster {
    *     later version of seafoam has stored the lock in a form that this one cannot read. In these
    *     cases the lock was not acquired.
    */
-  public ClusterLock tryLock(String name, Duration atLeast, Duration atMost) {
+  public Optional<ClusterLock> tryLock(String name, Duration atLeast, Duration atMost) {
     return trying(name, () -> LockOptions.of(atLeast, atMost)).getUninterruptibly();
   }
 
   /** Takes all options. See {@link #tryLock(String, Duration, Duration)}. */
-  public ClusterLock tryLock(String name, LockOptions options) {
+  public Optional<ClusterLock> tryLock(String name, LockOptions options) {
     return trying(name, () -> options).getUninterruptibly();
   }
 
   /** Acquires a lock with a lease. See {@link #tryLock(String, Duration, Duration)}. */
-  public ClusterLock tryLock(String name) {
+  public Optional<ClusterLock> tryLock(String name) {
     return tryLock(name, Duration.ZERO, null);
   }
 
   /** See {@link #tryLock(String, Duration, Duration)}. Cancelling the future releases the lock. */
-  public CompletableFuture<ClusterLock> tryLockAsync(
+  public CompletableFuture<Optional<ClusterLock>> tryLockAsync(
       String name, Duration atLeast, Duration atMost) {
-    return trying(name, () -> LockOptions.of(atLeast, atMost)).async(ClusterLock::close);
+    return trying(name, () -> LockOptions.of(atLeast, atMost)).async(LockCalls::discard);
   }
 
   /** See {@link #tryLock(String, LockOptions)}. Cancelling the future releases the lock. */
-  public CompletableFuture<ClusterLock> tryLockAsync(String name, LockOptions options) {
-    return trying(name, () -> options).async(ClusterLock::close);
+  public CompletableFuture<Optional<ClusterLock>> tryLockAsync(String name, LockOptions options) {
+    return trying(name, () -> options).async(LockCalls::discard);
+  }
+
+  private static void discard(Optional<ClusterLock> lock) {
+    lock.ifPresent(ClusterLock::discard);
   }
 
   /** The options are built inside the call, so that a future reports their errors too. */
-  private Call<ClusterLock> trying(String name, Supplier<LockOptions> build) {
+  private Call<Optional<ClusterLock>> trying(String name, Supplier<LockOptions> build) {
     LongSupplier start =
         () -> {
           var options = build.get();

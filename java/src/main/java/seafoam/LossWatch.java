@@ -1,48 +1,49 @@
 package seafoam;
 
-import java.time.Duration;
+import java.util.function.LongSupplier;
 
-/** Interrupts the thread that has created it when a run or a lock is no longer held. */
-final class LossWatch {
-  private final Thread worker = Thread.currentThread();
-  private final Thread watcher;
-  private boolean isDetached;
-  private boolean hasInterrupted;
+/** Runs an action when a hold has ended, unless it is closed before that. */
+final class LossWatch implements AutoCloseable {
+  /** Waking a virtual thread allocates, and the thread is lost if that fails. */
+  private final Completions queue =
+      Thread.currentThread().isVirtual() ? Completions.CALLS : Completions.LOSSES;
 
-  LossWatch(Handle runs) {
-    watcher = Threads.start(task -> Threads.internal("seafoam-run", task), () -> watch(runs));
-  }
-
-  private void watch(Handle runs) {
-    SeafoamException.ignoring(() -> C.runLost(runs, Arguments.FOREVER), ErrorCode.CLOSED);
-    interrupt();
-  }
-
-  /** Waits for the watching thread, which exits when the run has ended. */
-  void join() {
-    Blocking.runUninterruptibly(() -> Threads.join(watcher, Duration.ofSeconds(1)));
-  }
-
-  synchronized void interrupt() {
-    if (!isDetached && !hasInterrupted) {
-      hasInterrupted = true;
-      worker.interrupt();
-    }
-  }
-
-  boolean watchesCurrentThread() {
-    return worker == Thread.currentThread();
-  }
+  private final Runnable action;
+  private long call;
 
   /**
-   * Stops interrupts, and clears one that this object has caused. Returns whether it had. Only the
-   * watched thread may call it.
+   * Starts a C call that completes at the end of the hold. Its failure counts as the end too,
+   * because a hold that cannot be watched cannot be relied on. The action must only wake the
+   * calling thread.
    */
-  synchronized boolean detach() {
-    isDetached = true;
-    if (hasInterrupted) {
-      Thread.interrupted();
+  LossWatch(LongSupplier start, Runnable action) {
+    this.action = action;
+    SeafoamException.ignoring(() -> watch(start.getAsLong()), ErrorCode.CLOSED);
+    check();
+  }
+
+  private synchronized void watch(long started) {
+    call = started;
+    queue.watch(call, this::checkUnlessClosed);
+  }
+
+  private synchronized void check() {
+    if (call == 0 || C.callPoll(call, 0)) {
+      action.run();
     }
-    return hasInterrupted;
+  }
+
+  private synchronized void checkUnlessClosed() {
+    if (call != 0) {
+      check();
+    }
+  }
+
+  @Override
+  public synchronized void close() {
+    if (call != 0) {
+      queue.free(call);
+      call = 0;
+    }
   }
 }

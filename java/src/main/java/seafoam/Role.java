@@ -4,16 +4,11 @@ import java.time.Duration;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.atomic.AtomicBoolean;
-import java.util.function.BooleanSupplier;
-import java.util.function.UnaryOperator;
 
 /** Implements {@link Leadership} for a job, or for the lead of the cluster if job is null. */
-record Role(Handle cluster, String job, Callbacks callbacks, Log log, RunningWork running) {
-  private static final Duration PAUSE_AFTER_FAILURE = Duration.ofSeconds(1);
-
+record Role(Handle cluster, String job, Log log, OpenTenures open) {
   static Role of(Leadership leadership) {
-    return leadership instanceof Job job ? job.role() : ((Cluster) leadership).role();
+    return leadership instanceof Job job ? job.role() : ((Cluster) leadership).role(null);
   }
 
   Tenure await() throws InterruptedException {
@@ -21,16 +16,16 @@ record Role(Handle cluster, String job, Callbacks callbacks, Log log, RunningWor
   }
 
   Tenure await(Duration timeout) throws InterruptedException {
-    return elected(timeout, Tenure::workHere).get();
+    return elected(timeout).get();
   }
 
   CompletableFuture<Tenure> awaitAsync(Duration timeout) {
-    return elected(timeout, Tenure::passOn).async(Tenure::close);
+    return elected(timeout).async(Tenure::close);
   }
 
-  private Call<Tenure> elected(Duration timeout, UnaryOperator<Tenure> assign) {
+  private Call<Tenure> elected(Duration timeout) {
     var millis = Arguments.millis(timeout);
-    return Call.of(this::startWaiting, call -> assign.apply(tenureOf(call)))
+    return Call.of(this::startWaiting, this::tenureOf)
         .within(
             millis,
             false,
@@ -45,22 +40,15 @@ record Role(Handle cluster, String job, Callbacks callbacks, Log log, RunningWor
 
   private Tenure tenureOf(long call) {
     var lease = C.callFinishLease(call);
+    open.begin(job, lease.term());
     return new Tenure(this, lease.term(), TermQuality.of(lease.quality()));
   }
 
-  private Optional<Tenure> current() {
-    var found = new Tenure[1];
-    Blocking.inTime(() -> found[0] = elected(Duration.ZERO, it -> it).getUninterruptibly());
-    return Optional.ofNullable(found[0]);
-  }
-
-  /** Blocks until a tenure has ended, and fails with TIMEOUT if it has not. */
-  void awaitEnd(long term, long millis) {
-    Runnable call =
-        job == null
-            ? () -> C.clusterLeadershipLost(cluster, term, millis)
-            : () -> C.clusterJobLeadershipLost(cluster, job, term, millis);
-    SeafoamException.ignoring(call, ErrorCode.CLOSED);
+  /** Starts the call that waits for the end of a tenure. */
+  long startAwaitingEnd(long term) {
+    return job == null
+        ? C.clusterLeadershipLostAsync(cluster, term)
+        : C.clusterJobLeadershipLostAsync(cluster, job, term);
   }
 
   void resign(long term) {
@@ -69,7 +57,7 @@ record Role(Handle cluster, String job, Callbacks callbacks, Log log, RunningWor
             ? Call.of(() -> C.clusterLeadershipResignAsync(cluster, term))::getUninterruptibly
             : () -> C.clusterJobLeadershipResign(cluster, job, term);
     SeafoamException.ignoring(call, ErrorCode.CLOSED);
-    running.end(job, term);
+    open.end(job, term);
   }
 
   boolean isLeader() {
@@ -88,106 +76,30 @@ record Role(Handle cluster, String job, Callbacks callbacks, Log log, RunningWor
 
   Registration install(Handler<Tenure> work) {
     Objects.requireNonNull(work, "work");
-    var first = current(); // fails if this node can never lead
-    var timeout = workTimeout();
-    var interrupter = new Interrupter();
-    return callbacks.install(
-        isRemoved -> lead(first, work, isRemoved, interrupter),
-        thread -> stop(thread, interrupter, timeout));
+    return run(0, run -> work.handle(tenureOf(run)));
   }
 
-  /** Interrupts the work once in each tenure, so that its cleanup is not interrupted again. */
-  private static final class Interrupter {
-    private final AtomicBoolean isUsed = new AtomicBoolean();
+  /** If the tenure has ended already, its term gets the weaker quality. */
+  private Tenure tenureOf(Run run) {
+    var quality = lease().filter(it -> it.term() == run.token()).map(Lease::termQuality);
+    return new Tenure(this, run.token(), quality.orElse(TermQuality.CLOCK_FLOOR));
+  }
 
-    void interrupt(Thread worker) {
-      if (!isUsed.getAndSet(true)) {
-        worker.interrupt();
+  /** Runs a function in each tenure, on a thread of its own. */
+  Registration run(long progressMillis, Handler<Run> function) {
+    var timeout = Cluster.workTimeout(cluster);
+    var runs = C.clusterRunAsLeader(cluster, job == null ? "" : job, progressMillis);
+    var runner = new Runner(cluster, this, runs);
+    var thread = Threads.start(Threads.platform("seafoam-leads"), () -> runner.lead(function));
+    return () -> {
+      runner.stop();
+      if (!Threads.join(thread, timeout)) {
+        var text =
+            "the work of the leader of %s has not returned within %d ms (work_timeout_millis)"
+                + " after its registration was closed; this node resigns when it has";
+        log.write(LogLevel.WARN, text.formatted(this, timeout.toMillis()), Optional.empty());
       }
-    }
-
-    void reset() {
-      isUsed.set(false);
-    }
-  }
-
-  private Duration workTimeout() {
-    var millis = Long.parseLong(C.clusterGet(cluster, "work_timeout_millis"));
-    return Duration.ofMillis(millis == 0 ? Limits.WAIT_MILLIS : millis);
-  }
-
-  private void stop(Thread worker, Interrupter interrupter, Duration timeout) {
-    if (worker == Thread.currentThread()) {
-      return;
-    }
-    interrupter.interrupt(worker);
-    Threads.join(worker, timeout);
-    if (worker.isAlive() && !Thread.currentThread().isInterrupted()) {
-      var text =
-          "the work of the leader of %s has not returned within %d ms (work_timeout_millis)"
-              + " after its registration was closed; this node resigns when it has";
-      log.write(LogLevel.WARN, text.formatted(this, timeout.toMillis()), Optional.empty());
-    }
-  }
-
-  private void lead(
-      Optional<Tenure> first,
-      Handler<Tenure> work,
-      BooleanSupplier isRemoved,
-      Interrupter interrupter) {
-    for (var next = first; next.isPresent() || !isRemoved.getAsBoolean(); next = Optional.empty()) {
-      try {
-        var tenure = next.isPresent() ? next.get().workHere() : await();
-        if (!hold(tenure, work, isRemoved, interrupter) && !isRemoved.getAsBoolean()) {
-          Thread.sleep(PAUSE_AFTER_FAILURE.toMillis());
-        }
-      } catch (InterruptedException removedOrLost) {
-        // The condition of the loop tells which.
-      } catch (OutOfMemoryError full) {
-        Recovery.pause();
-      } catch (SeafoamException failure) {
-        if (failure.code() != ErrorCode.CLOSED) {
-          log.error("this node no longer waits for the lead of " + this, failure);
-        }
-        return;
-      }
-    }
-  }
-
-  /** Runs the work of one tenure, and returns false if it failed. */
-  private boolean hold(
-      Tenure tenure, Handler<Tenure> work, BooleanSupplier isRemoved, Interrupter interrupter) {
-    var worker = Thread.currentThread();
-    Runnable stop = null;
-    try {
-      stop = () -> interrupter.interrupt(worker);
-      tenure.end().add(stop);
-      if (!isRemoved.getAsBoolean()) {
-        work.handle(tenure);
-      }
-    } catch (InterruptedException ended) {
-      // This is how the work learns of the end.
-    } catch (Throwable thrown) {
-      log.error("the work of the leader of " + this + " failed; this node resigns", thrown);
-      return false;
-    } finally {
-      tenure.end().remove(stop); // it must not interrupt the work of a later tenure
-      Thread.interrupted();
-      interrupter.reset();
-      while (!tryResign(tenure)) {
-        Recovery.pause();
-      }
-    }
-    return true;
-  }
-
-  private static boolean tryResign(Tenure tenure) {
-    try {
-      tenure.close();
-      return true;
-    } catch (OutOfMemoryError full) {
-      return false;
-    }
+    };
   }
 
   @Override

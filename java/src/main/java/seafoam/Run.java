@@ -5,11 +5,17 @@ public final class Run {
   private final Handle runs;
   private final long token;
   private final int attempt;
+  private final long rank = Work.nextRank();
 
   Run(Handle runs) {
     this.runs = runs;
     token = C.runToken(runs);
     attempt = C.runAttempt(runs);
+  }
+
+  /** Stops the work when this run is no longer held. */
+  LossWatch watch(Work work) {
+    return new LossWatch(() -> C.flatRunWatchAsync(runs), work::stop);
   }
 
   /**
@@ -27,7 +33,8 @@ public final class Run {
 
   /** Returns whether this run still excludes all others. Each call reads the clock. */
   public boolean isHeld() {
-    return runs.test(it -> C.runToken(it) == token && C.runIsHeld(it), false);
+    var isHeld = runs.test(it -> C.runToken(it) == token && C.runIsHeld(it), false);
+    return Work.reportHeld(rank, isHeld);
   }
 
   /** Reports progress, which restarts the progress timeout of a leader's function. */

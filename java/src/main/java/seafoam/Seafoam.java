@@ -35,14 +35,14 @@ public final class Seafoam {
    * @throws SeafoamException as {@link Cluster#start} does. Nothing is left running
    */
   public static Cluster start(Config config) {
-    return started(prepare(config), unused -> {});
+    return started(prepare(config), _ -> {});
   }
 
   /** Starts a node, as {@link #start(Config)} does. A cancellation stops it again. */
   public static CompletableFuture<Cluster> startAsync(Config config) {
     try {
       var cluster = prepare(config);
-      return Blocking.getAsync(() -> started(cluster, unused -> {}), Cluster::close);
+      return Blocking.getAsync(() -> started(cluster, _ -> {}), Cluster::close);
     } catch (SeafoamException refused) {
       return CompletableFuture.failedFuture(refused);
     }

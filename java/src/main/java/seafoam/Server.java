@@ -1,12 +1,14 @@
 package seafoam;
 
+import java.time.Duration;
+import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
-import java.util.Set;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.ExecutorService;
+import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 
@@ -15,19 +17,22 @@ import java.util.concurrent.atomic.AtomicInteger;
  * starts overdue requests, so an interrupt does not hit a handler.
  */
 final class Server {
-  // The requests in progress take heap, and on Java 17 a platform thread each.
+  // The requests in progress take heap.
   private static final int MOST_REQUESTS = 4096;
   private static final int MOST_REQUEST_BYTES = 4 << 20;
 
+  private final Handle cluster;
   private final Handle group;
   private final Handlers handlers;
   private final Recovery recovery;
   private final ExecutorService responders = Threads.perTask("seafoam-answer");
-  private final Set<Thread> inHandlers = ConcurrentHashMap.newKeySet();
+  private final Map<Long, Work> openRequests = new ConcurrentHashMap<>();
   private final CountDownLatch ended = new CountDownLatch(1);
   private volatile RuntimeException failure;
+  private boolean hasHadKeys;
 
-  Server(Handle group, Handlers handlers, Recovery recovery) {
+  Server(Handle cluster, Handle group, Handlers handlers, Recovery recovery) {
+    this.cluster = cluster;
     this.group = group;
     this.handlers = handlers;
     this.recovery = recovery;
@@ -43,9 +48,11 @@ final class Server {
         () -> SeafoamException.ignoring(() -> C.flatServeEnd(group, false), ErrorCode.CLOSED);
     Runnable inOrder =
         () -> {
+          var work = new Work(cluster, this, this::leaveUnconfirmed);
           try {
             handleAll(events);
           } finally {
+            work.end();
             Recovery.retry(loops.decrementAndGet() == 0 ? cleanup : end);
           }
         };
@@ -53,7 +60,6 @@ final class Server {
     var thread = Threads.platform("seafoam-serve").newThread(inOrder);
     try (var overdue =
         new Events(C.flatServeBegin(group, MOST_REQUESTS, MOST_REQUEST_BYTES), recovery)) {
-      inHandlers.add(thread);
       thread.start();
       startAll(overdue);
     } finally {
@@ -72,13 +78,20 @@ final class Server {
   /**
    * Waits until {@link #run} has ended, unless a handler calls this. An interrupt ends the wait.
    */
-  void awaitEnd() {
+  void awaitEnd(Duration timeout) {
     try {
-      if (!inHandlers.contains(Thread.currentThread())) {
-        ended.await(10, TimeUnit.SECONDS);
+      if (!Work.isInside(this)) {
+        ended.await(timeout.toMillis(), TimeUnit.MILLISECONDS);
       }
     } catch (InterruptedException interrupted) {
       Thread.currentThread().interrupt();
+    }
+  }
+
+  /** No removal of keys can be confirmed while a handler in the ordered loop waits for a leave. */
+  private void leaveUnconfirmed() {
+    if (hasHadKeys) {
+      C.flatLeaveUnconfirmed(group, false);
     }
   }
 
@@ -89,6 +102,8 @@ final class Server {
         event = overdue.take();
         if (isRequest(event)) {
           call(event, true);
+        } else if (event instanceof WorkEvent notice) { // here, it reports a cancelled request
+          Optional.ofNullable(openRequests.get(notice.id())).ifPresent(Work::stop);
         }
       } catch (InterruptedException interrupted) {
         wasInterrupted = true;
@@ -121,10 +136,11 @@ final class Server {
   private void call(Event event, boolean needsThread) {
     try {
       if (needsThread) {
-        responders.execute(() -> call(event, false));
+        start(event);
       } else if (isRequest(event)) {
         respondTo(event);
       } else if (event instanceof WorkEvent work) {
+        hasHadKeys = true;
         handlers.work.handle(work); // also after a failure, so that the work stops
         respond(work.id(), new byte[0]);
       } else if (failure == null) {
@@ -139,23 +155,20 @@ final class Server {
   }
 
   private void handle(Event event) throws Exception {
-    if (event instanceof MessageEvent message) {
-      handlers.message.handle(message);
-    } else if (event instanceof SubjectMessageEvent message) {
-      handlers.subjectMessage.handle(message);
-    } else if (event instanceof PresenceEvent presence) {
-      handlers.presence.handle(presence);
-    } else if (event instanceof MemberEvent member) {
-      handlers.member.handle(member);
-    } else if (event instanceof StateEvent state) {
-      if (state.node().isPresent()) {
-        handlers.merge.merge(state.node().get(), state.bytes());
+    switch (event) {
+      case MessageEvent message -> handlers.message.handle(message);
+      case SubjectMessageEvent message -> handlers.subjectMessage.handle(message);
+      case PresenceEvent presence -> handlers.presence.handle(presence);
+      case MemberEvent member -> handlers.member.handle(member);
+      case StateEvent state -> {
+        if (state.node().isPresent()) {
+          handlers.merge.merge(state.node().get(), state.bytes());
+        }
+        respond(state.id(), state.wanted() ? handlers.state.call() : new byte[0]);
       }
-      respond(state.id(), state.wanted() ? handlers.state.call() : new byte[0]);
-    } else if (event instanceof LaggedEvent lagged && handlers.lagged != null) {
-      handlers.lagged.handle(lagged);
-    } else if (event instanceof LaggedEvent lagged) {
-      C.flatServeLagged(group, lagged.missed());
+      case LaggedEvent lagged when handlers.lagged != null -> handlers.lagged.handle(lagged);
+      case LaggedEvent lagged -> C.flatServeLagged(group, lagged.missed());
+      default -> {}
     }
   }
 
@@ -163,19 +176,50 @@ final class Server {
     return event instanceof RequestEvent || event instanceof SubjectRequestEvent;
   }
 
-  private void respondTo(Event event) throws Exception {
+  private void start(Event request) {
     try {
-      inHandlers.add(Thread.currentThread());
-      if (event instanceof RequestEvent request && handlers.request != null) {
-        respond(request.id(), handlers.request.answer(request));
-      } else if (event instanceof SubjectRequestEvent request && handlers.subjectRequest != null) {
-        respond(request.id(), handlers.subjectRequest.answer(request));
-      } else {
-        C.flatServeReject(group, Source.of(event).id);
-      }
-    } finally {
-      inHandlers.remove(Thread.currentThread());
+      responders.execute(() -> call(request, false));
+    } catch (RejectedExecutionException hasEnded) {
+      C.flatServeDecline(group, Source.of(request).id, "the member has stopped serving");
     }
+  }
+
+  private void respondTo(Event event) throws Exception {
+    var id = Source.of(event).id;
+    var work = new Work(cluster, this, () -> {});
+    try {
+      openRequests.put(id, work);
+      // The notice of a cancellation can arrive before the entry exists.
+      if (C.flatServeIsCancelled(group, id) || !callResponder(event)) {
+        C.flatServeReject(group, id);
+      }
+    } catch (Exception thrown) {
+      // Libraries wrap an interrupt in exceptions of their own. If this call finds the request
+      // cancelled, no exception counts as a failure.
+      C.flatServeIsCancelled(group, id);
+      throw thrown;
+    } finally {
+      work.end();
+      openRequests.remove(id);
+    }
+  }
+
+  /** Returns false if the request has no handler. */
+  private boolean callResponder(Event event) throws Exception {
+    if (event instanceof RequestEvent it && handlers.request != null) {
+      respond(it.id(), handlers.request.answer(it));
+    } else if (event instanceof SubjectRequestEvent it && handlers.subjectRequest != null) {
+      respond(it.id(), handlers.subjectRequest.answer(it));
+    } else if (handlers.anyRequest == null) {
+      return false;
+    } else if (event instanceof RequestEvent it) {
+      var request = new Request(group, it.id(), it.sender(), null, it.bytes());
+      respond(it.id(), handlers.anyRequest.answer(request));
+    } else if (event instanceof SubjectRequestEvent it) {
+      var request = new Request(group, it.id(), it.sender(), it.subject(), it.bytes());
+      respond(it.id(), handlers.anyRequest.answer(request));
+    }
+    return true;
   }
 
   private void respond(long id, byte[] bytes) {
@@ -188,10 +232,10 @@ final class Server {
       var source = Source.of(event);
       var reason = Arguments.printable(thrown.toString());
       var origin = source.node.map(Node::name).orElse("");
-      recovery
-          .log()
-          .error(
-              C.flatServeFail(group, event.kind().toString(), origin, source.id, reason), thrown);
+      var line = C.flatServeFail(group, event.kind().toString(), origin, source.id, reason);
+      if (!line.isEmpty()) {
+        recovery.log().error(line, thrown);
+      }
       if (handlers.stopsOnError && failure == null && !isRequest(event)) {
         failure = new CompletionException(thrown);
         C.groupLeave(group);
@@ -204,6 +248,7 @@ final class Server {
     return true;
   }
 
+  /** Uses no pattern switch, which is linked at its first use: the heap can be full by then. */
   private record Source(Optional<Node> node, long id) {
     static Source of(Event event) {
       if (event instanceof MessageEvent message) {

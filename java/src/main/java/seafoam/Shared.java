@@ -1,29 +1,19 @@
 package seafoam;
 
-import java.util.concurrent.locks.ReentrantLock;
-
 /** The one cluster of the class loader. */
 final class Shared {
-  // Not a monitor: before Java 24, a virtual thread that waits inside of one pins its carrier.
-  private static final ReentrantLock LOCK = new ReentrantLock();
-
   private static Cluster running;
   private static Config settings = new Config();
 
   private Shared() {}
 
-  static Cluster get(Config config) {
-    LOCK.lock();
-    try {
-      if (running != null && !running.isClosed()) {
-        config.lendGiven(Shared::check);
-      } else {
-        start(config.isEmpty() ? settings : config.copy());
-      }
-      return running;
-    } finally {
-      LOCK.unlock();
+  static synchronized Cluster get(Config config) {
+    if (running != null && !running.isClosed()) {
+      config.lendGiven(Shared::check);
+    } else {
+      start(config.isEmpty() ? settings : config.copy());
     }
+    return running;
   }
 
   private static Void check(long config) {

@@ -61,7 +61,7 @@ public final class SqlRelay {
   public static Cluster start(Config config, boolean isBorrowing, Supplier<Session> factory) {
     var relay = new SqlRelay(factory);
     return Seafoam.started(
-        Seafoam.prepare(config, raw -> relay.prepare(raw, isBorrowing)), unused -> {});
+        Seafoam.prepare(config, raw -> relay.prepare(raw, isBorrowing)), _ -> {});
   }
 
   private long prepare(long config, boolean isBorrowing) {

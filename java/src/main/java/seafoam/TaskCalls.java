@@ -9,7 +9,8 @@ import java.util.concurrent.ExecutionException;
 
 /** The calls of {@link Cluster} for scheduled tasks and the functions of leaders. */
 abstract sealed class TaskCalls extends ClusterCalls permits LockCalls {
-  abstract RunningWork work();
+  /** Returns the role of a job, or for null that of the cluster's lead. */
+  abstract Role role(String job);
 
   /** Converts a time for a C function to which 0 means the default. */
   static long positive(String name, Duration time) {
@@ -56,8 +57,8 @@ abstract sealed class TaskCalls extends ClusterCalls permits LockCalls {
     var runs =
         C.clusterRunTaskWithLease(
             handle(), name, at, options.graceMillis, options.retries, overlap, options.leaseMillis);
-    try (var runner = new Runner(runs, false, work())) {
-      var hasRun = runner.drive(function);
+    try (var runner = new Runner(handle(), null, runs)) {
+      var hasRun = runner.runTask(function);
       if (runner.thrown() != null) {
         throw new ExecutionException(runner.thrown());
       }
@@ -68,14 +69,13 @@ abstract sealed class TaskCalls extends ClusterCalls permits LockCalls {
   /** See {@link #runTask}. The function runs on another thread. */
   public CompletableFuture<Boolean> runTaskAsync(
       String name, Instant scheduled, TaskOptions options, Handler<Run> function) {
-    return Blocking.getAsync(
-        () -> {
-          try {
-            return runTask(name, scheduled, options, function);
-          } catch (ExecutionException failed) {
-            throw (Exception) failed.getCause();
-          }
-        });
+    return Blocking.getAsync(() -> {
+      try {
+        return runTask(name, scheduled, options, function);
+      } catch (ExecutionException failed) {
+        throw (Exception) failed.getCause();
+      }
+    });
   }
 
   /**
@@ -126,23 +126,6 @@ abstract sealed class TaskCalls extends ClusterCalls permits LockCalls {
       throw Arguments.refused("job", job, "a name, or null for the lead of the cluster");
     }
     var millis = progressTimeout == null ? 0 : positive("progressTimeout", progressTimeout);
-    var patience = Long.parseLong(C.clusterGet(handle(), "work_timeout_millis"));
-    var runs = C.clusterRunAsLeader(handle(), job == null ? "" : job, millis);
-    var runner = new Runner(runs, true, work());
-    var thread = Threads.start(Threads.platform("seafoam-leads"), () -> lead(runner, function));
-    return () -> {
-      runner.stop();
-      if (thread != Thread.currentThread()) {
-        Threads.join(thread, Duration.ofMillis(patience == 0 ? Limits.WAIT_MILLIS : patience));
-      }
-    };
-  }
-
-  private static void lead(Runner runner, Handler<Run> function) {
-    try (runner) {
-      runner.drive(function);
-    } catch (InterruptedException | SeafoamException ended) {
-      // The library has logged an error that ends the function for good.
-    }
+    return role(job).run(millis, function);
   }
 }

@@ -2,6 +2,8 @@ package seafoam;
 
 import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.TimeUnit;
 
 /**
  * One period of leadership of this node, with one term. Close it when the work has stopped: {@link
@@ -11,32 +13,12 @@ public final class Tenure implements AutoCloseable {
   private final Role role;
   private final long term;
   private final TermQuality termQuality;
-  private final Workers workers;
-  private final TenureEnd end;
+  private final long rank = Work.nextRank();
 
   Tenure(Role role, long term, TermQuality termQuality) {
     this.role = role;
     this.term = term;
     this.termQuality = termQuality;
-    var held = role.running().begin(role, term);
-    workers = held.workers();
-    end = held.end();
-  }
-
-  TenureEnd end() {
-    return end;
-  }
-
-  /** Notes that the calling thread works in this tenure. */
-  Tenure workHere() {
-    workers.addCurrent();
-    return this;
-  }
-
-  /** Notes that the calling thread passes this tenure to another one. */
-  Tenure passOn() {
-    workers.forget();
-    return this;
   }
 
   /**
@@ -55,28 +37,30 @@ public final class Tenure implements AutoCloseable {
 
   /** Returns whether this tenure still lasts. Each call reads the clock. */
   public boolean isHeld() {
-    workHere();
-    return role.cluster()
-        .test(handle -> role.lease().filter(it -> it.term() == term).isPresent(), false);
+    var isHeld =
+        role.cluster()
+            .test(handle -> role.lease().filter(it -> it.term() == term).isPresent(), false);
+    return Work.reportHeld(rank, isHeld);
   }
 
   /** Waits until this tenure has ended. */
   public void awaitEnd() throws InterruptedException {
-    workHere();
-    end.await();
+    awaitEnd(Arguments.LONGEST);
   }
 
   /** Waits until this tenure has ended, and returns false if it still lasts after the timeout. */
   public boolean awaitEnd(Duration timeout) throws InterruptedException {
     var millis = Arguments.millis(timeout);
-    workHere();
-    return end.await(millis);
+    var ended = new CountDownLatch(1);
+    var watch = new LossWatch(() -> role.startAwaitingEnd(term), ended::countDown);
+    try (watch) {
+      return !Work.reportHeld(rank, !ended.await(millis, TimeUnit.MILLISECONDS));
+    }
   }
 
   /** Returns a new future that a platform thread completes when this tenure has ended. */
   public CompletableFuture<Void> onEnd() {
-    passOn(); // the actions of the future stop the work
-    return Blocking.runAsync(Threads.platform("seafoam-tenure-end"), end::await);
+    return Blocking.runAsync(Threads.platform("seafoam-tenure-end"), this::awaitEnd);
   }
 
   /**

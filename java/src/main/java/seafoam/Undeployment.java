@@ -48,7 +48,7 @@ final class Undeployment {
         return;
       }
     }
-    cluster.close();
+    cluster.closeUnattended();
   }
 
   private static boolean isOpen() {

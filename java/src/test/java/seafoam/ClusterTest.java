@@ -72,7 +72,7 @@ class ClusterTest extends Support {
     group.ready(2);
     var receipt = group.publishToAsync(List.of("b"), bytes("one"), PATIENCE).get();
     assertEquals(List.of("b"), names(receipt.confirmed()));
-    try (var unused = a.job("j").leadershipAsync(PATIENCE).get()) {
+    try (var _ = a.job("j").leadershipAsync(PATIENCE).get()) {
       var late = b.job("j").leadershipAsync(Duration.ofMillis(1));
       var failure = assertThrows(CompletionException.class, late::join).getCause();
       assertEquals(ErrorCode.TIMEOUT, ((SeafoamException) failure).code());
@@ -172,7 +172,7 @@ class ClusterTest extends Support {
     assertFails(refused, () -> a.node("\ud800"), "U+D800");
     assertFails(refused, () -> a.ready(-1, PATIENCE), "minMembers = -1");
     assertFails(refused, () -> a.owners("key", -2, Map.of()), "count = -2");
-    assertFails(refused, () -> a.group("g").share(List.of("k"), 257), "weight = 257", "1 to 100");
+    assertFails(refused, () -> a.group("g").share(List.of("k"), 257), "weight = 257", "0 to 100");
     assertFails(refused, () -> a.claim("c", Duration.ZERO, PATIENCE), "remember");
     assertFails(refused, () -> new Config().initialHosts("a,b"), "initial_hosts", "comma");
     assertFails(refused, () -> new Config().tags(Map.of("k", "v,admin=yes")), "tags", "v,admin");

@@ -30,14 +30,13 @@ class EventsTest extends Support {
     var readers = Threads.perTask("test");
     try (in) {
       for (var reader = 0; reader < 50; reader++) {
-        readers.execute(
-            () -> {
-              for (var event : in.events()) {
-                if (event instanceof MessageEvent message) {
-                  numbers.add(Integer.valueOf(message.text()));
-                }
-              }
-            });
+        readers.execute(() -> {
+          for (var event : in.events()) {
+            if (event instanceof MessageEvent message) {
+              numbers.add(Integer.valueOf(message.text()));
+            }
+          }
+        });
       }
       IntStream.range(0, 3000).forEach(number -> out.post(Integer.toString(number)));
       eventually(() -> numbers.size() >= 3000);
@@ -79,19 +78,18 @@ class EventsTest extends Support {
   @Test
   void droppedSubscriptionsAreClosed() throws Exception {
     var a = start("a");
-    var kept = IntStream.range(0, Limits.SUBSCRIPTIONS).mapToObj(unused -> a.events());
+    var kept = IntStream.range(0, Limits.SUBSCRIPTIONS).mapToObj(_ -> a.events());
     var all = new ArrayList<>(kept.toList());
     assertFails(ErrorCode.BUSY, a::events);
     all.clear();
-    eventually(
-        () -> {
-          System.gc();
-          try (var unused = a.events()) {
-            return true;
-          } catch (SeafoamException busy) {
-            return false;
-          }
-        });
+    eventually(() -> {
+      System.gc();
+      try (var _ = a.events()) {
+        return true;
+      } catch (SeafoamException busy) {
+        return false;
+      }
+    });
   }
 
   @Test
@@ -101,11 +99,10 @@ class EventsTest extends Support {
     var errors = new LinkedBlockingQueue<Throwable>();
     b.setLogger(line -> line.thrown().ifPresent(errors::add));
     var thrown = new IOException("disk");
-    b.onBroadcast(
-        unused -> {
-          Thread.currentThread().interrupt();
-          throw thrown;
-        });
+    b.onBroadcast(_ -> {
+      Thread.currentThread().interrupt();
+      throw thrown;
+    });
     for (var round = 0; round < 2; round++) {
       a.broadcast("x");
       assertSame(thrown, next(errors));
@@ -132,11 +129,10 @@ class EventsTest extends Support {
     var closed = new CompletableFuture<Boolean>();
     var last = new CompletableFuture<Event>();
     b.onEvent(last::complete, EventKind.CLOSED);
-    b.onBroadcast(
-        unused -> {
-          b.close();
-          closed.complete(b.isClosed());
-        });
+    b.onBroadcast(_ -> {
+      b.close();
+      closed.complete(b.isClosed());
+    });
     a.broadcast("stop");
     assertTrue(closed.get());
     assertInstanceOf(ClosedEvent.class, last.get(), "the other callbacks get their last events");

@@ -62,11 +62,10 @@ class GroupTest extends Support {
     server.serveAsync(
         new Handlers()
             .stopOnError()
-            .onSubjectMessage(
-                it -> {
-                  seen.add(it.subject() + " " + it.text());
-                  release.await();
-                })
+            .onSubjectMessage(it -> {
+              seen.add(it.subject() + " " + it.text());
+              release.await();
+            })
             .onSubjectRequest(it -> bytes(it.subject() + " " + Integer.parseInt(it.text())))
             .onPresence(it -> seen.add(it.key() + " " + it.text() + " " + it.joined())));
     client.publishSubjectAsync("room.1", bytes("hello"));
@@ -112,7 +111,7 @@ class GroupTest extends Support {
     var large = new byte[1 << 20];
     var calls =
         IntStream.range(0, 140)
-            .mapToObj(unused -> client.sendAsync("b", large, PATIENCE))
+            .mapToObj(_ -> client.sendAsync("b", large, PATIENCE))
             .toArray(CompletableFuture[]::new);
     server.serveAsync(new Handlers());
     CompletableFuture.allOf(calls).get();
@@ -146,14 +145,13 @@ class GroupTest extends Support {
 
   @Test
   void aFailingHandlerCostsOnlyItsEvent() throws Exception {
-    b.setLogger(line -> line.thrown().ifPresent(unused -> seen.add(line.text())));
+    b.setLogger(line -> line.thrown().ifPresent(_ -> seen.add(line.text())));
     server.serveAsync(
         new Handlers()
             .onMessage(message -> seen.add("got " + Integer.parseInt(message.text())))
-            .onRequest(
-                unused -> {
-                  throw new StackOverflowError("nul\0");
-                }));
+            .onRequest(_ -> {
+              throw new StackOverflowError("nul\0");
+            }));
     client.post("x");
     client.post("2");
     assertTrue(
@@ -196,7 +194,7 @@ class GroupTest extends Support {
           all.await();
           return request.bytes();
         };
-    server.serveAsync(new Handlers().onMessage(unused -> all.await()).onRequest(together));
+    server.serveAsync(new Handlers().onMessage(_ -> all.await()).onRequest(together));
     client.publish("blocks");
     var answers =
         IntStream.range(0, 20).mapToObj(i -> client.requestAsync("b", bytes("" + i), PATIENCE));
@@ -204,14 +202,32 @@ class GroupTest extends Support {
   }
 
   @Test
-  void requestsRunOnVirtualThreadsIfJavaHasThem() throws Exception {
-    var hasThem = Runtime.version().feature() >= 21;
+  void requestsRunOnVirtualThreads() throws Exception {
     Handlers.Responder describe =
-        request -> bytes(Threads.isCurrentVirtual() + " " + Thread.currentThread());
+        request -> bytes(Thread.currentThread().isVirtual() + " " + Thread.currentThread());
     server.serveAsync(new Handlers().onRequest(describe));
     var said = new String(client.request("b", new byte[0], PATIENCE), StandardCharsets.UTF_8);
-    assertTrue(said.startsWith(hasThem ? "true VirtualThread[" : "false Thread["), said);
+    assertTrue(said.startsWith("true VirtualThread["), said);
     assertTrue(said.contains("seafoam-answer"), said);
+  }
+
+  // Safety test: never retried.
+  @Test
+  void anInterruptWaitsUntilTheWorkOnExclusiveKeysHasStopped() throws Exception {
+    var caller = Thread.currentThread();
+    var handlers =
+        new Handlers()
+            .onWork(work -> {
+              if (work.added().isEmpty()) {
+                Thread.sleep(11_000); // other handlers have 10 s
+                seen.add("stopped");
+              } else {
+                caller.interrupt();
+              }
+            });
+    server.shareExclusively(List.of("k"));
+    assertThrows(InterruptedException.class, () -> server.serve(handlers));
+    assertEquals("stopped", seen.poll());
   }
 
   // Safety test: never retried.
@@ -221,12 +237,11 @@ class GroupTest extends Support {
     var handlers =
         new Handlers()
             .onWork(work -> seen.add(work.added() + "" + work.removed()))
-            .onRequest(
-                request -> {
-                  seen.add("asked");
-                  mayAnswer.await();
-                  return request.bytes();
-                });
+            .onRequest(request -> {
+              seen.add("asked");
+              mayAnswer.await();
+              return request.bytes();
+            });
     var end = new CompletableFuture<Exception>();
     var thread =
         Threads.start(
@@ -259,7 +274,7 @@ class GroupTest extends Support {
   @Test
   void aHandlerCanCloseItsGroup() throws Exception {
     client.post("stop");
-    server.serve(new Handlers().onMessage(unused -> server.close()));
+    server.serve(new Handlers().onMessage(_ -> server.close()));
     assertFails(ErrorCode.CLOSED, () -> server.post("late"));
   }
 

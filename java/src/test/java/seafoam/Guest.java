@@ -58,6 +58,8 @@ public final class Guest {
       case "served" -> Seafoam.shared().group("g").serve(new Handlers());
       case "busy" -> new Troubles().busyCarrier();
       case "heap" -> new Troubles().fullHeap();
+      case "lock" -> new Troubles().lockWithFullHeap();
+      case "locks" -> new Troubles().manyLocks();
       case "many" -> new Troubles().manyCalls();
       case "slow" -> new Troubles().slowMember();
       default -> throw new IllegalArgumentException(arguments[0]);
@@ -67,7 +69,7 @@ public final class Guest {
   /** Returns while threads of the binding wait. */
   private static void use(Cluster cluster, int members) throws InterruptedException {
     cluster.ready(members);
-    cluster.onEvent(unused -> {});
+    cluster.onEvent(_ -> {});
     cluster.group("g").serveAsync(new Handlers());
     cluster.readyAsync(9, Duration.ofMinutes(9));
     cluster.events().poll(Duration.ofMillis(1));

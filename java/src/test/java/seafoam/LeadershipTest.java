@@ -4,12 +4,16 @@ package seafoam;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.time.Duration;
 import java.util.List;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.FutureTask;
 import java.util.concurrent.LinkedBlockingQueue;
+import java.util.regex.Pattern;
 import org.junit.jupiter.api.Test;
 
 class LeadershipTest extends Support {
@@ -59,15 +63,14 @@ class LeadershipTest extends Support {
     var seen = new LinkedBlockingQueue<Object>();
     var job = a.job("mailer");
     var registration =
-        job.onLeadership(
-            tenure -> {
-              seen.add(tenure);
-              try {
-                new CountDownLatch(1).await();
-              } finally {
-                seen.add("stopped");
-              }
-            });
+        job.onLeadership(tenure -> {
+          seen.add(tenure);
+          try {
+            new CountDownLatch(1).await();
+          } finally {
+            seen.add("stopped");
+          }
+        });
     var first = (Tenure) next(seen);
     first.close();
     assertEquals("stopped", next(seen));
@@ -82,17 +85,16 @@ class LeadershipTest extends Support {
       Leadership role, LinkedBlockingQueue<String> seen, CountDownLatch mayStop)
       throws InterruptedException {
     var registration =
-        role.onLeadership(
-            unused -> {
-              seen.add("began");
-              try {
-                new CountDownLatch(1).await();
-              } finally {
-                Thread.sleep(1500);
-                mayStop.await();
-                seen.add("stopped");
-              }
-            });
+        role.onLeadership(_ -> {
+          seen.add("began");
+          try {
+            new CountDownLatch(1).await();
+          } finally {
+            Thread.sleep(1500);
+            mayStop.await();
+            seen.add("stopped");
+          }
+        });
     assertEquals("began", next(seen));
     return registration;
   }
@@ -113,12 +115,11 @@ class LeadershipTest extends Support {
   void workThatDoesNotStopInTimeIsLoggedAndNotInterruptedAgain() throws Exception {
     var a = start(config("a").lighthouses("a=127.0.0.1:1").workTimeoutMillis(200));
     var warnings = new LinkedBlockingQueue<String>();
-    a.setLogger(
-        line -> {
-          if (line.text().matches(".*(work_timeout_millis|is still running).*")) {
-            warnings.add(line.text());
-          }
-        });
+    a.setLogger(line -> {
+      if (line.text().matches(".*(work_timeout_millis|is still running).*")) {
+        warnings.add(line.text());
+      }
+    });
     var seen = new LinkedBlockingQueue<String>();
     var mayStop = new CountDownLatch(1);
     slowWork(a, seen, mayStop).close();
@@ -130,35 +131,74 @@ class LeadershipTest extends Support {
   }
 
   @Test
-  void closeDoesNotWaitForTheWorkThatCallsIt() throws Exception {
+  void closeDoesNotWaitForTheWorkThatCallsItOrThatWasGivenBack() throws Exception {
     // A close that waits for the lease or the work timeout exceeds the time limit of the test.
     var a =
         start(config("a").arbiter("none").leaderLeaseMillis(600_000).workTimeoutMillis(600_000));
     var group = a.group("feeds");
     group.shareExclusively(List.of("feed"));
     next(group.events(), WorkEvent.class);
-    var exited =
-        Threads.start(
-            Threads.virtual("test"), () -> a.job("left").leadershipAsync().join().isHeld());
-    exited.join();
-    try (var unused = a.job("mailer").leadership()) {
+    group.close();
+    a.job("left").leadership().close();
+    var closed = new CountDownLatch(1);
+    a.job("mailer")
+        .onLeadership(_ -> {
+          a.close();
+          closed.countDown();
+        });
+    closed.await();
+  }
+
+  @Test
+  void closeWaitsForATenureWhoseThreadHasExitedAndKeepsIt() throws Exception {
+    var a = start(config("a").leaderLeaseMillis(600_000).workTimeoutMillis(200));
+    var b = start(config("b").leaderLeaseMillis(600_000));
+    var taken = new FutureTask<>(() -> a.job("mailer").leadership());
+    Threads.start(Thread::new, taken).join();
+    try (var tenure = taken.get()) {
       a.close();
-      assertTrue(a.isClosed());
+      assertFails(ErrorCode.TIMEOUT, () -> b.job("mailer").leadership(Duration.ofMillis(500)));
+    }
+    b.job("mailer").leadership(PATIENCE).close();
+  }
+
+  @Test
+  void aLostLockDoesNotHideTheEndOfTheTenureAroundIt() throws Exception {
+    var a = start("a");
+    var isStillInterrupted = new CompletableFuture<Boolean>();
+    var brief = LockOptions.DEFAULT.atMost(Duration.ofMillis(200));
+    ClusterLock.Block<RuntimeException> sleep = lock -> new CountDownLatch(1).await();
+    Handler<Tenure> work =
+        tenure -> {
+          ClusterLock.Block<RuntimeException> loseBoth =
+              lock -> {
+                assertThrows(InterruptedException.class, () -> sleep.run(lock));
+                tenure.close();
+                sleep.run(lock);
+              };
+          assertFails(ErrorCode.NOT_LEADER, () -> a.lock("table", null, brief, loseBoth));
+          isStillInterrupted.complete(Thread.interrupted());
+        };
+    try (var _ = a.job("mailer").onLeadership(work)) {
+      assertTrue(isStillInterrupted.get());
     }
   }
 
   @Test
   void workThatFailsIsLoggedAndResigns() throws Exception {
     var a = startLeader();
-    var errors = new LinkedBlockingQueue<Throwable>();
-    a.setLogger(line -> line.thrown().ifPresent(errors::add));
+    var errors = new LinkedBlockingQueue<Long>();
+    var failure = Pattern.compile("IllegalStateException: term (\\d+)");
+    a.setLogger(line ->
+        failure
+            .matcher(line.text())
+            .results()
+            .forEach(it -> errors.add(Long.valueOf(it.group(1)))));
     a.job("mailer")
-        .onLeadership(
-            tenure -> {
-              throw new IllegalStateException(Long.toString(tenure.term()));
-            });
-    assertTrue(
-        Long.parseLong(next(errors).getMessage()) < Long.parseLong(next(errors).getMessage()));
+        .onLeadership(tenure -> {
+          throw new IllegalStateException("term " + tenure.term());
+        });
+    assertTrue(next(errors) < next(errors));
   }
 
   @Test
@@ -178,6 +218,6 @@ class LeadershipTest extends Support {
   void aNodeThatCanNeverLeadFailsAtOnce() throws Exception {
     var a = start(config("a").fallback(true));
     assertFails(ErrorCode.NOT_VALID, a::leadership, "fallback");
-    assertFails(ErrorCode.NOT_VALID, () -> a.onLeadership(unused -> {}));
+    assertFails(ErrorCode.NOT_VALID, () -> a.onLeadership(_ -> {}));
   }
 }

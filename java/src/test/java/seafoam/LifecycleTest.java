@@ -36,13 +36,22 @@ class LifecycleTest extends Support {
         NodeStatus.LEFT, next(events, StatusEvent.class, it -> !it.node().isHealthy()).status());
   }
 
+  @Test
+  void closeFailsOnceIfMessagesWereNotSent() throws Exception {
+    var stranded = Seafoam.start(config("a").initialHosts("file:/no/such/file"));
+    stranded.broadcast(bytes("lost"));
+    assertFails(ErrorCode.TIMEOUT, stranded::close, "1 queued messages were not sent");
+    assertTrue(stranded.isClosed());
+    stranded.close();
+  }
+
   /** There are more waits than carriers, so a wait that pinned its carrier would block the rest. */
   @Test
   void closeEndsAllWaits() throws Exception {
     var a = start("a");
     var count = 4 * Runtime.getRuntime().availableProcessors();
-    var waits = IntStream.range(0, count).mapToObj(unused -> a.readyAsync(2, PATIENCE)).toList();
-    assertEquals("a", a.readyAsync(1, PATIENCE).thenApply(unused -> a.localNode().name()).get());
+    var waits = IntStream.range(0, count).mapToObj(_ -> a.readyAsync(2, PATIENCE)).toList();
+    assertEquals("a", a.readyAsync(1, PATIENCE).thenApply(_ -> a.localNode().name()).get());
     a.closeAsync().get();
     for (var wait : waits) {
       var failure = assertThrows(ExecutionException.class, wait::get).getCause();
@@ -83,11 +92,10 @@ class LifecycleTest extends Support {
   @Test
   void aClosedClusterWithAnUnreadGroupIsCollected() throws Exception {
     var closed = openAndClose();
-    eventually(
-        () -> {
-          System.gc();
-          return closed.get() == null;
-        });
+    eventually(() -> {
+      System.gc();
+      return closed.get() == null;
+    });
   }
 
   private WeakReference<Cluster> openAndClose() {
@@ -102,14 +110,13 @@ class LifecycleTest extends Support {
   void aLoggerCanCloseItsCluster() throws Exception {
     var a = start("a");
     var closed = new CompletableFuture<Boolean>();
-    a.setLogger(
-        line -> {
-          if (line.text().contains("b is alive")) {
-            a.close();
-            closed.complete(a.isClosed());
-          }
-        });
-    try (var unused = Seafoam.start(config("b").initialHosts(a.localNode().address()))) {
+    a.setLogger(line -> {
+      if (line.text().contains("b is alive")) {
+        a.close();
+        closed.complete(a.isClosed());
+      }
+    });
+    try (var _ = Seafoam.start(config("b").initialHosts(a.localNode().address()))) {
       assertTrue(closed.get());
     }
   }

@@ -70,7 +70,7 @@ final class MapSteps {
       case "map_entries" -> lines(step, map.entries(key).stream());
       case "map_delete" ->
           lines(step, (ifVersion == null ? map.delete(key) : map.delete(key, ifVersion)).stream());
-      case "map_watch" -> read(watches.computeIfAbsent(step.on(), unused -> map.watch(key)), step);
+      case "map_watch" -> read(watches.computeIfAbsent(step.on(), _ -> map.watch(key)), step);
       default -> throw new UnsupportedOperationException(step.action());
     };
   }

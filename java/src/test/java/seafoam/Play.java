@@ -39,11 +39,13 @@ final class Play {
   private final Map<String, Tenure> tenures = new HashMap<>();
   private final Map<String, Long> numbers = new HashMap<>();
   private final MapSteps maps;
+  private final RequestSteps requestSteps;
 
   Play(Story story, Duration deadline, Path disks) {
     this.story = story;
     this.deadline = deadline;
     this.disks = disks;
+    requestSteps = new RequestSteps(deadline);
     maps = new MapSteps(deadline, numbers, this::checkNumber);
   }
 
@@ -61,6 +63,7 @@ final class Play {
       }
     } finally {
       clusters.values().forEach(Cluster::abort);
+      requestSteps.releaseAll();
     }
     for (var name : streams.keySet()) {
       assertTrue(stream(name).endsInOrder(deadline), name + " has " + stream(name).lines);
@@ -95,15 +98,28 @@ final class Play {
         }
       }
       case "answer" -> assertArrayEquals(requests.get(step.on()).join(), step.payload());
+      case "serve" -> {
+        streams.remove(step.on());
+        requestSteps.make(groups.get(step.on()), step, timeout);
+      }
+      case "handler", "release", "stream", "parts" ->
+          requestSteps.make(groups.get(step.on()), step, timeout);
+      case "cancel" -> {
+        if (requests.containsKey(step.on())) {
+          requests.get(step.on()).cancel(true);
+        } else {
+          requestSteps.make(null, step, timeout);
+        }
+      }
       case "step_down" -> tenures.get(step.on()).close();
-      case "claim", "run_task", "try_lock", "lock", "lose_lock", "find_task" -> claim(step);
+      case "claim", "run_task", "try_lock", "lock", "lose_lock", "lose_try_lock", "find_task" ->
+          claim(step);
       case "set_lighthouses" ->
-          Support.eventually(
-              () ->
-                  step.names().stream()
-                      .filter(it -> !hasList(clusters.get(it), step.value()))
-                      .toList()
-                      .isEmpty());
+          Support.eventually(() ->
+              step.names().stream()
+                  .filter(it -> !hasList(clusters.get(it), step.value()))
+                  .toList()
+                  .isEmpty());
       default -> {
         if (step.action().contains("map")) {
           maps.make(clusters.get(step.node()), step);
@@ -147,8 +163,10 @@ final class Play {
       case "send" -> cluster.send(step.target(), step.payload());
       case "join_group" -> joinGroup(cluster, step);
       case "lead" -> {
-        tenures.put(step.as(), cluster.job(step.job()).leadership(timeout));
-        checkNumber(step, tenures.get(step.as()).term());
+        var tenure = cluster.job(step.job()).leadership(timeout);
+        tenure.onEnd().thenRun(tenure::close); // a leave waits until the tenure is given back
+        tenures.put(step.as(), tenure);
+        checkNumber(step, tenure.term());
       }
       case "leads" -> {
         assertEquals(step.held(), cluster.job(step.job()).isLeader());
@@ -203,6 +221,11 @@ final class Play {
           assertEquals(Optional.ofNullable(step.target()), group.owner(step.key()).map(Node::name));
       case "reply" -> group.reply(stream(step.on()).asked, step.payload());
       case "refuse" -> group.refuse(stream(step.on()).asked, step.text());
+      case "group_owners" ->
+          assertEquals(
+              step.names(),
+              Support.names(group.owners(step.key(), step.members(), step.nearestFirst())));
+      case "set_weight" -> group.setWeight(step.weight());
       case "share" -> group.share(step.keys());
       case "share_exclusively" -> group.shareExclusively(step.keys());
       case "token" -> {
@@ -340,6 +363,8 @@ final class Play {
     Group group;
     if (Boolean.FALSE.equals(step.reads())) {
       group = cluster.groupForSending(step.group());
+    } else if (step.weight() != null) {
+      group = cluster.group(step.group(), step.weight());
     } else {
       group =
           step.sharesState() ? cluster.groupWithState(step.group()) : cluster.group(step.group());
@@ -381,14 +406,29 @@ final class Play {
       var options = LockOptions.DEFAULT.atMost(Duration.ofHours(1));
       return cluster.lockAsync(step.key(), deadline, options, this::lose).thenApply(ended -> true);
     }
+    if (step.action().equals("lose_try_lock")) {
+      var options = LockOptions.DEFAULT.atMost(Duration.ofHours(1)).decisionTimeout(deadline);
+      return Blocking.getAsync(
+          () -> loseAndClose(cluster.tryLock(step.key(), options).orElseThrow()));
+    }
     if (step.action().equals("find_task")) {
       return cluster
           .tasksAsync()
           .thenApply(all -> all.stream().anyMatch(task -> isDone(task, step)));
     }
-    return step.rememberMillis() == null
-        ? cluster.claimAsync(step.key(), deadline)
-        : cluster.claimAsync(step.key(), Duration.ofMillis(step.rememberMillis()), deadline);
+    var span = step.rememberMillis() == null ? null : Duration.ofMillis(step.rememberMillis());
+    var remember = step.rememberForever() ? Cluster.REMEMBER_FOREVER : span;
+    return cluster.claimAsync(step.key(), remember, deadline);
+  }
+
+  private static boolean loseAndClose(ClusterLock lock) throws InterruptedException {
+    try (lock) {
+      lock.extend(Duration.ZERO, Duration.ofMillis(50));
+      while (lock.isHeld()) {
+        Thread.sleep(10);
+      }
+    }
+    return true;
   }
 
   private void lose(ClusterLock lock) throws InterruptedException {
@@ -406,10 +446,9 @@ final class Play {
         && run.scheduled().equals(task.lastSuccess().orElseThrow());
   }
 
-  private static boolean isAcquired(ClusterLock lock) {
-    try (lock) {
-      return lock.isAcquired();
-    }
+  private static boolean isAcquired(Optional<ClusterLock> lock) {
+    lock.ifPresent(ClusterLock::close);
+    return lock.isPresent();
   }
 
   private void checkNumber(Step step, long number) {

@@ -66,6 +66,18 @@ class ProcessTest extends Support {
     assertTrue(said.contains("the call to b was not sent within 10 ms"), said);
   }
 
+  // Safety test: never retried.
+  @Test
+  void theLossOfALockNeedsNoMemory() throws Exception {
+    var said = run(0, "lock", "-Xmx24m");
+    assertTrue(said.contains(ErrorCode.NOT_LEADER + " in time"), said);
+  }
+
+  @Test
+  void locksTakeNoThreads() throws Exception {
+    run(0, "locks");
+  }
+
   @Test
   void waitingCallsTakeNoThreads() throws Exception {
     run(0, "many");
@@ -167,7 +179,7 @@ class ProcessTest extends Support {
       start("logged");
       Seafoam.flushLog(PATIENCE);
     } finally {
-      Seafoam.setLogger(unused -> {});
+      Seafoam.setLogger(_ -> {});
       Seafoam.setLogLevel(before);
     }
     assertTrue(lines.contains("warn shown") && !lines.contains("debug hidden"), lines::toString);

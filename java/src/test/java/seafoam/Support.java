@@ -35,7 +35,7 @@ abstract class Support {
   private final List<Cluster> started = new CopyOnWriteArrayList<>();
 
   static {
-    Seafoam.setLogger(unused -> {});
+    Seafoam.setLogger(_ -> {});
   }
 
   private static Path createStore() {
@@ -103,7 +103,7 @@ abstract class Support {
   }
 
   static <E extends Event> E next(Events events, Class<E> kind) throws InterruptedException {
-    return next(events, kind, unused -> true);
+    return next(events, kind, _ -> true);
   }
 
   static <E extends Event> E next(Events events, Class<E> kind, Predicate<E> isWanted)

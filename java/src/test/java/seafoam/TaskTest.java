@@ -9,6 +9,8 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.io.IOException;
 import java.time.Duration;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
@@ -61,6 +63,85 @@ class TaskTest extends Support {
     assertThrows(Exception.class, () -> a.runTask("report", null, TaskOptions.DEFAULT, stopEarly));
     Thread.interrupted();
     assertTrue(a.tasks().toString().toLowerCase().contains("failed"));
+  }
+
+  @Test
+  void aTaskThatClosesItsOwnClusterSucceeds() throws Exception {
+    var a = start(config("a"));
+    var b = start(config("b"));
+    Handler<Run> closeAndFinish =
+        run -> {
+          a.close();
+          Thread.sleep(100); // an interrupt would arrive here
+        };
+    assertTrue(a.runTask("report", null, TaskOptions.DEFAULT, closeAndFinish));
+    assertEquals("done", b.tasks().get(0).lastRun().orElseThrow().outcome());
+  }
+
+  @Test
+  void theInterruptOfAJobArrivesAfterItsTask() throws Exception {
+    var a = start(config("a"));
+    var seen = new CompletableFuture<List<Boolean>>();
+    Handler<Run> task =
+        run -> {
+          a.close();
+          Thread.sleep(300); // an interrupt would arrive here
+        };
+    a.runAsLeader(
+        "mailer",
+        null,
+        run -> {
+          var hasRun = a.runTask("report", null, TaskOptions.DEFAULT, task);
+          seen.complete(List.of(hasRun, Thread.interrupted()));
+        });
+    assertEquals(List.of(true, true), seen.get(20, TimeUnit.SECONDS));
+  }
+
+  @Test
+  void aTaskThatHasSeenTheEndOfItsJobFails() throws Exception {
+    var a = start(config("a"));
+    var tenure = a.job("mailer").leadership();
+    Handler<Run> task =
+        run -> {
+          tenure.close();
+          tenure.awaitEnd();
+        };
+    var stopped =
+        assertThrows(
+            SeafoamException.class, () -> a.runTask("report", null, TaskOptions.DEFAULT, task));
+    assertEquals(ErrorCode.NOT_LEADER, stopped.code());
+    assertTrue(a.runTask("other", null, TaskOptions.DEFAULT, Run::isHeld));
+  }
+
+  @Test
+  void aJobIsNotHeldAfterItsRegistrationIsClosed() throws Exception {
+    var present = new CompletableFuture<Run>();
+    var isHeld = new CompletableFuture<Boolean>();
+    Handler<Run> work =
+        run -> {
+          try {
+            present.complete(run);
+            new CountDownLatch(1).await();
+          } finally {
+            isHeld.complete(run.isHeld());
+          }
+        };
+    var registration = start("a").runAsLeader("mailer", null, work);
+    assertTrue(present.get(20, TimeUnit.SECONDS).isHeld());
+    registration.close();
+    assertFalse(isHeld.get(20, TimeUnit.SECONDS));
+  }
+
+  @Test
+  void aBlockThatAbortsItsOwnClusterSucceeds() throws Exception {
+    var a = start(config("a"));
+    a.lock(
+        "migrate",
+        lock -> {
+          a.abort();
+          Thread.sleep(100); // an interrupt would arrive here
+        });
+    assertFalse(Thread.interrupted());
   }
 
   @Test

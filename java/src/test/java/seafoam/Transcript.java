@@ -65,16 +65,15 @@ final class Transcript {
   }
 
   private boolean isClosed() {
-    return !lines.isEmpty() && lines.get(lines.size() - 1).startsWith("closed");
+    return !lines.isEmpty() && lines.getLast().startsWith("closed");
   }
 
   private void add(Event event) {
-    if (event instanceof RequestEvent request) {
-      asked = request.id();
-    } else if (event instanceof SubjectRequestEvent request) {
-      asked = request.id();
-    } else if (event instanceof StateEvent state) {
-      asked = state.id();
+    switch (event) {
+      case RequestEvent request -> asked = request.id();
+      case SubjectRequestEvent request -> asked = request.id();
+      case StateEvent state -> asked = state.id();
+      default -> {}
     }
     if (event instanceof WorkEvent work) {
       asked = work.id();
@@ -86,42 +85,29 @@ final class Transcript {
   }
 
   private static String words(Event event) {
-    if (event instanceof StatusEvent it) {
-      return it.node().name() + " " + it.previous() + ">" + it.status();
-    } else if (event instanceof BroadcastEvent it) {
-      return it.origin().name() + " " + payload(it.bytes());
-    } else if (event instanceof MessageEvent it) {
-      return it.sender().name() + " " + payload(it.bytes());
-    } else if (event instanceof RequestEvent it) {
-      return it.sender().name() + " " + payload(it.bytes());
-    } else if (event instanceof SubjectMessageEvent it) {
-      return it.sender().name() + " " + it.subject() + " " + payload(it.bytes());
-    } else if (event instanceof SubjectRequestEvent it) {
-      return it.sender().name() + " " + it.subject() + " " + payload(it.bytes());
-    } else if (event instanceof PresenceEvent it) {
-      return entry(it.entry()) + (it.joined() ? " joined" : " gone");
-    } else if (event instanceof AnswerEvent it) {
-      return it.node().name() + " " + it.error().map(Transcript::code).orElse(payload(it.bytes()));
-    } else if (event instanceof StateEvent it) {
-      return it.node().map(Node::name).orElse("-") + " " + payload(it.bytes());
-    } else if (event instanceof MemberEvent it) {
-      return it.node().name() + (it.joined() ? " joined" : " gone");
-    } else if (event instanceof NodeEvent it) {
-      return it.node().name() + " " + tags(it.node());
-    } else if (event instanceof ConflictEvent it) {
-      return it.node().name();
-    } else if (event instanceof DatacenterEvent it) {
-      return it.number() + (it.lost() ? " lost" : " back");
-    } else if (event instanceof ValidityEvent it) {
-      return validity(it);
-    } else if (event instanceof LeaderEvent it) {
-      return it.leader().map(Node::name).orElse("-");
-    } else if (event instanceof LaggedEvent it) {
-      return Long.toString(it.missed());
-    } else if (event instanceof ClosedEvent it) {
-      return it.error().map(Transcript::code).orElse("");
-    }
-    return null;
+    return switch (event) {
+      case StatusEvent it -> it.node().name() + " " + it.previous() + ">" + it.status();
+      case BroadcastEvent it -> it.origin().name() + " " + payload(it.bytes());
+      case MessageEvent it -> it.sender().name() + " " + payload(it.bytes());
+      case RequestEvent it -> it.sender().name() + " " + payload(it.bytes());
+      case SubjectMessageEvent it ->
+          it.sender().name() + " " + it.subject() + " " + payload(it.bytes());
+      case SubjectRequestEvent it ->
+          it.sender().name() + " " + it.subject() + " " + payload(it.bytes());
+      case PresenceEvent it -> entry(it.entry()) + (it.joined() ? " joined" : " gone");
+      case AnswerEvent it ->
+          it.node().name() + " " + it.error().map(Transcript::code).orElse(payload(it.bytes()));
+      case StateEvent it -> it.node().map(Node::name).orElse("-") + " " + payload(it.bytes());
+      case MemberEvent it -> it.node().name() + (it.joined() ? " joined" : " gone");
+      case NodeEvent it -> it.node().name() + " " + tags(it.node());
+      case ConflictEvent it -> it.node().name();
+      case DatacenterEvent it -> it.number() + (it.lost() ? " lost" : " back");
+      case ValidityEvent it -> validity(it);
+      case LeaderEvent it -> it.leader().map(Node::name).orElse("-");
+      case LaggedEvent it -> Long.toString(it.missed());
+      case ClosedEvent it -> it.error().map(Transcript::code).orElse("");
+      default -> null;
+    };
   }
 
   static String entry(PresenceEntry it) {

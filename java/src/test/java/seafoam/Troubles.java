@@ -1,5 +1,6 @@
 package seafoam;
 
+import java.lang.management.ManagementFactory;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.concurrent.CompletableFuture;
@@ -25,7 +26,7 @@ final class Troubles {
   /** The only carrier is taken, and the work never parks. */
   void busyCarrier() throws Exception {
     Threads.start(Threads.virtual("test"), Troubles::compute);
-    lead(unused -> compute());
+    lead(_ -> compute());
     var ended = tenure.get().onEnd();
     tenure.get().close();
     stopped.await();
@@ -37,11 +38,11 @@ final class Troubles {
     a.ready(2);
     var texts = new LinkedBlockingQueue<String>();
     a.onBroadcast(event -> texts.add(event.text()));
-    a.onEvent(unused -> texts.add("closed"), EventKind.CLOSED);
+    a.onEvent(_ -> texts.add("closed"), EventKind.CLOSED);
     var events = a.events(EventKind.BROADCAST);
     Threads.start(
-        Threads.virtual("test"), () -> events.forEach(unused -> texts.add("of a virtual thread")));
-    lead(unused -> new CountDownLatch(1).await());
+        Threads.virtual("test"), () -> events.forEach(_ -> texts.add("of a virtual thread")));
+    lead(_ -> new CountDownLatch(1).await());
     b.broadcast("before");
     texts.take();
     texts.take();
@@ -55,16 +56,31 @@ final class Troubles {
     stopped.await();
   }
 
+  /**
+   * The lock expires while the heap is full, and its block must be interrupted before that ends.
+   */
+  void lockWithFullHeap() throws Exception {
+    a.lock("table", lock -> {});
+    var wasInterrupted = new boolean[1];
+    ClusterLock.Block<RuntimeException> block = lock -> wasInterrupted[0] = fillHeap();
+    var brief = LockOptions.DEFAULT.atMost(Duration.ofMillis(1500));
+    try {
+      a.lock("table", null, brief, block);
+    } catch (SeafoamException lost) {
+      System.out.println(lost.code() + (wasInterrupted[0] ? " in time" : " too late"));
+    }
+  }
+
   /** More requests wait for one member than it has turns. */
   void slowMember() throws Exception {
     var group = a.group("shop");
     var waiting = new CountDownLatch(1024);
-    var slow = new Handlers().onRequest(unused -> waitForEver(waiting));
+    var slow = new Handlers().onRequest(_ -> waitForEver(waiting));
     b.group("shop").serveAsync(slow);
     member("c").group("shop").serveAsync(new Handlers().onRequest(RequestEvent::bytes));
     group.serveAsync(new Handlers());
     group.ready(3);
-    lead(unused -> new CountDownLatch(1).await());
+    lead(_ -> new CountDownLatch(1).await());
     for (var count = 0; count < 1100; count++) {
       group.requestAsync("b", new byte[1], Duration.ofHours(1));
     }
@@ -101,17 +117,30 @@ final class Troubles {
     group.request("b", new byte[1], hour);
   }
 
+  /** Fails if a lock takes a thread. */
+  void manyLocks() throws Exception {
+    a.lock("table", lock -> {});
+    var threads = ManagementFactory.getThreadMXBean();
+    var before = threads.getTotalStartedThreadCount();
+    for (var count = 0; count < 50; count++) {
+      a.lock("table", lock -> {});
+    }
+    var added = threads.getTotalStartedThreadCount() - before;
+    if (added > 10) {
+      throw new AssertionError("the locks have started " + added + " threads");
+    }
+  }
+
   private void lead(Handler<Tenure> work) throws Exception {
     a.job("mailer")
-        .onLeadership(
-            it -> {
-              tenure.complete(it);
-              try {
-                work.handle(it);
-              } finally {
-                stopped.countDown();
-              }
-            });
+        .onLeadership(it -> {
+          tenure.complete(it);
+          try {
+            work.handle(it);
+          } finally {
+            stopped.countDown();
+          }
+        });
     tenure.get();
   }
 
@@ -127,8 +156,12 @@ final class Troubles {
     }
   }
 
-  /** Keeps the heap full for longer than any wait of the binding in C lasts. */
-  private static void fillHeap() {
+  /**
+   * Keeps the heap full for longer than any wait of the binding in C lasts. Returns whether the
+   * thread was interrupted meanwhile.
+   */
+  private static boolean fillHeap() {
+    var isInterrupted = Thread.interrupted(); // links the method while there is memory
     var end = System.nanoTime() + 2_500_000_000L;
     for (var size = 1 << 16; System.nanoTime() < end; ) {
       try {
@@ -139,7 +172,9 @@ final class Troubles {
         size = size > 1 ? size / 2 : 1; // resolving Math would allocate
       }
     }
+    isInterrupted |= Thread.interrupted();
     hoard = null;
     System.gc();
+    return isInterrupted;
   }
 }

@@ -5,16 +5,44 @@ use std::time::Duration;
 
 use super::table::{Exchange, NewRow, RowAccess, RowOutcome, RowRequest, RowResponse};
 use crate::coordination::arbiter::bucket::{Bucket, BucketRow, index_of, name_of};
+use crate::coordination::arbiter::store::ReadTime;
 use crate::coordination::register::{Content, LINGER};
 use crate::support::paged::{PagedMap, PagedSet};
+use crate::time::Time;
 use crate::wire::ClaimKey;
 
 /// Stands for a removed claim. Its row is not vacant, so a late write of a failed call cannot succeed.
 const REMOVED: BucketRow = BucketRow { expires: 0, caller: None };
 
-/// The rows that a node has read.
+/// Maximum uncertainty of an estimate of the store's clock. A claim can last longer by this time.
+const CLOCK_UNCERTAINTY: Duration = Duration::from_millis(250);
+/// Maximum time by which the store's clock may have passed its estimate when a write that rests on it takes effect.
+const GUESS_LIFETIME: Duration = Duration::from_secs(1);
+
+/// The store's clock at some time during a request.
+#[derive(Clone, Copy)]
+pub(in crate::coordination::arbiter) struct ClockSample {
+    pub(in crate::coordination::arbiter) clock: Duration,
+    pub(in crate::coordination::arbiter) sent: Time,
+    pub(in crate::coordination::arbiter) received: Time,
+}
+
+impl ClockSample {
+    /// Returns the bounds of the store's clock now, with a margin for clock rates, unless they are too far apart.
+    pub(in crate::coordination::arbiter) fn estimate(self, now: Time) -> Option<ReadTime> {
+        let (least, most) = (now.since(self.received), now.since(self.sent));
+        let earliest = self.clock + (least - least / 500);
+        let latest = self.clock + most + most / 500;
+        let time = ReadTime { reported: earliest, earliest, latest };
+        (latest <= earliest + CLOCK_UNCERTAINTY).then_some(time)
+    }
+}
+
+/// The rows that a node has read. A write assumes that all others are vacant.
 pub(crate) struct Excerpt {
     clock: Duration,
+    /// The next write fails after this time of the store's clock.
+    deadline: Duration,
     /// `None` for a missing row.
     versions: PagedMap<ClaimKey, Option<String>>,
     claims: PagedMap<ClaimKey, BucketRow>,
@@ -41,6 +69,21 @@ impl Excerpt {
         RowRequest::Exchange(Exchange { rows, deadline: Duration::ZERO, premise: None })
     }
 
+    /// Returns an excerpt without rows, for a write that no read precedes. `clock` is an estimate, and `remember` the
+    /// shortest one of the calls.
+    ///
+    /// If the store's clock has jumped ahead, the rows would expire early. The deadline then rejects the write, unless
+    /// the jump is so small that the caller still wins within the life of its row.
+    pub(crate) fn guess(clock: Duration, remember: Duration) -> Self {
+        Self {
+            clock,
+            deadline: clock + GUESS_LIFETIME.min(remember / 4),
+            versions: PagedMap::new(),
+            claims: PagedMap::new(),
+            unconfirmed: PagedSet::new(),
+        }
+    }
+
     /// Returns `None` if a row is damaged.
     pub(crate) fn decode(response: RowResponse) -> Option<Self> {
         let (mut versions, mut claims) = (PagedMap::new(), PagedMap::new());
@@ -52,7 +95,8 @@ impl Excerpt {
             versions.insert(key, row.map(|row| row.version));
         }
         claims.retain(|_, claim| u128::from(claim.expires) > response.clock.as_millis());
-        Some(Self { clock: response.clock, versions, claims, unconfirmed: PagedSet::new() })
+        let (clock, deadline) = (response.clock, response.clock + LINGER);
+        Some(Self { clock, deadline, versions, claims, unconfirmed: PagedSet::new() })
     }
 
     pub(in crate::coordination::arbiter) fn bucket(&self) -> Bucket {
@@ -92,13 +136,13 @@ impl Excerpt {
         };
         let rows = keys.iter().copied().map(access).collect();
         self.unconfirmed = keys;
-        RowRequest::Exchange(Exchange { rows, deadline: self.clock + LINGER, premise: None })
+        RowRequest::Exchange(Exchange { rows, deadline: self.deadline, premise: None })
     }
 
     /// Returns the keys for which the last write has failed, or `None` if it has written nothing.
     pub(crate) fn on_written(&mut self, response: RowResponse) -> Option<PagedSet<ClaimKey>> {
         let sent = self.unconfirmed.len();
-        self.clock = response.clock;
+        (self.clock, self.deadline) = (response.clock, response.clock + LINGER);
         for (key, outcome) in response.rows {
             if let RowOutcome::Written(version) = outcome {
                 self.unconfirmed.remove(&key);

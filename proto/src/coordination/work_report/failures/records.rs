@@ -3,6 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use crate::coordination::functions::LONGEST_PAUSE;
 use crate::coordination::holds::HoldKey;
 use crate::limits;
 use crate::support::sorted::SortedMap;
@@ -11,9 +12,9 @@ use crate::wire::report::{Fact, Failure, FailureKind, Statement};
 
 /// Minimum duration of a run that counts as a recovery.
 const SHORTEST_RECOVERY: Duration = Duration::from_secs(10);
-/// Maximum duration that a run needs to count as a recovery after an error. The driver's backoff also
+/// Maximum duration that a run needs to count as a recovery after an error. The backoff also
 /// restarts after a run of this duration.
-const LONGEST_RECOVERY: Duration = Duration::from_secs(60);
+const LONGEST_RECOVERY: Duration = LONGEST_PAUSE;
 /// Minimum lifetime of the record of a function that does not run. It outlasts the longest backoff.
 const MEMORY: Duration = Duration::from_secs(90);
 

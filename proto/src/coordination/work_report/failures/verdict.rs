@@ -3,7 +3,6 @@
 use std::sync::Arc;
 
 use crate::limits;
-use crate::support::compact_sort::CompactSort;
 use crate::support::paged::PagedMap;
 use crate::wire::report::{Fact, Failure, FailureKind, Permit, Statement};
 
@@ -98,8 +97,7 @@ impl FailureReport {
             }
         }
         let judge = |(job, mut failures): (Arc<str>, Vec<(Arc<str>, Failure)>)| {
-            failures
-                .compact_sort_by_key(|(_, failure)| (!failure.is_blocked, failure.since_millis));
+            failures.sort_by_key(|(_, failure)| (!failure.is_blocked, failure.since_millis));
             let holder = holders.get(&job);
             // A holder that has not described its failures may be failing at this very function.
             let successor = holder.filter(|holder| {
@@ -114,10 +112,10 @@ impl FailureReport {
             FailingFunction { job, severity, successor: successor.cloned(), failures }
         };
         let mut functions: Vec<_> = failures.into_iter().map(judge).collect();
-        functions.compact_sort_by(|one, other| {
+        functions.sort_by(|one, other| {
             one.severity.cmp(&other.severity).then_with(|| one.job.cmp(&other.job))
         });
-        unanswered.compact_sort();
+        unanswered.sort();
         Self { functions, unanswered }
     }
 }

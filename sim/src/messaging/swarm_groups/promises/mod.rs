@@ -7,6 +7,7 @@ mod delays;
 mod delivery;
 mod handling;
 mod state;
+mod streams;
 mod work;
 
 use super::deeds::{Deed, Facts};
@@ -44,6 +45,7 @@ impl Promises {
             Box::new(delivery::Delivery::default()),
             Box::new(delays::Delays::default()),
             Box::new(answers::Answers::default()),
+            Box::new(streams::Streams::default()),
             Box::new(state::State::default()),
             Box::new(broadcasts::Broadcasts::default()),
             Box::new(work::Work::default()),

@@ -50,6 +50,10 @@ impl Promise for Work {
             for key in added.iter() {
                 self.workers.entry(Arc::clone(key)).or_default().insert(deed.by);
             }
+            // A program that hangs loses its keys before the others know, like one that leaves.
+            if !removed.is_empty() && facts.life(deed.by).is_some_and(|life| life.hangs) {
+                (self.is_whole, self.left) = (false, Some(deed.at));
+            }
             self.idle = self.idle(deed.at);
             let is_settled = self.left.is_none_or(|left| left + SETTLING <= deed.at);
             self.is_whole |= self.idle.is_none() && is_settled && facts.is_calm_since(deed.at);

@@ -114,7 +114,7 @@ func wait(began time.Time, most time.Duration, done func() bool) any {
 func (b *Board) start(swarm Swarm, nodes int, spread time.Duration) (map[string]any, error) {
 	began := time.Now()
 	port := 0
-	for node := 0; node < nodes; node++ {
+	for node := range nodes {
 		time.Sleep(time.Until(began.Add(spread * time.Duration(node) / time.Duration(nodes))))
 		var err error
 		if port, err = swarm.Start(node, nodes, b); err != nil {

@@ -1,6 +1,6 @@
 module peers/smudge
 
-go 1.23
+go 1.27
 
 require (
 	github.com/clockworksoul/smudge v1.0.1

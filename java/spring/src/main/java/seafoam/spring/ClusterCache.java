@@ -162,14 +162,13 @@ class ClusterCache implements Cache {
   @Override
   public void put(Object key, Object value) {
     var stored = putNow(key, value);
-    Transactions.afterCompletion(
-        isCommitted -> {
-          if (isCommitted && version(key) == stored) {
-            putNow(key, value);
-          } else {
-            evictNow(key);
-          }
-        });
+    Transactions.afterCompletion(isCommitted -> {
+      if (isCommitted && version(key) == stored) {
+        putNow(key, value);
+      } else {
+        evictNow(key);
+      }
+    });
   }
 
   /** Returns the version of the new entry. */

@@ -57,7 +57,8 @@ public final class ClusterLockProvider implements ExtensibleLockProvider {
   /** Tries a lock at the start, because the first scheduled method can be days away. */
   private void checkLocks() {
     try {
-      cluster.tryLock("shedlock-startup", LockOptions.DEFAULT.decisionTimeout(SHORTEST)).close();
+      var brief = LockOptions.DEFAULT.decisionTimeout(SHORTEST);
+      cluster.tryLock("shedlock-startup", brief).ifPresent(open::release);
     } catch (SeafoamException failed) {
       if (failed.code() != ErrorCode.TIMEOUT) {
         throw failed;
@@ -70,11 +71,8 @@ public final class ClusterLockProvider implements ExtensibleLockProvider {
     try {
       var times = options.atLeast(configuration.getLockAtLeastFor()).atMost(atMost(configuration));
       var lock = cluster.tryLock(configuration.getName(), times);
-      if (!lock.isAcquired()) {
-        return Optional.empty();
-      }
-      open.add(lock);
-      return Optional.of(new Held(configuration, lock));
+      lock.ifPresent(open::add);
+      return lock.map(acquired -> new Held(configuration, acquired));
     } catch (SeafoamException failed) {
       throw new LockException(failed.getMessage(), failed);
     }

@@ -21,16 +21,13 @@ record Invalidation(String cache, Object key) {
   }
 
   private String type() {
-    if (key instanceof String) {
-      return "s";
-    }
-    if (key instanceof Integer) {
-      return "i";
-    }
-    if (key instanceof Long) {
-      return "l";
-    }
-    return key instanceof UUID ? "u" : "";
+    return switch (key) {
+      case String _ -> "s";
+      case Integer _ -> "i";
+      case Long _ -> "l";
+      case UUID _ -> "u";
+      case null, default -> "";
+    };
   }
 
   /** Returns null if the message names no cache. A key that cannot be read stands for all keys. */

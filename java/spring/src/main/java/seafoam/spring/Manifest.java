@@ -146,7 +146,7 @@ final class Manifest {
           new ClusterMetrics.Statistic("election_ignored", true, "Election messages ignored: of another configuration, from a node that may not send them, or too many."),
           new ClusterMetrics.Statistic("quarantines", true, "Times that this voter refused to elect a new leader for a while, because its process had been paused."),
           new ClusterMetrics.Statistic("group_messages_missed", true, "Messages that members of groups missed, because their applications did not read or they were cut off."),
-          new ClusterMetrics.Statistic("group_members_stuck", false, "Members of this node's groups whose applications have not read for a second although messages wait."),
+          new ClusterMetrics.Statistic("group_members_stuck", false, "Members of this node's groups whose applications do not read: their queue has been full for a second, or they have lost their keys."),
           new ClusterMetrics.Statistic("group_failures", true, "Messages and other events of groups that this application failed to handle."),
           new ClusterMetrics.Statistic("will_deposited", false, "1 while another member on this host keeps the last will of this node, otherwise 0."),
           new ClusterMetrics.Statistic("wills_executed", true, "Last wills that this node sent, because a process on its host had ended."),
@@ -158,7 +158,25 @@ final class Manifest {
           new ClusterMetrics.Statistic("arbiter_failing", false, "1 while the requests of this node to the arbiter fail, otherwise 0."),
           new ClusterMetrics.Statistic("links_broken", false, "Healthy members that this node cannot reach, at all or by TCP."),
           new ClusterMetrics.Statistic("links_without_udp", false, "Healthy members that this node reaches by TCP, but not by UDP."),
-          new ClusterMetrics.Statistic("map_evictions", true, "Entries that this node has evicted from full maps, as their primary."));
+          new ClusterMetrics.Statistic("map_evictions", true, "Entries that this node has evicted from full maps, as their primary."),
+          new ClusterMetrics.Statistic("requests_sent", true, "Requests and streams that this application has addressed to members of groups, one for each member."),
+          new ClusterMetrics.Statistic("requests_succeeded", true, "Sent requests that got their response, or their whole stream."),
+          new ClusterMetrics.Statistic("requests_failed", true, "Sent requests that were rejected, or whose handler failed."),
+          new ClusterMetrics.Statistic("requests_not_started", true, "Sent requests that no handler has started, for example because the member was leaving."),
+          new ClusterMetrics.Statistic("requests_timed_out", true, "Sent requests without a response in time, or whose receiver was gone."),
+          new ClusterMetrics.Statistic("requests_cancelled", true, "Sent requests that this application has cancelled."),
+          new ClusterMetrics.Statistic("request_micros", true, "Total duration of the successful requests, in microseconds."),
+          new ClusterMetrics.Statistic("requests_within_1ms", true, "Successful requests that took at most 1 ms."),
+          new ClusterMetrics.Statistic("requests_within_5ms", true, "Successful requests that took at most 5 ms."),
+          new ClusterMetrics.Statistic("requests_within_25ms", true, "Successful requests that took at most 25 ms."),
+          new ClusterMetrics.Statistic("requests_within_100ms", true, "Successful requests that took at most 100 ms."),
+          new ClusterMetrics.Statistic("requests_within_500ms", true, "Successful requests that took at most 500 ms."),
+          new ClusterMetrics.Statistic("requests_within_2500ms", true, "Successful requests that took at most 2.5 s."),
+          new ClusterMetrics.Statistic("requests_within_10s", true, "Successful requests that took at most 10 s."),
+          new ClusterMetrics.Statistic("requests_within_60s", true, "Successful requests that took at most 60 s."),
+          new ClusterMetrics.Statistic("requests_received", true, "Requests that this node has received in groups."),
+          new ClusterMetrics.Statistic("requests_abandoned", true, "Received requests whose caller gave up or was gone before the response."),
+          new ClusterMetrics.Statistic("requests_open", false, "Received requests whose caller waits, or whose handler has not ended."));
 
   private Manifest() {}
 }

@@ -1,13 +1,16 @@
 package seafoam.spring;
 
 import java.time.Duration;
-import java.util.IdentityHashMap;
+import java.util.HashSet;
 import java.util.Map;
+import java.util.Set;
 import java.util.WeakHashMap;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import seafoam.Cluster;
 import seafoam.ClusterLock;
+import seafoam.ErrorCode;
+import seafoam.SeafoamException;
 
 /**
  * The scheduler locks of one cluster that are not released yet. They outlive their process, so the
@@ -20,25 +23,25 @@ final class OpenLocks {
   /** This is no bean, because applications can construct providers themselves. */
   private static final Map<Cluster, OpenLocks> ALL = new WeakHashMap<>();
 
-  private final Map<ClusterLock, Thread> holders = new IdentityHashMap<>();
+  private final Set<ClusterLock> locks = new HashSet<>();
   private final AtomicInteger releases = new AtomicInteger();
   private int sweepSize = FIRST_SWEEP_SIZE;
 
   static synchronized OpenLocks of(Cluster cluster) {
-    return ALL.computeIfAbsent(cluster, unused -> new OpenLocks());
+    return ALL.computeIfAbsent(cluster, _ -> new OpenLocks());
   }
 
   synchronized void add(ClusterLock lock) {
-    holders.put(lock, Thread.currentThread());
+    locks.add(lock);
     // Some applications let their locks expire instead of releasing them.
-    if (holders.size() >= sweepSize) {
-      holders.keySet().removeIf(open -> !open.isHeld());
-      sweepSize = Math.max(FIRST_SWEEP_SIZE, 2 * holders.size());
+    if (locks.size() >= sweepSize) {
+      locks.removeIf(open -> !open.isHeld());
+      sweepSize = Math.max(FIRST_SWEEP_SIZE, 2 * locks.size());
     }
   }
 
   private synchronized void remove(ClusterLock lock) {
-    holders.remove(lock);
+    locks.remove(lock);
   }
 
   /** Releases a lock. In an outage, this returns after 2 s, and the cluster keeps trying. */
@@ -46,20 +49,19 @@ final class OpenLocks {
     releases.incrementAndGet();
     try (lock) {
       remove(lock);
+    } catch (SeafoamException failed) {
+      // In ShedLock's contract, unlocking an expired lock succeeds. The node has logged the loss.
+      if (failed.code() != ErrorCode.NOT_LEADER) {
+        throw failed;
+      }
     } finally {
       releases.decrementAndGet();
     }
   }
 
-  /** Returns whether another thread is releasing a lock, or can still do so. */
+  /** Returns whether a lock is held, or is being released. */
   synchronized boolean areInUse() {
-    for (var open : holders.entrySet()) {
-      var thread = open.getValue();
-      if (thread != Thread.currentThread() && thread.isAlive() && open.getKey().isHeld()) {
-        return true;
-      }
-    }
-    return releases.get() > 0;
+    return releases.get() > 0 || locks.stream().anyMatch(ClusterLock::isHeld);
   }
 
   /** Returns false if locks are still in use after the timeout. Zero means no limit. */

@@ -49,10 +49,9 @@ class BareTest {
   private String run(Class<?> main) throws Exception {
     var path =
         Arrays.stream(System.getProperty("java.class.path").split(File.pathSeparator))
-            .filter(
-                it ->
-                    !it.matches(
-                        ".*/(HikariCP|spring-boot-actuator|micrometer-core|spring-integration-core|shedlock-core)/.*"))
+            .filter(it ->
+                !it.matches(
+                    ".*/(HikariCP|spring-boot-actuator|micrometer-core|spring-integration-core|shedlock-core)/.*"))
             .collect(Collectors.joining(File.pathSeparator));
     var process =
         new ProcessBuilder(

@@ -125,14 +125,13 @@ class CachesTest extends Support {
     b = new Replica(run(application(Shop.class)));
     for (var pair : List.of(List.of(a, b), List.of(b, a))) {
       // Only a message removes one entry and keeps the other, and the join precedes it.
-      eventually(
-          () -> {
-            var kept = pair.get(1).has("kept") && !pair.get(1).has("sent");
-            pair.get(1).load("sent");
-            pair.get(1).load("kept");
-            pair.get(0).prices.remove("sent");
-            return kept;
-          });
+      eventually(() -> {
+        var kept = pair.get(1).has("kept") && !pair.get(1).has("sent");
+        pair.get(1).load("sent");
+        pair.get(1).load("kept");
+        pair.get(0).prices.remove("sent");
+        return kept;
+      });
       pair.get(0).flushTo(pair.get(1));
     }
   }
@@ -152,12 +151,11 @@ class CachesTest extends Support {
     var task =
         c.context
             .getBean(ThreadPoolTaskExecutor.class)
-            .submit(
-                () -> {
-                  isRunning.countDown();
-                  eventually(() -> closer.getState() == Thread.State.TIMED_WAITING);
-                  c.prices.remove("tea");
-                });
+            .submit(() -> {
+              isRunning.countDown();
+              eventually(() -> closer.getState() == Thread.State.TIMED_WAITING);
+              c.prices.remove("tea");
+            });
     isRunning.await();
     closer.start();
     task.get();
@@ -190,17 +188,16 @@ class CachesTest extends Support {
   @ValueSource(booleans = {true, false})
   void aTransactionInvalidatesAgainWhenItEnds(boolean commits) {
     new TransactionTemplate(new PseudoTransactionManager())
-        .executeWithoutResult(
-            transaction -> {
-              a.prices.remove("tea");
-              a.prices.set("jam", () -> "new");
-              a.flushTo(b);
-              a.load("tea");
-              List.of("tea", "jam").forEach(b::load);
-              if (!commits) {
-                transaction.setRollbackOnly();
-              }
-            });
+        .executeWithoutResult(transaction -> {
+          a.prices.remove("tea");
+          a.prices.set("jam", () -> "new");
+          a.flushTo(b);
+          a.load("tea");
+          List.of("tea", "jam").forEach(b::load);
+          if (!commits) {
+            transaction.setRollbackOnly();
+          }
+        });
     a.flushTo(b);
     assertThat(List.of(a.has("tea"), b.has("tea"), b.has("jam"))).containsOnly(false);
     assertThat(a.has("jam")).isEqualTo(commits);

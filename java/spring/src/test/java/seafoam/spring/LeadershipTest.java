@@ -99,15 +99,14 @@ class LeadershipTest extends Support {
     mayStop.complete(null);
     var began = new CountDownLatch(1);
     var context =
-        runWith(
-            () -> {
-              try {
-                began.countDown();
-                new CountDownLatch(1).await();
-              } catch (InterruptedException swallowed) {
-                // The interrupt status is lost.
-              }
-            });
+        runWith(() -> {
+          try {
+            began.countDown();
+            new CountDownLatch(1).await();
+          } catch (InterruptedException swallowed) {
+            // The interrupt status is lost.
+          }
+        });
     next(OnGrantedEvent.class);
     began.await();
     CompletableFuture.runAsync(byTheCluster ? cluster(context)::abort : context::stop);
@@ -117,10 +116,9 @@ class LeadershipTest extends Support {
   @Test
   void aCandidateThatFailsIsRevokedAndTriesAgain() throws Exception {
     mayStop.complete(null);
-    runWith(
-        () -> {
-          throw new IllegalStateException("no mail server");
-        });
+    runWith(() -> {
+      throw new IllegalStateException("no mail server");
+    });
     next(OnGrantedEvent.class);
     next(OnRevokedEvent.class);
     next(OnGrantedEvent.class);
@@ -148,15 +146,14 @@ class LeadershipTest extends Support {
     var began = new CountDownLatch(1);
     cluster(context)
         .job("mailer")
-        .onLeadership(
-            tenure -> {
-              try {
-                began.countDown();
-                new CountDownLatch(1).await();
-              } finally {
-                history.add("work stopped");
-              }
-            });
+        .onLeadership(tenure -> {
+          try {
+            began.countDown();
+            new CountDownLatch(1).await();
+          } finally {
+            history.add("work stopped");
+          }
+        });
     began.await();
     context.close();
     assertThat(history).containsExactly("work stopped", "data source closed");

@@ -12,6 +12,7 @@ import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.io.TempDir;
 import org.springframework.context.ConfigurableApplicationContext;
+import seafoam.ClusterLock;
 
 /**
  * The tests that ShedLock publishes for providers. Three applications take turns with the calls.
@@ -59,8 +60,8 @@ class LockProviderTest extends AbstractExtensibleLockProviderIntegrationTest {
   }
 
   private static boolean isFree(String name) {
-    try (var lock = Support.cluster(next()).tryLock(name, Duration.ZERO, null)) {
-      return lock.isAcquired();
-    }
+    var lock = Support.cluster(next()).tryLock(name, Duration.ZERO, null);
+    lock.ifPresent(ClusterLock::close);
+    return lock.isPresent();
   }
 }

@@ -26,6 +26,20 @@ class MonitoringTest extends Support {
   }
 
   @Test
+  void aNodeOutsideTheClusterIsNotUp() throws Exception {
+    var first = run(application().properties("seafoam.name=a"));
+    cluster(first).ready(1, PATIENCE);
+    var observer = run(application());
+    cluster(observer).ready(2, PATIENCE);
+    var successor = run(application().properties("seafoam.name=a")).getBean(HealthIndicator.class);
+    eventually(() -> successor.health().getStatus().equals(Status.UNKNOWN));
+    cluster(first).leave(PATIENCE);
+    assertThat(first.getBean(HealthIndicator.class).health().getStatus()).isEqualTo(Status.DOWN);
+    first.close();
+    eventually(() -> successor.health().getStatus().equals(Status.UP));
+  }
+
+  @Test
   void withoutAQuorumHealthIsUnknownAndNamesTheVoters() {
     var context = run(application().properties("seafoam.lighthouses=v=127.0.0.1:1"));
     var health = context.getBean(HealthIndicator.class).health();

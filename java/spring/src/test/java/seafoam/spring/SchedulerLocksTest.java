@@ -32,7 +32,10 @@ class SchedulerLocksTest extends Support {
 
   @Test
   void aLockOutlivesItsApplication() {
-    var first = run(application().properties("seafoam.arbiter=in-process"));
+    var first =
+        run(
+            application()
+                .properties("seafoam.arbiter=in-process", "seafoam.work-timeout-millis=200"));
     var second = run(application().properties("seafoam.arbiter=in-process"));
     assertThat(first.getBean(LockProvider.class).lock(REPORT)).isPresent();
     first.close();
@@ -42,7 +45,10 @@ class SchedulerLocksTest extends Support {
   @ParameterizedTest
   @ValueSource(classes = {ThreadPoolTaskScheduler.class, SimpleAsyncTaskScheduler.class})
   void aMethodThatTheShutdownInterruptsReleasesItsLock(Class<?> scheduler) {
-    var staying = run(application().properties("seafoam.arbiter=in-process"));
+    var staying =
+        run(
+            application()
+                .properties("seafoam.arbiter=in-process", "seafoam.work-timeout-millis=200"));
     var leaving = run(application(scheduler).properties("seafoam.arbiter=in-process"));
     leaving.getBean(DefaultLifecycleProcessor.class).setTimeoutPerShutdownPhase(50);
     var began = new CountDownLatch(1);

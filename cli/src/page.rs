@@ -1,0 +1,48 @@
+//! `seafoam page`: the address of a node's live page, with the token that it needs.
+
+use std::io::IsTerminal;
+
+use clap::Args;
+
+use crate::browser;
+use crate::client::{Address, Target, encoded};
+use crate::outcome::{Failure, Outcome};
+use crate::show::{complain, print};
+
+/// Options of `seafoam page`.
+#[derive(Args, Debug)]
+pub struct Page {
+    /// Only print the address, and do not open a browser. Its token gives full access to the node
+    #[arg(long)]
+    no_open: bool,
+
+    #[command(flatten)]
+    target: Target,
+}
+
+impl Page {
+    pub async fn run(self) -> Outcome {
+        let (address, token) = self.target.client().await?.admission().await?;
+        if let Address::Unix(_) = address {
+            return Err(Failure::usage(format!(
+                "a browser cannot connect to {address}: give the node an admin_address with a port, \
+                 such as 127.0.0.1:7373"
+            )));
+        }
+        // A browser sends the fragment to no server, not even as a referrer.
+        let fragment = token.as_ref().map(|token| format!("#token={}", encoded(token)));
+        let url = format!("http://{address}/{}", fragment.unwrap_or_default());
+        print(&url)?;
+        if self.no_open || !std::io::stdout().is_terminal() {
+            return Ok(0);
+        }
+        if token.is_none() {
+            browser::open(&url);
+        } else if let Err(error) = browser::open_privately(&url).await {
+            complain(&format!(
+                "open this address yourself, because the browser was not reached: {error}"
+            ));
+        }
+        Ok(0)
+    }
+}

@@ -1,0 +1,56 @@
+'use strict'
+
+const { SeafoamError, inJavaScript } = require('./errors.js')
+
+const DONE = Object.freeze({ value: undefined, done: true })
+
+/**
+ * The parts of a response, as `group.stream()` returns them. It is no generator, because `return` must cancel the
+ * request even before the first read, and while a read waits.
+ */
+class Parts {
+  #events
+  /** Whether the application has ended the iteration, or has received its end. */
+  #isOver = false
+
+  /** Takes the `EventStream` of the request. */
+  constructor(events) {
+    this.#events = events
+  }
+
+  async next() {
+    try {
+      const next = this.#events.eventOrNext()
+      const event = next instanceof Promise ? (await next).value : next
+      if (event?.type === 'answer') return { value: event.bytes, done: false }
+      if (this.#isOver || event?.error === null) return this.return()
+      throw errorOf(event?.error ?? 'closed: the response has ended before it was complete')
+    } catch (error) {
+      this.return()
+      throw error
+    }
+  }
+
+  /** Cancels the request, unless its response is complete. */
+  async return() {
+    this.#isOver = true
+    this.#events.return()
+    return DONE
+  }
+
+  [Symbol.asyncIterator]() {
+    return this
+  }
+
+  async [Symbol.asyncDispose]() {
+    await this.return()
+  }
+}
+
+/** Converts the error of an event, which has the form `code: message`. */
+function errorOf(text) {
+  const end = text.indexOf(': ')
+  return new SeafoamError(text.slice(0, end), inJavaScript(text.slice(end + 2)))
+}
+
+module.exports = { Parts }

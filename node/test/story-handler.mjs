@@ -1,0 +1,45 @@
+// The request handler of the stories. testing/scenarios/README.md describes what it does for each payload.
+
+import { once } from 'node:events'
+
+export class StoryHandler {
+  #states = new Map()
+  #released = new Promise((resolve) => {
+    this.release = resolve
+  })
+
+  constructor(group) {
+    this.serving = group.serve({
+      request: (_sender, bytes, { signal }) => this.#handle(bytes, signal),
+      subjectRequest: (_sender, _subject, bytes, { signal }) => this.#handle(bytes, signal),
+    })
+  }
+
+  stateOf(payload) {
+    return this.#states.get(payload) ?? 'none'
+  }
+
+  async #handle(bytes, signal) {
+    const payload = bytes.toString()
+    const end = () => this.#states.set(payload, signal.aborted ? 'stopped' : 'ended')
+    this.#states.set(payload, 'begun')
+    if (['drip', 'break', 'flood'].includes(payload)) return this.#parts(payload, end)
+    if (payload === 'wait') await once(signal, 'abort')
+    if (payload === 'hold') await this.#released
+    end()
+    signal.throwIfAborted()
+    return payload === 'hold' ? 'held' : bytes
+  }
+
+  async *#parts(payload, end) {
+    try {
+      if (payload === 'flood') return yield* Array(4096).fill(Buffer.alloc(16384))
+      yield '1'
+      if (payload === 'break') throw new Error('broken')
+      await this.#released
+      yield* ['', '3']
+    } finally {
+      end()
+    }
+  }
+}

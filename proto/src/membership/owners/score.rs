@@ -1,0 +1,147 @@
+//! The score of a member for a key. The highest score wins, and of equal scores the lowest name.
+//!
+//! All members must compute the same scores, so there is no floating point here. `docs/internals/wire.md`
+//! specifies the same for other implementations.
+
+use std::sync::Arc;
+
+use crate::hash;
+
+/// Keys with the same slot have the same owners. Each of 30 members then has its share within about 5 %.
+pub(super) const SLOTS: usize = 1 << 16;
+
+/// How the members of a group compute their scores.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+pub(crate) enum Scoring {
+    #[default]
+    BySlot,
+    /// The scores of 0.6.0. A group uses them while it has a member of that version, or some shared keys would
+    /// have no worker.
+    ByKey,
+}
+
+/// A key with its hash.
+#[derive(Clone, Copy)]
+pub(crate) struct Key<'a> {
+    pub(crate) bytes: &'a [u8],
+    pub(crate) hash: u64,
+}
+
+impl<'a> Key<'a> {
+    pub(crate) fn new(bytes: &'a [u8]) -> Self {
+        Self { bytes, hash: hash::score(bytes, "") }
+    }
+
+    pub(super) const fn slot(self) -> usize {
+        (self.hash % SLOTS as u64) as usize
+    }
+}
+
+/// A member that can own keys.
+#[derive(Clone, PartialEq, Eq)]
+pub(crate) struct Candidate {
+    pub(crate) name: Arc<str>,
+    inputs: Inputs,
+}
+
+#[derive(Clone, PartialEq, Eq)]
+enum Inputs {
+    BySlot {
+        name_hash: u64,
+        inverse_weight: u64,
+    },
+    /// One name for each unit of the weight after the first.
+    ByKey {
+        aliases: Vec<String>,
+    },
+}
+
+impl Candidate {
+    /// The weight must not be 0.
+    pub(crate) fn new(scoring: Scoring, name: &Arc<str>, weight: u8) -> Self {
+        let inputs = match scoring {
+            Scoring::BySlot => Inputs::BySlot {
+                name_hash: hash::score(&[], name),
+                inverse_weight: (1 << 24) / u64::from(weight.max(1)),
+            },
+            Scoring::ByKey => Inputs::ByKey {
+                aliases: (1..weight).map(|unit| format!("{name} {unit}")).collect(),
+            },
+        };
+        Self { name: Arc::clone(name), inputs }
+    }
+
+    pub(crate) fn score(&self, key: Key<'_>) -> u64 {
+        match &self.inputs {
+            // The negative logarithm of a uniform number, divided by the weight, is the lowest for a member
+            // with a probability in proportion to its weight.
+            Inputs::BySlot { name_hash, inverse_weight } => {
+                !(negative_log2(draw(*name_hash, key.slot())) * inverse_weight)
+            }
+            Inputs::ByKey { aliases } => {
+                let score = hash::scorer(key.bytes);
+                aliases.iter().map(|alias| score(alias)).fold(score(&self.name), u64::max)
+            }
+        }
+    }
+}
+
+/// Returns the high half of output number `slot` of the generator SplitMix64, with the lowest bit set.
+const fn draw(seed: u64, slot: usize) -> u32 {
+    let state = seed.wrapping_add((slot as u64 + 1).wrapping_mul(0x9e37_79b9_7f4a_7c15));
+    let state = (state ^ (state >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);
+    let state = (state ^ (state >> 27)).wrapping_mul(0x94d0_49bb_1331_11eb);
+    ((state ^ (state >> 31)) >> 32) as u32 | 1
+}
+
+/// Returns `-log2(number / 2^32)` with 32 binary places, by linear interpolation. `number` must not be 0.
+const fn negative_log2(number: u32) -> u64 {
+    let zeros = number.leading_zeros();
+    let mantissa = number << zeros;
+    let (step, rest) = ((mantissa >> 23) as usize & 0xff, mantissa as u64 & 0x7f_ffff);
+    let (low, high) = (LOG2[step], LOG2[step + 1]);
+    ((zeros as u64 + 1) << 32) - low - (((high - low) * rest) >> 23)
+}
+
+/// `log2(1 + index / 256)` with 32 binary places, rounded down.
+static LOG2: [u64; 257] = {
+    let mut table = [1 << 32; 257];
+    let mut index = 0;
+    while index < 256 {
+        // Squaring a number doubles its logarithm, which reveals the next bit. `number` has 62 binary places.
+        let (mut number, mut logarithm, mut bits) = ((256 + index as u128) << 54, 0, 0);
+        while bits < 32 {
+            number = (number * number) >> 62;
+            let bit = number >> 63;
+            (number, logarithm, bits) = (number >> bit, (logarithm << 1) | bit as u64, bits + 1);
+        }
+        table[index] = logarithm;
+        index += 1;
+    }
+    table
+};
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_table_has_the_logarithms_that_the_specification_names() {
+        for (index, entry) in (0..).zip(LOG2) {
+            let exact = (1.0 + f64::from(index) / 256.0).log2() * 2_f64.powi(32);
+            assert_eq!(entry, exact as u64, "{index}");
+        }
+    }
+
+    /// The numbers come from an independent implementation of `docs/internals/wire.md`.
+    #[test]
+    fn scores_never_change() {
+        let score = |scoring, weight| {
+            Candidate::new(scoring, &"b".into(), weight).score(Key::new(b"user:17"))
+        };
+        assert_eq!(Key::new(b"user:17").slot(), 13_210);
+        assert_eq!(score(Scoring::BySlot, 1), 18_433_165_542_152_994_815);
+        assert_eq!(score(Scoring::BySlot, 3), 18_442_217_896_793_813_865);
+        assert_eq!(score(Scoring::ByKey, 1), 578_389_831_892_065_411);
+    }
+}
