@@ -109,6 +109,21 @@ def test_status_is_not_ok_until_a_restarted_voter_votes(voters: Voters) -> None:
     until("the list", lambda: voters.agents.ask("voters", node="d")[1].count("votes") == 3)
 
 
+def test_status_is_not_ok_while_a_leader_outlasts_the_restart_of_most_voters(
+    voters: Voters,
+) -> None:
+    lease = {"leader_lease_millis": 6000}
+    processes = {it: voters.start(it, "abc", leader_eligible=it == "d", **lease) for it in "abcd"}
+    voters.wait_until_ok("d", 4)
+    began = time.monotonic()
+    for name in "ab":
+        processes[name].terminate()
+        processes[name].wait()
+        voters.start(name, "abc", leader_eligible=False, **lease)
+    voters.wait_until_ok("b", 4)
+    assert time.monotonic() - began > 6
+
+
 def test_the_first_voter_names_those_that_it_waits_for(voters: Voters) -> None:
     voters.start("a", "abc")
     voters.agents.await_output("no stored term", "voters", node="a")
