@@ -52,6 +52,8 @@ def test_a_claim_is_looked_up_and_released(agent: dict[str, str]) -> None:
     assert run("claims", "a b&c", env=agent)[1].startswith("claimed for another ")
     assert run("claims", "a b&c", "--release", env=agent)[:2] == (0, "released\n")
     assert (claim(), claim()) == (True, False)
+    count = (0, "1 of 100000\n") if "SEAFOAM_LIGHTHOUSES" in agent else (2, "")
+    assert run("claims", env=agent)[:2] == count
     assert run("tasks", "--json", env=agent)[:2] == (1, "[]\n")
 
 

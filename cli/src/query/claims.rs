@@ -5,14 +5,14 @@ use seafoam::unstable::RecordRequest;
 use serde::Deserialize;
 
 use super::records::Records;
-use crate::client::ClaimState;
-use crate::outcome::{Outcome, yes_or_no};
+use crate::client::{ClaimState, Quorum};
+use crate::outcome::{Failure, Outcome, yes_or_no};
 use crate::show::{print, span};
 
 /// Options of `seafoam claims`.
 #[derive(Args, Debug)]
 pub struct Claims {
-    /// The name to look up. Without it, print the number of claims that a running node stores, or its estimate for a store
+    /// The name to look up. Without it, print the number of claims that a running voter stores
     #[arg(value_name = "NAME")]
     name: Option<String>,
 
@@ -36,10 +36,7 @@ struct Counts {
 
 impl Claims {
     pub async fn run(self) -> Outcome {
-        let Some(name) = &self.name else {
-            let Counts { claims, claims_limit } = self.records.node().await?.get("/stats").await?;
-            return print(&format!("{claims} of {claims_limit}\n")).map(|()| 0);
-        };
+        let Some(name) = &self.name else { return self.count().await };
         let request = if self.release {
             RecordRequest::ReleaseClaim(name)
         } else {
@@ -54,5 +51,18 @@ impl Claims {
         yes_or_no(
             self.records.show(request, self.json, for_people).await?.remaining_millis.is_some(),
         )
+    }
+
+    /// Only voters have all claims. Other nodes have read at most a sample of their store.
+    async fn count(&self) -> Outcome {
+        let node = self.records.node().await?;
+        let quorum: Quorum = node.get("/quorum").await?;
+        if quorum.has_arbiter() || quorum.state == "fallback" {
+            return Err(Failure::usage(
+                "only a cluster with voters counts its claims: pass the name of a claim to look it up",
+            ));
+        }
+        let Counts { claims, claims_limit } = node.get("/stats").await?;
+        print(&format!("{claims} of {claims_limit}\n")).map(|()| 0)
     }
 }
