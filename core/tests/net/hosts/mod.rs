@@ -414,7 +414,8 @@ fn workers_with_one_configuration_share_a_range_of_ports() {
     // The only remaining worker has the last port of the range.
     workers.retain(|worker| worker.state().address == "10.0.0.1:10001");
     let second = start("two");
-    assert!(second.meets(2).addresses().contains(&"10.0.0.1:10001"));
+    // It can learn of a killed worker first.
+    second.until(|state| state.alive() == 2 && state.addresses().contains(&"10.0.0.1:10001"));
     assert_eq!(start("one").meets(3).address, "10.0.0.1:9999");
 }
 

@@ -92,8 +92,9 @@ fn users_share_a_cluster_with_a_key_or_with_insecure() {
 #[test]
 fn nodes_that_drop_their_privileges_after_the_start_meet() {
     let Some(net) = Network::new() else { return };
-    let role = Role::local_node(&[SHOP]).dropping_to(ANN).settling();
-    for node in [running(&net, &role), running(&net, &role)] {
+    // Without multicast, no connection reaches a node while it is still root.
+    let role = || Role::local_node(&[SHOP, NO_MULTICAST]).dropping_to(ANN).settling();
+    for node in [running(&net, &role()), running(&net, &role().adding("127.0.0.1:9999"))] {
         assert_eq!(node.meets(2).warnings(&[]), 0);
     }
 }
