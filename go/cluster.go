@@ -17,7 +17,6 @@ const leaveTimeout = 5 * time.Second
 type Cluster struct {
 	handle
 	callbacks callbacks
-	work      runningWork
 	// What LocalNode returns after the end.
 	lastLocal atomic.Pointer[Node]
 	// The last result of Members.

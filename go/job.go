@@ -2,7 +2,6 @@ package seafoam
 
 import (
 	"context"
-	"errors"
 	"iter"
 	"unsafe"
 )
@@ -83,13 +82,4 @@ func (j *Job) elected(ctx context.Context, after uint64) (*Tenure, error) {
 
 func (j *Job) deposed(term uint64, call uintptr) error {
 	return j.cluster.callWithText(seafoamClusterJobLeadershipLostAsync, "job", j.name, uintptr(term), call)
-}
-
-// stepDown waits only for the departure of a node that has outlasted Close, so it needs no context.
-func (j *Job) stepDown(_ context.Context, term uint64) error {
-	err := j.cluster.callWithText(seafoamClusterJobLeadershipResign, "job", j.name, uintptr(term))
-	if errors.Is(err, ErrClosed) {
-		return nil
-	}
-	return err
 }

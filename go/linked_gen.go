@@ -53,7 +53,6 @@ void seafoam_cluster_is_valid(void);
 void seafoam_cluster_job_is_leader(void);
 void seafoam_cluster_job_leadership_async(void);
 void seafoam_cluster_job_leadership_lost_async(void);
-void seafoam_cluster_job_leadership_resign(void);
 void seafoam_cluster_job_lease(void);
 void seafoam_cluster_join_async(void);
 void seafoam_cluster_keyring_install(void);
@@ -65,9 +64,9 @@ void seafoam_cluster_keyring_rotate_async(void);
 void seafoam_cluster_keyring_use(void);
 void seafoam_cluster_leader(void);
 void seafoam_cluster_leadership_async(void);
+void seafoam_cluster_leadership_end_async(void);
 void seafoam_cluster_leadership_keep(void);
 void seafoam_cluster_leadership_lost_async(void);
-void seafoam_cluster_leadership_resign_async(void);
 void seafoam_cluster_lease(void);
 void seafoam_cluster_leave(void);
 void seafoam_cluster_leave_async(void);
@@ -376,7 +375,6 @@ static const struct {
   {"seafoam_cluster_job_is_leader", seafoam_cluster_job_is_leader},
   {"seafoam_cluster_job_leadership_async", seafoam_cluster_job_leadership_async},
   {"seafoam_cluster_job_leadership_lost_async", seafoam_cluster_job_leadership_lost_async},
-  {"seafoam_cluster_job_leadership_resign", seafoam_cluster_job_leadership_resign},
   {"seafoam_cluster_job_lease", seafoam_cluster_job_lease},
   {"seafoam_cluster_join_async", seafoam_cluster_join_async},
   {"seafoam_cluster_keyring_install", seafoam_cluster_keyring_install},
@@ -388,9 +386,9 @@ static const struct {
   {"seafoam_cluster_keyring_use", seafoam_cluster_keyring_use},
   {"seafoam_cluster_leader", seafoam_cluster_leader},
   {"seafoam_cluster_leadership_async", seafoam_cluster_leadership_async},
+  {"seafoam_cluster_leadership_end_async", seafoam_cluster_leadership_end_async},
   {"seafoam_cluster_leadership_keep", seafoam_cluster_leadership_keep},
   {"seafoam_cluster_leadership_lost_async", seafoam_cluster_leadership_lost_async},
-  {"seafoam_cluster_leadership_resign_async", seafoam_cluster_leadership_resign_async},
   {"seafoam_cluster_lease", seafoam_cluster_lease},
   {"seafoam_cluster_leave", seafoam_cluster_leave},
   {"seafoam_cluster_leave_async", seafoam_cluster_leave_async},

@@ -120,9 +120,7 @@ func (c *Cluster) Lock(ctx context.Context, name string, options LockOptions, fu
 	}
 	defer lock.run.runner.free()
 	inside, _ := lock.run.watch(ctx, ErrLockLost)
-	observed := &observedContext{Context: inside}
-	err = function(observed, lock)
-	lock.run.noteStop(ctx, observed)
+	err = lock.run.observe(ctx, inside, func(ctx context.Context) error { return function(ctx, lock) })
 	if lost := lock.unlock(); lost != nil {
 		return errors.Join(lost, err)
 	}

@@ -159,6 +159,49 @@ func TestATaskInAStoppingJobFailsOnlyIfItHasGotTheContextOfThatJob(t *testing.T)
 	}
 }
 
+func TestATaskThatHasSeenTheEndOfItsJobFails(t *testing.T) {
+	t.Parallel()
+	cluster := start(t, seafoam.WithArbiter("in-process"), seafoam.WithLeaderLeaseMillis(600_000))
+	for tenure, err := range cluster.Job("mailer").Leadership(soon(t)) {
+		must(t, err)
+		ctx := context.WithoutCancel(tenure.Context())
+		run := func(task func()) (bool, error) {
+			return cluster.RunTask(ctx, "report", time.Time{}, seafoam.TaskOptions{}, func(context.Context, *seafoam.Run) error {
+				task()
+				return nil
+			})
+		}
+		must(t, errorOf(run(func() { tenure.IsHeld() })))
+		if ran, err := run(func() { must(t, tenure.Resign(ctx)); tenure.IsHeld() }); !errors.Is(err, seafoam.ErrNotLeader) {
+			t.Errorf("the task has succeeded: %v, %v", ran, err)
+		}
+		must(t, errorOf(run(func() {})))
+		break
+	}
+}
+
+func TestTheLeadMovesWhenTheLastOfItsLoopsHasEnded(t *testing.T) {
+	t.Parallel()
+	cluster := start(t, seafoam.WithArbiter("in-process"), seafoam.WithLeaderLeaseMillis(600_000))
+	leads := func(limit time.Duration) bool {
+		for tenure, err := range cluster.Leadership(expiring(t, limit)) {
+			must(t, errors.Join(err, tenure.Resign(soon(t)))) // the end of the loop resigns again
+			return true
+		}
+		return false
+	}
+	for _, err := range cluster.Leadership(soon(t)) {
+		must(t, err)
+		if !leads(patience) || leads(time.Second) {
+			t.Error("the second loop must share the tenure, and no later one may begin")
+		}
+		break
+	}
+	if !leads(patience) {
+		t.Error("the lead has not moved after its work")
+	}
+}
+
 func TestATaskAndALockAreNotStoppedByTheirOwnLeave(t *testing.T) {
 	t.Parallel()
 	cluster := start(t, seafoam.WithArbiter("in-process"), seafoam.WithWorkTimeoutMillis(600_000))

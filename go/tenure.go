@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"iter"
+	"sync/atomic"
 	"unsafe"
 )
 
@@ -19,7 +20,6 @@ type role interface {
 	elected(ctx context.Context, after uint64) (*Tenure, error)
 	// deposed starts the call that waits for the end of a tenure.
 	deposed(term uint64, call uintptr) error
-	stepDown(ctx context.Context, term uint64) error
 }
 
 // Tenure is one period of leadership of this node, with one term. Leadership returns tenures.
@@ -34,6 +34,9 @@ type Tenure struct {
 	ctx  context.Context
 	role role
 	kept bool
+	// Other loops can share the tenure, so the library must count each loop only once.
+	isGivenBack atomic.Bool
+	checks      failedChecks
 	// The job is empty for the lead of the cluster.
 	cluster *Cluster
 	job     string
@@ -49,7 +52,7 @@ func (t *Tenure) Context() context.Context { return t.ctx }
 // so send the term with each write.
 func (t *Tenure) IsHeld() bool {
 	lease, err := t.role.Lease()
-	return err == nil && lease != nil && lease.Term == t.Term
+	return t.checks.note(err == nil && lease != nil && lease.Term == t.Term)
 }
 
 // Resign ends this tenure, but no later one, so that another node can begin at once. For the lead of
@@ -57,7 +60,27 @@ func (t *Tenure) IsHeld() bool {
 // tenure has already ended or the cluster is closed.
 //
 // Errors: the context's error.
-func (t *Tenure) Resign(ctx context.Context) error { return t.role.stepDown(ctx, t.Term) }
+func (t *Tenure) Resign(ctx context.Context) error {
+	if t.job != "" || t.cluster.IsClosed() {
+		ctx = context.Background() // these wait only for a node that has outlasted Close
+	}
+	err := wait(ctx, "resign", func(call uintptr) error {
+		wasWorking := !t.isGivenBack.Swap(true)
+		return t.cluster.callWithText(seafoamClusterLeadershipEndAsync, "job", t.job, uintptr(t.Term), truth(wasWorking), call)
+	})
+	if t.cluster.IsClosed() {
+		return nil
+	}
+	return err
+}
+
+// endWork reports that the work has ended, and keeps the tenure.
+func (t *Tenure) endWork() {
+	if !t.isGivenBack.Swap(true) {
+		// This fails only if the cluster is closed.
+		_ = t.cluster.callWithText(seafoamClusterLeadershipKeep, "job", t.job, uintptr(t.Term))
+	}
+}
 
 // Keep keeps the lead when the loop over Leadership continues or ends. Without it, the node
 // resigns.
@@ -98,7 +121,7 @@ func tenures(ctx context.Context, of role) iter.Seq2[*Tenure, error] {
 					// Nobody would work on the job or give it back.
 					_ = tenure.Resign(context.Background())
 				} else if tenure != nil {
-					tenure.cluster.work.end(tenure)
+					tenure.endWork()
 				}
 				return
 			}
@@ -118,7 +141,7 @@ func tenures(ctx context.Context, of role) iter.Seq2[*Tenure, error] {
 func (t *Tenure) hold(ctx context.Context, yield func(*Tenure, error) bool) bool {
 	// The watch outlasts ctx, so that the end of ctx is never reported as a loss.
 	watching, stopWatching := context.WithCancel(context.Background())
-	body, endBody := context.WithCancel(withHold(ctx, t.cluster, func() {
+	body, endBody := context.WithCancel(withHold(ctx, t.cluster, &t.checks, func() {
 		_ = t.cluster.callWithText(seafoamFlatWorkWaits, "job", t.job, uintptr(t.Term)) // fails only after Close
 	}))
 	t.ctx, _ = watchHold(body, fmt.Sprintf("the lead of term %d was lost", t.Term), ErrLeadershipLost, func() {
@@ -128,12 +151,12 @@ func (t *Tenure) hold(ctx context.Context, yield func(*Tenure, error) bool) bool
 	if t.cluster.acquire() {
 		defer t.cluster.release()
 	}
-	t.cluster.work.begin(t)
 	defer func() {
 		endBody()
 		stopWatching()
-		t.cluster.work.end(t)
-		if !t.kept {
+		if t.kept {
+			t.endWork()
+		} else {
 			// This also runs if the body of the loop panics. If the resignation fails, the lease expires.
 			_ = t.Resign(context.Background())
 		}
@@ -160,17 +183,4 @@ func (c *Cluster) elected(ctx context.Context, after uint64) (*Tenure, error) {
 
 func (c *Cluster) deposed(term uint64, call uintptr) error {
 	return c.call(seafoamClusterLeadershipLostAsync, uintptr(term), call)
-}
-
-func (c *Cluster) stepDown(ctx context.Context, term uint64) error {
-	if c.IsClosed() {
-		ctx = context.Background() // a tenure of a closed cluster ends without an error
-	}
-	err := wait(ctx, "resign", func(call uintptr) error {
-		return c.call(seafoamClusterLeadershipResignAsync, uintptr(term), call)
-	})
-	if c.IsClosed() {
-		return nil
-	}
-	return err
 }

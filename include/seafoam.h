@@ -4921,7 +4921,8 @@ void seafoam_run_free(seafoam_run *run);
 /**
  * Declares that this thread begins (true) or ends (false) a function that does the work of this run or
  * lock. If that function calls `seafoam_cluster_leave`, or as the leader `seafoam_cluster_resign`, the call
- * does not wait for it. The node keeps the run until `seafoam_run_end`. Does nothing for NULL.
+ * does not wait for it. The node keeps the run until `seafoam_run_end`. If the function of a task learns that
+ * an earlier tenure, run or lock has ended, it counts as stopped. Does nothing for NULL.
  *
  * Threads: any. End the declaration on the same thread, before the next `seafoam_run_next`.
  */
@@ -5175,7 +5176,26 @@ seafoam_code seafoam_cluster_leadership_resign(const seafoam_cluster *cluster,
                                                seafoam_error **error);
 
 /**
- * Declares that the work in `term` has stopped, without giving up the lead or the job.
+ * Ends a tenure for one of several parts of the application that have each waited for it. The lead or
+ * the job moves when all of them have stopped their work, whereas
+ * `seafoam_cluster_leadership_resign` declares that for all. `job` is NULL for the lead of the cluster.
+ *
+ * Pass true as `was_working`, unless this part has already called this function or
+ * `seafoam_cluster_leadership_keep` for its result. For the last part, the function waits as
+ * `seafoam_cluster_leadership_resign` does.
+ *
+ * Threads: any.
+ * Errors: `SEAFOAM_FORKED`.
+ */
+seafoam_code seafoam_cluster_leadership_end(const seafoam_cluster *cluster,
+                                            const char *job,
+                                            uint64_t term,
+                                            bool was_working,
+                                            seafoam_error **error);
+
+/**
+ * Declares that the work for one result of `seafoam_cluster_leadership` or
+ * `seafoam_cluster_job_leadership` has stopped, without giving up the lead or the job.
  * `seafoam_cluster_leave` then does not wait for that work. `job` is NULL for the lead of the cluster.
  *
  * Threads: any.
@@ -6594,6 +6614,20 @@ seafoam_code seafoam_cluster_leadership_resign_async(const seafoam_cluster *clus
                                                      uint64_t term,
                                                      seafoam_call **call,
                                                      seafoam_error **error);
+
+/**
+ * Starts `seafoam_cluster_leadership_end`, whose result `seafoam_call_finish` gets.
+ *
+ * Ownership: the arguments are copied. Free `*call` with `seafoam_call_free`.
+ * Threads: any.
+ * Errors: those that are found before the call starts. All others arrive with its result.
+ */
+seafoam_code seafoam_cluster_leadership_end_async(const seafoam_cluster *cluster,
+                                                  const char *job,
+                                                  uint64_t term,
+                                                  bool was_working,
+                                                  seafoam_call **call,
+                                                  seafoam_error **error);
 
 /**
  * Gets the counters and gauges of this node.

@@ -215,7 +215,44 @@ static void leaving_waits_neither_for_its_own_function_nor_for_a_kept_tenure() {
   node.close();
 }
 
+static Cluster alone(const std::string& group) {
+  Config settings = config(group, "a", "");
+  settings.set("arbiter", "in-process");
+  return Cluster(settings.leader_lease_millis(600000));
+}
+
+static void the_lead_moves_when_the_last_of_its_tenures_has_ended() {
+  const Cluster node = alone("shares-lead");
+  Tenure first = node.leadership().next(check::deadline).value();
+  node.leadership().next(check::deadline).value().resign();
+  CHECK(!first.is_held() && !node.leadership().next(Millis(1000)));
+  first.resign();
+  CHECK(node.leadership().next(check::deadline).value().term() > first.term());
+}
+
+static void a_task_that_has_seen_the_end_of_its_job_fails() {
+  const Cluster node = alone("sees-end");
+  const Tenure job = node.job("mailer").leadership().next(check::deadline).value();
+  const auto succeeds = [&](auto task) {
+    try {
+      return node.run_task("report", std::nullopt, [&](const seafoam::Run&) { task(); });
+    } catch (const seafoam::Error& error) {
+      CHECK(error.code() == seafoam::ErrorCode::not_leader);
+      return false;
+    }
+  };
+  CHECK(succeeds([&] { CHECK(job.is_held() && !job.wait_lost(Millis(0))); }));
+  CHECK(!succeeds([&] {
+    seafoam_cluster_leadership_end(node.raw(), "mailer", job.term(), false, nullptr);
+    CHECK(job.wait_lost(check::deadline));
+  }));
+  CHECK(!succeeds([&] { CHECK(!job.is_held()); }));
+  CHECK(succeeds([] {}));
+}
+
 int main() {
+  RUN(the_lead_moves_when_the_last_of_its_tenures_has_ended);
+  RUN(a_task_that_has_seen_the_end_of_its_job_fails);
   RUN(a_transfer_ends_a_tenure);
   RUN(the_loss_of_lighthouses_ends_a_tenure_and_validity);
   RUN(a_scope_resigns_only_its_own_tenure);

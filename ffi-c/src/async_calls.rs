@@ -921,3 +921,21 @@ pub(crate) fn seafoam_cluster_leadership_resign_async(
     out.give(seafoam_call::new(call));
     Ok(())
 }
+
+/// Starts `seafoam_cluster_leadership_end`, whose result `seafoam_call_finish` gets.
+///
+/// Ownership: the arguments are copied. Free `*call` with `seafoam_call_free`.
+/// Threads: any.
+/// Errors: those that are found before the call starts. All others arrive with its result.
+pub(crate) fn seafoam_cluster_leadership_end_async(
+    cluster: &Cluster,
+    job: Option<&str>,
+    term: u64,
+    was_working: bool,
+    call: Out<*mut seafoam_call>,
+) -> Result<()> {
+    let out = call;
+    let call = cluster.end_tenure(job, term, was_working);
+    out.give(seafoam_call::new(call));
+    Ok(())
+}

@@ -6493,7 +6493,8 @@ pub unsafe extern "C" fn seafoam_run_free(
 
 /// Declares that this thread begins (true) or ends (false) a function that does the work of this run or
 /// lock. If that function calls `seafoam_cluster_leave`, or as the leader `seafoam_cluster_resign`, the call
-/// does not wait for it. The node keeps the run until `seafoam_run_end`. Does nothing for NULL.
+/// does not wait for it. The node keeps the run until `seafoam_run_end`. If the function of a task learns that
+/// an earlier tenure, run or lock has ended, it counts as stopped. Does nothing for NULL.
 ///
 /// Threads: any. End the declaration on the same thread, before the next `seafoam_run_next`.
 #[unsafe(no_mangle)]
@@ -6911,7 +6912,32 @@ pub unsafe extern "C" fn seafoam_cluster_leadership_resign(
     }) }
 }
 
-/// Declares that the work in `term` has stopped, without giving up the lead or the job.
+/// Ends a tenure for one of several parts of the application that have each waited for it. The lead or
+/// the job moves when all of them have stopped their work, whereas
+/// `seafoam_cluster_leadership_resign` declares that for all. `job` is NULL for the lead of the cluster.
+///
+/// Pass true as `was_working`, unless this part has already called this function or
+/// `seafoam_cluster_leadership_keep` for its result. For the last part, the function waits as
+/// `seafoam_cluster_leadership_resign` does.
+///
+/// Threads: any.
+/// Errors: `SEAFOAM_FORKED`.
+#[unsafe(no_mangle)]
+pub unsafe extern "C" fn seafoam_cluster_leadership_end(
+    cluster: *const seafoam_cluster,
+    job: *const c_char,
+    term: u64,
+    was_working: bool,
+    error: *mut *mut seafoam_error,
+) -> seafoam_code {
+    // SAFETY: the caller passes the pointers that the header describes.
+    unsafe { abi::run_fallible(error, || {
+        crate::tenure::seafoam_cluster_leadership_end(abi::borrow(cluster, "cluster")?.running()?, abi::read_optional_text(job, "job")?, term, was_working)
+    }) }
+}
+
+/// Declares that the work for one result of `seafoam_cluster_leadership` or
+/// `seafoam_cluster_job_leadership` has stopped, without giving up the lead or the job.
 /// `seafoam_cluster_leave` then does not wait for that work. `job` is NULL for the lead of the cluster.
 ///
 /// Threads: any.
@@ -9160,6 +9186,27 @@ pub unsafe extern "C" fn seafoam_cluster_leadership_resign_async(
     unsafe { abi::run_fallible(error, || {
         let call = Out::new(call).required("call")?;
         crate::async_calls::seafoam_cluster_leadership_resign_async(abi::borrow(cluster, "cluster")?.running()?, term, call)
+    }) }
+}
+
+/// Starts `seafoam_cluster_leadership_end`, whose result `seafoam_call_finish` gets.
+///
+/// Ownership: the arguments are copied. Free `*call` with `seafoam_call_free`.
+/// Threads: any.
+/// Errors: those that are found before the call starts. All others arrive with its result.
+#[unsafe(no_mangle)]
+pub unsafe extern "C" fn seafoam_cluster_leadership_end_async(
+    cluster: *const seafoam_cluster,
+    job: *const c_char,
+    term: u64,
+    was_working: bool,
+    call: *mut *mut seafoam_call,
+    error: *mut *mut seafoam_error,
+) -> seafoam_code {
+    // SAFETY: the caller passes the pointers that the header describes.
+    unsafe { abi::run_fallible(error, || {
+        let call = Out::new(call).required("call")?;
+        crate::async_calls::seafoam_cluster_leadership_end_async(abi::borrow(cluster, "cluster")?.running()?, abi::read_optional_text(job, "job")?, term, was_working, call)
     }) }
 }
 

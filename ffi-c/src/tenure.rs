@@ -94,7 +94,28 @@ pub(crate) fn seafoam_cluster_leadership_resign(cluster: &Cluster, term: u64) ->
     call.wait()
 }
 
-/// Declares that the work in `term` has stopped, without giving up the lead or the job.
+/// Ends a tenure for one of several parts of the application that have each waited for it. The lead or
+/// the job moves when all of them have stopped their work, whereas
+/// `seafoam_cluster_leadership_resign` declares that for all. `job` is NULL for the lead of the cluster.
+///
+/// Pass true as `was_working`, unless this part has already called this function or
+/// `seafoam_cluster_leadership_keep` for its result. For the last part, the function waits as
+/// `seafoam_cluster_leadership_resign` does.
+///
+/// Threads: any.
+/// Errors: `SEAFOAM_FORKED`.
+pub(crate) fn seafoam_cluster_leadership_end(
+    cluster: &Cluster,
+    job: Option<&str>,
+    term: u64,
+    was_working: bool,
+) -> Result<()> {
+    let call = cluster.end_tenure(job, term, was_working);
+    call.wait()
+}
+
+/// Declares that the work for one result of `seafoam_cluster_leadership` or
+/// `seafoam_cluster_job_leadership` has stopped, without giving up the lead or the job.
 /// `seafoam_cluster_leave` then does not wait for that work. `job` is NULL for the lead of the cluster.
 ///
 /// Threads: any.

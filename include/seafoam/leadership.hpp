@@ -30,9 +30,10 @@ struct Role {
                       timeout, error);
   }
   static seafoam_code resign(const Role* role, std::uint64_t term, seafoam_error** error) noexcept {
-    return role->call(seafoam_cluster_leadership_resign, seafoam_cluster_job_leadership_resign,
-                      term, error);
+    return seafoam_cluster_leadership_end(role->cluster, role->job_name(), term, true, error);
   }
+
+  const char* job_name() const noexcept { return job ? job->c_str() : nullptr; }
 
   template <class OfCluster, class OfJob, class... Arguments>
   seafoam_code call(OfCluster of_cluster, OfJob of_job, Arguments... arguments) const noexcept {
@@ -44,7 +45,7 @@ struct Role {
 
 /// One period of leadership of this node, with one term. The destructor gives up the lead, unless
 /// `keep` was called. For the lead of the cluster, it waits until a majority of the voters
-/// (voters) has confirmed that. Do not use a tenure after its cluster is destroyed.
+/// has confirmed that. Do not use a tenure after its cluster is destroyed.
 class [[nodiscard]] Tenure {
 public:
   Tenure(const seafoam_cluster* cluster, std::uint64_t term) noexcept
@@ -104,8 +105,7 @@ public:
   /// continues afterwards.
   void keep() noexcept {
     const detail::Role role = std::exchange(role_, {});
-    seafoam_cluster_leadership_keep(role.cluster, role.job ? role.job->c_str() : nullptr, term_,
-                                    nullptr);
+    seafoam_cluster_leadership_keep(role.cluster, role.job_name(), term_, nullptr);
   }
 
 private:

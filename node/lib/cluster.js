@@ -21,6 +21,7 @@ const { complete, loop, disconnectIfIdle } = require('./loop.js')
 const { SharedMap } = require('./map.js')
 const { passAll } = require('./outbox.js')
 const { camel, clusterKinds, configKeys, statNames, words } = require('./tables.js')
+const { Work } = require('./work.js')
 
 /** Marks a configuration that the workers of a server share, which selects their default ports. */
 const FOR_WORKERS = Symbol('forWorkers')
@@ -121,7 +122,7 @@ class Cluster {
     const timeout = args.number('timeoutMillis', timeoutMillis ?? LEAVE_MILLIS)
     this.#ending.isExpected = true
     this.#ending.skipIdleGroups()
-    runs.noteLeave(this.#native)
+    Work.noteLeave(this.#native)
     await this.#settle(this.leave, (handle) => handle.leave(timeout), args.signal(signal))
   }
 

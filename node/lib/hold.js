@@ -5,8 +5,12 @@
 const { SeafoamError } = require('./errors.js')
 const { onAbort, watch } = require('./loop.js')
 
+let lastRank = 0
+
 /** The signal of one token. It aborts with `not_leader` when `ended` arrives, or with `outer`. */
 class Hold {
+  /** Numbers the holds in the order in which they begin. */
+  rank = ++lastRank
   #controller = new AbortController()
   #message
   #unwatch

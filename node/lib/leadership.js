@@ -6,6 +6,7 @@
 const { run } = require('./errors.js')
 const { Hold } = require('./hold.js')
 const { complete } = require('./loop.js')
+const { Work } = require('./work.js')
 
 /** Maximum number of signals of one term that are watched after their loops. */
 const MAX_KEPT = 1024
@@ -14,8 +15,10 @@ const MAX_KEPT = 1024
 class Tenure {
   #native
   #hold
+  #takeWork
 
-  constructor(native, job, lease, hold) {
+  constructor(native, job, lease, hold, takeWork) {
+    this.#takeWork = takeWork
     this.#hold = hold
     this.#native = native
     this.job = job
@@ -24,13 +27,12 @@ class Tenure {
   }
 
   get signal() {
-    return this.#hold.signal
+    return Work.showSignal(this.#hold)
   }
 
   lease() {
-    if (this.#native.isClosed()) return null
-    const lease = run(this.lease, () => this.#native.lease())
-    return lease?.term === this.term ? lease : null
+    const lease = this.#native.isClosed() ? null : run(this.lease, () => this.#native.lease())
+    return Work.showHeld(this.#hold, lease?.term === this.term) ? lease : null
   }
 
   isHeld() {
@@ -38,8 +40,14 @@ class Tenure {
   }
 
   async resign() {
-    await complete(this.resign, () => this.#native.stepDown(this.term))
+    await complete(this.resign, () => this.#native.endTenure(this.term, this.#takeWork()))
   }
+}
+
+/** Returns a function that returns true at its first call, and then false. */
+function trueOnce() {
+  let calls = 0
+  return () => calls++ === 0
 }
 
 const watchTenure = (native, term, signal) =>
@@ -89,7 +97,8 @@ async function* tenures(native, kept, { job, signal, resigns }) {
     if (lease === null) return
     lastTerm = lease.term
     const hold = watchTenure(native, lastTerm, signal)
-    const tenure = new Tenure(native, job, lease, hold)
+    const takeWork = trueOnce() // other loops can share the tenure, so the core counts each loop only once
+    const tenure = new Tenure(native, job, lease, hold, takeWork)
     try {
       yield tenure
     } finally {
@@ -98,7 +107,7 @@ async function* tenures(native, kept, { job, signal, resigns }) {
         await tenure.resign()
       } else {
         kept.add(native, tenure, hold)
-        native.workReturned(lastTerm)
+        if (takeWork()) native.workReturned(lastTerm)
       }
     }
   }

@@ -2,20 +2,14 @@
 
 // Implements `runTask`, `lock`, `tryLock` and `runAsLeader`.
 
-const { AsyncLocalStorage } = require('node:async_hooks')
 const { inspect } = require('node:util')
 const args = require('./args.js')
 const { run: call } = require('./errors.js')
 const { Hold } = require('./hold.js')
 const { complete, hold: keepAlive, onAbort, release: allowExit, settle } = require('./loop.js')
+const { Work } = require('./work.js')
 
 const LOCK_OPTIONS = ['atLeastMillis', 'atMostMillis', 'leaseMillis', 'timeoutMillis']
-
-/** The runs from whose functions the present code descends, the outermost first. */
-const entered = new AsyncLocalStorage({ defaultValue: [] })
-
-/** Replaces the fields of a run in `entered`. Timers and sockets can keep that run, but must not keep its cluster. */
-const ENDED = { hasEnded: true, noteLeave() {} }
 
 /** Returns the options for the addon, and the signal. */
 function parseOptions(options, numbers, texts = []) {
@@ -45,35 +39,24 @@ async function nextRun(runner, from) {
 function expose(cluster, native, outer) {
   const token = native.token()
   const hold = new Hold(native.watch(), `the run with the token ${token} has ended`, outer)
-  let isWatched = false
+  const work = new Work(hold, (left) => left === cluster && native.noteLeave())
+  if (outer) work.watch(outer) // the function can watch the caller's signal unnoticed
   const run = {
     token,
     attempt: native.attempt(),
     get signal() {
-      isWatched = true
-      return hold.signal
+      work.watch(hold.signal)
+      return Work.showSignal(hold)
     },
-    isHeld: () => native.isHeld(),
+    isHeld: () => Work.showHeld(hold, native.isHeld()),
     progress: () => native.progress(),
   }
-  const inside = { noteLeave: (left) => left === cluster && native.noteLeave() }
-  const begin = (work, given) => {
-    const around = entered.getStore().filter((other) => !other.hasEnded)
-    return entered.run([...around, inside], callKeepingAlive, work, given, hold.signal)
-  }
+  const begin = (callback, given) => work.enter(() => callKeepingAlive(callback, given, hold.signal))
   const end = () => {
-    // A function that could see an abort may have returned early. It can watch the caller's signal directly,
-    // but the loss of its run only through `run.signal`.
-    if (outer?.aborted || (isWatched && hold.signal.aborted)) native.noteStop()
+    if (work.end()) native.noteStop()
     hold.end() // aborts the signal, so that leftover operations stop before another node takes over
-    Object.assign(inside, ENDED)
   }
   return { run, begin, end }
-}
-
-/** Keeps a leave from stopping the tasks and locks that have called it, because they may be waiting for it. */
-function noteLeave(cluster) {
-  for (const run of entered.getStore()) run.noteLeave(cluster)
 }
 
 /**
@@ -248,4 +231,4 @@ function runAsLeader(cluster, work, options) {
   return drive(cluster, runner, untilAborted, signal, runAsLeader).then(() => undefined)
 }
 
-module.exports = { lock, noteLeave, runAsLeader, runTask, tryLock }
+module.exports = { lock, runAsLeader, runTask, tryLock }

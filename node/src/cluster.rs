@@ -330,8 +330,9 @@ impl NativeCluster {
     }
 
     #[napi]
-    pub fn step_down(&self, term: f64) -> Result<NativePending> {
-        guard(|| Ok(NativePending::done(self.cluster.step_down(term as u64), &self.bell)))
+    pub fn end_tenure(&self, term: f64, was_working: bool) -> Result<NativePending> {
+        let end = || self.cluster.end_tenure(None, term as u64, was_working);
+        guard(|| Ok(NativePending::done(end(), &self.bell)))
     }
 
     #[napi]

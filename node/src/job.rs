@@ -57,7 +57,8 @@ impl NativeJob {
     }
 
     #[napi]
-    pub fn step_down(&self, term: f64) -> Result<NativePending> {
-        guard(|| Ok(NativePending::done(self.job.step_down(term as u64), &self.bell)))
+    pub fn end_tenure(&self, term: f64, was_working: bool) -> Result<NativePending> {
+        let end = || self.cluster.end_tenure(Some(self.job.name()), term as u64, was_working);
+        guard(|| Ok(NativePending::done(end(), &self.bell)))
     }
 }

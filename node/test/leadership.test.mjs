@@ -129,6 +129,22 @@ test('a signal ends the wait, and also a running tenure', async (t) => {
   assert.throws(() => one.leadership({ signal: wait.signal }), /no more/)
 })
 
+test('the lead moves when the last of its loops has ended', async (t) => {
+  const [one] = await cluster(t, 1, LONG_LEASE)
+  const lead = async (signal) => {
+    // The end of the loop resigns again.
+    for await (const tenure of one.leadership({ signal })) return tenure.resign().then(() => tenure.term)
+  }
+  let term
+  for await (const tenure of one.leadership()) {
+    term = tenure.term
+    assert.equal(await lead(), term)
+    await assert.rejects(lead(AbortSignal.timeout(1000)), { name: 'TimeoutError' })
+    break
+  }
+  assert.ok((await within('the next tenure', lead())) > term)
+})
+
 test('two tenures never overlap', async (t) => {
   const nodes = await voters(t, 3)
   const done = new AbortController()

@@ -143,6 +143,25 @@ for (const isPassed of [true, false]) {
   })
 }
 
+for (const [way, look] of [
+  ['isHeld', (job) => job.isHeld()],
+  ['signal', (job) => job.signal.aborted],
+]) {
+  test(`a task that has seen the end of its job through ${way} has failed`, async (t) => {
+    const [one] = await cluster(t, 1, LONG_LEASE)
+    for await (const job of one.leadership({ job: 'mailer' })) {
+      assert.equal(await one.runTask('report', null, () => look(job)), true)
+      const task = async () => {
+        await Promise.all([once(job.signal, 'abort'), job.resign()])
+      }
+      const stopped = way === 'signal' ? task : () => job.resign().then(() => look(job))
+      await assert.rejects(one.runTask('report', null, stopped), { code: 'not_leader' })
+      assert.equal(await one.runTask('report', null, () => {}), true)
+      break
+    }
+  })
+}
+
 test('a task and a lock that await leave and close are not stopped by that', async (t) => {
   const [one, other] = await cluster(t, 2, { arbiter: 'in-process', workTimeoutMillis: 3000 })
   const task = ({ signal }) =>

@@ -236,8 +236,8 @@ impl ClusterBase {
         Ok(Pending::nothing(self.cluster()?.deposed(term)))
     }
 
-    fn _step_down(&self, term: u64) -> PyResult<Pending> {
-        Ok(Pending::nothing(self.cluster()?.step_down(term)))
+    fn _end_tenure(&self, term: u64, was_working: bool) -> PyResult<Pending> {
+        Ok(Pending::nothing(self.cluster()?.end_tenure(None, term, was_working)))
     }
 
     fn _work_waits(&self, job: Option<&str>, term: u64) {

@@ -30,8 +30,8 @@ impl NativeJob {
         Pending::nothing(self.job.deposed(term))
     }
 
-    fn _step_down(&self, term: u64) -> Pending {
-        Pending::nothing(self.job.step_down(term))
+    fn _end_tenure(&self, term: u64, was_working: bool) -> Pending {
+        Pending::nothing(self.cluster.end_tenure(Some(self.job.name()), term, was_working))
     }
 
     fn _work_returned(&self, term: u64) {

@@ -303,3 +303,14 @@ def test_a_process_that_was_paused_beyond_its_lease_sees_the_tenure_end() -> Non
                 stopper.wait()
     """
     assert output_of(source, json.dumps({**own(name="n0"), **QUICK_VOTER})) == ""
+
+
+def test_the_lead_moves_when_the_last_of_its_blocks_has_ended() -> None:
+    with joined_blocking(1, **LONG_LEASE) as (cluster,):
+        with cluster.leadership(timeout=SECONDS) as first:
+            with cluster.leadership(timeout=SECONDS) as second:
+                second.resign()  # the end of the block resigns again
+            with fails(ErrorCode.TIMEOUT), cluster.leadership(timeout=1):
+                pass
+        with cluster.leadership(timeout=SECONDS) as later:
+            assert later.term > first.term

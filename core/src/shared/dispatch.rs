@@ -2,13 +2,18 @@
 //!
 //! Work that blocks in `leave` or `resign` cannot end before that call returns. The call therefore does not wait for
 //! it. Nothing is released because of that: the node keeps the hold until it is given back.
+//!
+//! A task that learns of the end of an earlier hold may return early, so its return no longer proves success.
 
 use std::cell::RefCell;
+use std::sync::Arc;
 
 use seafoam_proto::unstable::HoldKey;
 
 use super::Shared;
 use super::holders::Sign;
+use super::stop_signal::StopSignal;
+use crate::sync::Mutex;
 
 /// What a function of the application is called for.
 #[derive(Clone, PartialEq)]
@@ -19,9 +24,19 @@ pub(crate) enum Work {
     Keys(u64),
 }
 
+/// A call of the application that is in progress.
+#[derive(Clone)]
+struct Dispatch {
+    /// The address of the cluster.
+    cluster: usize,
+    work: Work,
+    /// Set for the run of a task.
+    stop_signal: Option<Arc<Mutex<StopSignal>>>,
+}
+
 thread_local! {
-    /// The calls in progress, from the outermost to the innermost, each with the address of its cluster.
-    static DISPATCHED: RefCell<Vec<(usize, Work)>> = const { RefCell::new(Vec::new()) };
+    /// The calls in progress, from the outermost to the innermost.
+    static DISPATCHED: RefCell<Vec<Dispatch>> = const { RefCell::new(Vec::new()) };
 }
 
 /// Ends a dispatch, also after a panic.
@@ -29,35 +44,59 @@ struct Return<'a>(&'a Shared, &'a Work);
 
 impl Drop for Return<'_> {
     fn drop(&mut self) {
-        self.0.set_dispatching(self.1, false);
+        self.0.end_dispatch(self.1);
     }
 }
 
 impl Shared {
-    /// Calls a function of the application that belongs to `work`.
-    pub(crate) fn dispatch<T>(&self, work: &Work, function: impl FnOnce() -> T) -> T {
-        self.set_dispatching(work, true);
+    /// Calls a function of the application that belongs to `work`. A task passes its `stop_signal`.
+    pub(crate) fn dispatch<T>(
+        &self,
+        work: &Work,
+        stop_signal: Option<Arc<Mutex<StopSignal>>>,
+        function: impl FnOnce() -> T,
+    ) -> T {
+        self.begin_dispatch(work.clone(), stop_signal);
         let _return = Return(self, work);
         function()
     }
 
-    /// Begins or ends a [`dispatch`](Self::dispatch).
-    pub(crate) fn set_dispatching(&self, work: &Work, is_dispatching: bool) {
-        let call = (self.address(), work.clone());
-        let _thread_exits = DISPATCHED.try_with(|calls| {
-            if is_dispatching {
-                calls.borrow_mut().push(call);
-            } else {
-                calls.borrow_mut().retain(|other| *other != call);
+    pub(crate) fn begin_dispatch(&self, work: Work, stop_signal: Option<Arc<Mutex<StopSignal>>>) {
+        let call = Dispatch { cluster: self.address(), work, stop_signal };
+        let _thread_exits = DISPATCHED.try_with(|calls| calls.borrow_mut().push(call));
+    }
+
+    pub(crate) fn end_dispatch(&self, work: &Work) {
+        let is_other = |call: &Dispatch| call.cluster != self.address() || call.work != *work;
+        let _thread_exits = DISPATCHED.try_with(|calls| calls.borrow_mut().retain(is_other));
+    }
+
+    /// Returns the calls of this cluster around the caller.
+    fn dispatched(&self) -> Vec<Dispatch> {
+        let mut calls = DISPATCHED.try_with(|calls| calls.borrow().clone()).unwrap_or_default();
+        calls.retain(|call| call.cluster == self.address());
+        calls
+    }
+
+    /// Calls `note` for each task around the caller that began after the hold `key`. Such a task may return early when
+    /// it learns that this hold has ended.
+    pub(crate) fn for_tasks_inside(&self, key: &HoldKey, note: impl Fn(&mut StopSignal)) {
+        for Dispatch { work, stop_signal, .. } in self.dispatched() {
+            // In a forked child, another thread may have held the lock.
+            if let (Work::Hold(task, _), Some(signal), Ok(())) =
+                (work, stop_signal, self.check_home())
+            {
+                let mut signal = signal.lock();
+                if signal.is_inside(&task, key) {
+                    note(&mut signal);
+                }
             }
-        });
+        }
     }
 
     /// Stops waiting for the selected work around the caller, which is about to block.
     pub(crate) fn skip_calling_work(&self, is_selected: fn(&Work) -> bool) {
-        let calls = DISPATCHED.try_with(|calls| calls.borrow().clone()).unwrap_or_default();
-        for (_, work) in
-            calls.iter().filter(|(of, work)| *of == self.address() && is_selected(work))
+        for work in self.dispatched().iter().map(|call| &call.work).filter(|work| is_selected(work))
         {
             match work {
                 Work::Hold(key, token) => self.note_work(key, *token, Sign::Waits),

@@ -143,7 +143,7 @@ pub(crate) enum Sign {
     /// The function with this id begins.
     FunctionBegan(u64),
     FunctionReturned(u64),
-    /// One receiver gives the tenure back: a `Tenure`, or a pair of leadership callbacks.
+    /// One receiver gives the tenure back: the tenure object of any language, or a pair of leadership callbacks.
     OneReturned,
     /// All receivers have returned, because a call that names only the term cannot tell them apart.
     Returned,

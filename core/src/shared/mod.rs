@@ -28,6 +28,7 @@ mod search;
 pub(crate) mod seeds;
 mod sending;
 mod settings;
+pub(crate) mod stop_signal;
 pub(crate) mod waiters;
 
 use std::collections::BTreeSet;

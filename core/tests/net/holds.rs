@@ -5,7 +5,10 @@
 use std::sync::mpsc::channel;
 use std::time::Duration;
 
-use seafoam::{Cluster, Error, ErrorCode, Handlers, Lease, Lock, LockOptions, Pending, Run};
+use seafoam::{
+    Cluster, Error, ErrorCode, Handlers, Lease, Lock, LockOptions, Pending, Run, TaskOptions,
+    TryLock,
+};
 
 use crate::net_support::{LONG, cluster_name, config, eventually, ready, start};
 
@@ -133,4 +136,45 @@ fn a_handler_that_leaves_keeps_its_keys_until_it_has_handled_their_removal() {
         assert_eq!(reports.recv_timeout(LONG), Ok((true, false)));
         eventually("the key moves", has_moved);
     });
+}
+
+#[tokio::test]
+async fn a_task_fails_only_if_it_has_seen_the_end_of_an_earlier_hold() {
+    let (node, _other) = pair(ENDLESS_MILLIS);
+    let outcome = async |task: &dyn Fn()| {
+        let function = async |_: Run| {
+            task();
+            Ok::<_, Error>(())
+        };
+        node.run_task("report", None, TaskOptions::default(), function)
+            .await
+            .map_err(|it| it.code())
+    };
+    let lock = |name, options| match node.try_lock(name, options).wait().unwrap() {
+        TryLock::Acquired(lock) => lock,
+        other => panic!("{other:?}"),
+    };
+    let brief = LockOptions::default().at_most(Duration::from_millis(50));
+    let (lost, kept) = (lock("lost", brief), lock("kept", LockOptions::default()));
+    let job = node.job("mailer").unwrap().leadership().next().await.unwrap();
+    let harmless: [&dyn Fn(); 3] = [
+        &|| assert!(job.is_held() && kept.is_held()),
+        &|| assert!(!node.job("other").unwrap().is_leader()),
+        &|| assert!(lock("own", brief).lost().wait().unwrap()),
+    ];
+    for task in harmless {
+        assert_eq!(outcome(task).await, Ok(true));
+    }
+
+    node.end_tenure(Some("mailer"), job.term(), false).wait().unwrap();
+    let stopped: [&dyn Fn(); 4] = [
+        &|| assert!(!job.is_held()),
+        &|| job.lost().wait().unwrap(),
+        &|| assert!(lost.lost().wait().unwrap()),
+        &|| assert!(!lost.is_held()),
+    ];
+    for task in stopped {
+        assert_eq!(outcome(task).await, Err(ErrorCode::NotLeader));
+    }
+    assert_eq!(outcome(&|| {}).await, Ok(true));
 }

@@ -662,12 +662,6 @@ super::define_methods! {
         => crate::exports::seafoam_flat_run_note_stop(run.get());
     c"flatRunNoteIdle" c"(J[J)J" (run: Long) []
         => crate::exports::seafoam_flat_run_note_idle(run.get());
-    c"clusterJobLeadershipResign" c"(J[BJ[J)J" (cluster: Long, job: Bytes, term: Long) [error]
-        => crate::exports::seafoam_cluster_job_leadership_resign(
-            cluster.get(),
-            job.get(),
-            term.get(),
-            &raw mut error);
     c"clusterJobIsLeader" c"(J[B[J)J" (cluster: Long, job: Bytes) []
         => crate::exports::seafoam_cluster_job_is_leader(cluster.get(), job.get());
     c"clusterJobLease" c"(J[B[J)J" (cluster: Long, job: Bytes) [held, term, remaining_millis, quality, error]
@@ -1218,10 +1212,12 @@ super::define_methods! {
             term.get(),
             &raw mut call,
             &raw mut error);
-    c"clusterLeadershipResignAsync" c"(JJ[J)J" (cluster: Long, term: Long) [call, error]
-        => crate::exports::seafoam_cluster_leadership_resign_async(
+    c"clusterLeadershipEndAsync" c"(J[BJJ[J)J" (cluster: Long, job: Bytes, term: Long, was_working: Long) [call, error]
+        => crate::exports::seafoam_cluster_leadership_end_async(
             cluster.get(),
+            job.get(),
             term.get(),
+            was_working.get(),
             &raw mut call,
             &raw mut error);
     c"clusterStats" c"(J[J)J" (cluster: Long) [stats, error]

@@ -205,6 +205,7 @@ pub const OWN: &[&str] = &[
     "seafoam_cluster_broadcast_text",
     "seafoam_cluster_leadership_lost",
     "seafoam_cluster_leadership_resign",
+    "seafoam_cluster_leadership_end",
     "seafoam_cluster_leadership_keep",
     "seafoam_cluster_on_leadership",
     "seafoam_cluster_job_leadership_lost",

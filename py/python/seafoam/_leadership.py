@@ -27,7 +27,7 @@ class Tenure(Standing):
         Another node can then begin at once. For the lead of the cluster, the call completes when a
         majority of the voters has confirmed it.
         """
-        await result(self._role._step_down(self.term))
+        await result(self._end())
 
 
 class Leadership:
@@ -78,7 +78,7 @@ class Leadership:
             with left_to_parent(), shielded():
                 await tenure.resign()
         else:
-            tenure._role._work_returned(tenure.term)
+            tenure._keep()
         if was_lost:
             raise LeadershipLost(tenure.term) from error
 

@@ -1,11 +1,12 @@
 """Tenures: the part that the asyncio and the blocking class share."""
 
+import threading
 import time
 from contextlib import suppress
 from functools import partial
 
 from seafoam._errors import SeafoamTimeoutError
-from seafoam._native import ClusterBase, Lease, NativeJob
+from seafoam._native import ClusterBase, Lease, NativeJob, Pending
 from seafoam._work import Hold, next_rank, report_held
 lazy from seafoam._words import TermQuality
 
@@ -37,6 +38,8 @@ class Standing:
         self._rank = next_rank()
         self._term = lease.term
         self._term_quality = lease.term_quality
+        self._given_back = threading.Lock()
+        """Acquired for good by the first call that reports the end of the work."""
 
     @property
     def job(self) -> str | None:
@@ -69,6 +72,15 @@ class Standing:
         It is also false if the caller is inside another hold that has told it to stop.
         """
         return report_held(self._rank, lambda: self.lease() is not None)
+
+    def _end(self) -> Pending:
+        """End the tenure. Other blocks can share it, so the core counts each block only once."""
+        return self._role._end_tenure(self._term, self._given_back.acquire(blocking=False))
+
+    def _keep(self) -> None:
+        """Report the end of the work, and keep the tenure."""
+        if self._given_back.acquire(blocking=False):
+            self._role._work_returned(self._term)
 
     def _hold(self, cluster: ClusterBase) -> Hold:
         """Return the hold for the block of this tenure."""

@@ -807,7 +807,7 @@ class Tenure(Standing):
         Another node can then begin at once. For the lead of the cluster, the call completes when a
         majority of the voters has confirmed it.
         """
-        self._role._step_down(self.term).wait()
+        self._end().wait()
 
     # End of methods as for asyncio.
 
@@ -856,7 +856,7 @@ class Leadership:
             with left_to_parent():
                 tenure.resign()
         else:
-            tenure._role._work_returned(tenure.term)
+            tenure._keep()
 
 
 class _Dispatcher:

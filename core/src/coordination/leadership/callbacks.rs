@@ -131,7 +131,7 @@ impl Pair {
                 }
             };
             after = lease.term;
-            shared.dispatch(&Work::Hold(self.key.clone(), after), || {
+            shared.dispatch(&Work::Hold(self.key.clone(), after), None, || {
                 let is_called = self.call("elected", || elected(&lease));
                 if !is_called && matches!(self.key, HoldKey::Job(_)) {
                     // The application does not know that it leads, so the job must move on.

@@ -111,8 +111,8 @@ impl Job {
     /// # Errors
     /// `closed`, `forked`.
     pub fn lease(&self) -> Result<Option<Lease>> {
-        let shared = &self.cluster.shared;
-        shared.check().map(|()| shared.lease(&self.key()))
+        let lease = self.cluster.shared.lease(&self.key());
+        self.cluster.shared.check().map(|()| lease)
     }
 
     /// Waits until this node leads the job in a term higher than `after_term`, and returns its

@@ -99,7 +99,8 @@ impl Cluster {
     /// # Errors
     /// `closed`, `forked`.
     pub fn lease(&self) -> Result<Option<Lease>> {
-        self.shared.check().map(|()| self.shared.lease(&HoldKey::Lead))
+        let lease = self.shared.lease(&HoldKey::Lead);
+        self.shared.check().map(|()| lease)
     }
 
     /// Returns the leader that was last announced.
@@ -303,7 +304,7 @@ impl Tenure {
     /// Returns the lease at this instant, or `None` if this tenure has ended.
     #[must_use]
     pub fn lease(&self) -> Option<Lease> {
-        self.cluster.shared.lease(&self.key).filter(|lease| lease.term == self.term)
+        self.cluster.shared.lease_in(&self.key, Some(self.term))
     }
 
     /// Returns whether this node still leads in this tenure. Each call reads the clock.

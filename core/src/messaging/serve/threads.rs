@@ -37,7 +37,7 @@ pub fn serve_on_threads(
         let result = started.and_then(|()| {
             group
                 .shared
-                .dispatch(&Work::Keys(group.id), || handle_all(group, stop_on_error, ordered))
+                .dispatch(&Work::Keys(group.id), None, || handle_all(group, stop_on_error, ordered))
         });
         group.dispatcher().end(result.is_err());
         result

@@ -1630,17 +1630,6 @@ final class C {
     }
   }
 
-  static void clusterJobLeadershipResign(Handle cluster, String job, long term) {
-    var raw = cluster.acquire();
-    try {
-      var stored = new long[1];
-      var result = Jni.clusterJobLeadershipResign(raw, Native.text("job", job), term, stored);
-      Native.check((int) result, stored[0]);
-    } finally {
-      cluster.release();
-    }
-  }
-
   static boolean clusterJobIsLeader(Handle cluster, String job) {
     var raw = cluster.acquire();
     try {
@@ -2860,11 +2849,16 @@ final class C {
     }
   }
 
-  static long clusterLeadershipResignAsync(Handle cluster, long term) {
+  static long clusterLeadershipEndAsync(Handle cluster, String job, long term, boolean wasWorking) {
     var raw = cluster.acquire();
     try {
       var stored = new long[2];
-      var result = Jni.clusterLeadershipResignAsync(raw, term, stored);
+      var result = Jni.clusterLeadershipEndAsync(
+          raw,
+          Native.text("job", job),
+          term,
+          wasWorking ? 1 : 0,
+          stored);
       Native.check((int) result, stored[1]);
       return stored[0];
     } finally {

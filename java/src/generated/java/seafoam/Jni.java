@@ -437,8 +437,6 @@ final class Jni {
 
   static native long flatRunNoteIdle(long run, long[] stored);
 
-  static native long clusterJobLeadershipResign(long cluster, byte[] job, long term, long[] stored);
-
   static native long clusterJobIsLeader(long cluster, byte[] job, long[] stored);
 
   static native long clusterJobLease(long cluster, byte[] job, long[] stored);
@@ -795,7 +793,12 @@ final class Jni {
 
   static native long clusterLeadershipLostAsync(long cluster, long term, long[] stored);
 
-  static native long clusterLeadershipResignAsync(long cluster, long term, long[] stored);
+  static native long clusterLeadershipEndAsync(
+      long cluster,
+      byte[] job,
+      long term,
+      long wasWorking,
+      long[] stored);
 
   static native long clusterStats(long cluster, long[] stored);
 

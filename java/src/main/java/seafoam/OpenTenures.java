@@ -1,7 +1,6 @@
 package seafoam;
 
-import java.util.Map;
-import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.atomic.AtomicLong;
 
 /**
  * The tenures that the application has not closed. A node stays for them after its cluster has
@@ -9,22 +8,19 @@ import java.util.concurrent.ConcurrentHashMap;
  */
 final class OpenTenures {
   private final Handle cluster;
-
-  /** The last term of each job, and under the empty name that of the cluster's lead. */
-  private final Map<String, Long> terms = new ConcurrentHashMap<>();
-
+  private final AtomicLong count = new AtomicLong();
   private volatile boolean isClosed;
 
   OpenTenures(Handle cluster) {
     this.cluster = cluster;
   }
 
-  void begin(String job, long term) {
-    terms.merge(key(job), term, Math::max);
+  void begin() {
+    count.incrementAndGet();
   }
 
-  void end(String job, long term) {
-    terms.remove(key(job), term);
+  void end() {
+    count.decrementAndGet();
     closeHandleIfUnused();
   }
 
@@ -35,12 +31,8 @@ final class OpenTenures {
   }
 
   private void closeHandleIfUnused() {
-    if (isClosed && (terms.isEmpty() || !cluster.test(C::flatIsNodeRunning, false))) {
+    if (isClosed && (count.get() == 0 || !cluster.test(C::flatIsNodeRunning, false))) {
       cluster.close();
     }
-  }
-
-  private static String key(String job) {
-    return job == null ? "" : job;
   }
 }

@@ -40,8 +40,8 @@ record Role(Handle cluster, String job, Log log, OpenTenures open) {
 
   private Tenure tenureOf(long call) {
     var lease = C.callFinishLease(call);
-    open.begin(job, lease.term());
-    return new Tenure(this, lease.term(), TermQuality.of(lease.quality()));
+    open.begin();
+    return new Tenure(this, lease.term(), TermQuality.of(lease.quality()), true);
   }
 
   /** Starts the call that waits for the end of a tenure. */
@@ -51,13 +51,13 @@ record Role(Handle cluster, String job, Log log, OpenTenures open) {
         : C.clusterJobLeadershipLostAsync(cluster, job, term);
   }
 
-  void resign(long term) {
-    Runnable call =
-        job == null
-            ? Call.of(() -> C.clusterLeadershipResignAsync(cluster, term))::getUninterruptibly
-            : () -> C.clusterJobLeadershipResign(cluster, job, term);
-    SeafoamException.ignoring(call, ErrorCode.CLOSED);
-    open.end(job, term);
+  void resign(long term, boolean wasWorking) {
+    var name = job == null ? "" : job;
+    var call = Call.of(() -> C.clusterLeadershipEndAsync(cluster, name, term, wasWorking));
+    SeafoamException.ignoring(call::getUninterruptibly, ErrorCode.CLOSED);
+    if (wasWorking) {
+      open.end();
+    }
   }
 
   boolean isLeader() {
@@ -82,7 +82,7 @@ record Role(Handle cluster, String job, Log log, OpenTenures open) {
   /** If the tenure has ended already, its term gets the weaker quality. */
   private Tenure tenureOf(Run run) {
     var quality = lease().filter(it -> it.term() == run.token()).map(Lease::termQuality);
-    return new Tenure(this, run.token(), quality.orElse(TermQuality.CLOCK_FLOOR));
+    return new Tenure(this, run.token(), quality.orElse(TermQuality.CLOCK_FLOOR), false);
   }
 
   /** Runs a function in each tenure, on a thread of its own. */

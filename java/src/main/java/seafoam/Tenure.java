@@ -4,6 +4,7 @@ import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicBoolean;
 
 /**
  * One period of leadership of this node, with one term. Close it when the work has stopped: {@link
@@ -15,7 +16,12 @@ public final class Tenure implements AutoCloseable {
   private final TermQuality termQuality;
   private final long rank = Work.nextRank();
 
-  Tenure(Role role, long term, TermQuality termQuality) {
+  /** Other tenures can share the term, so the library must count the end of each only once. */
+  private final AtomicBoolean isWorking;
+
+  /** {@code isWorking} is false if a run, and not this object, reports the end of the work. */
+  Tenure(Role role, long term, TermQuality termQuality, boolean isWorking) {
+    this.isWorking = new AtomicBoolean(isWorking);
     this.role = role;
     this.term = term;
     this.termQuality = termQuality;
@@ -69,7 +75,7 @@ public final class Tenure implements AutoCloseable {
    */
   @Override
   public void close() {
-    role.resign(term);
+    role.resign(term, isWorking.getAndSet(false));
   }
 
   @Override

@@ -39,6 +39,20 @@ class LeadershipTest extends Support {
   }
 
   @Test
+  void theLeadMovesWhenTheLastOfItsTenuresIsClosed() throws Exception {
+    var a = start(config("a").arbiter("in-process").leaderLeaseMillis(600_000));
+    var first = a.leadership(PATIENCE);
+    var second = a.leadership(PATIENCE);
+    second.close();
+    second.close();
+    assertFails(ErrorCode.TIMEOUT, () -> a.leadership(Duration.ofSeconds(1)));
+    first.close();
+    try (var next = a.leadership(PATIENCE)) {
+      assertTrue(next.term() > first.term());
+    }
+  }
+
+  @Test
   void theLeadIsHandedOverAndGivenUp() throws Exception {
     var a = startLeader();
     a.readyValid(1, PATIENCE);
