@@ -58,6 +58,8 @@ pub(super) struct Feed {
     /// The round and `sent_bytes` when the member was last asked for an acknowledgement.
     asked_round: u64,
     asked_bytes: u64,
+    /// The last round for which the member's own reads stand as its acknowledgement.
+    own_round: u64,
     snapshot: Option<SnapshotPart>,
     /// Whether the window has held something back.
     is_behind: bool,
@@ -81,6 +83,19 @@ impl Feed {
             self.progress_at = now;
         }
         self.report = report;
+    }
+
+    pub(super) fn acknowledged_round(&self) -> u64 {
+        self.report.round.max(self.own_round)
+    }
+
+    /// Counts reads of this member as its acknowledgement of `round`, which has no other calls. It has sent them in this
+    /// epoch, so it had not taken over when they began.
+    pub(super) fn note_own_round(&mut self, round: u64) {
+        // That proves nothing about an earlier round, whose calls may have begun after these were sent.
+        if self.acknowledged_round() + 1 == round {
+            (self.own_round, self.asked_round) = (round, round);
+        }
     }
 
     pub(super) const fn has_session(&self) -> bool {

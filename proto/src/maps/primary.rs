@@ -326,7 +326,8 @@ impl Primary {
         let (mut version, mut round) = (replica.last_version(), self.round);
         for (_, feed) in self.feeds.iter().filter(|(id, feed)| self.requires(register, **id, feed))
         {
-            (version, round) = (version.min(feed.report.matched), round.min(feed.report.round));
+            (version, round) =
+                (version.min(feed.report.matched), round.min(feed.acknowledged_round()));
         }
         self.confirmed_round = self.confirmed_round.max(round);
         if version > replica.committed() {
@@ -364,7 +365,9 @@ impl Primary {
             clock,
             work: 0,
         };
+        let mut only_caller = self.queue.front().map(|call| call.head.caller);
         while let Some(call) = self.queue.front().filter(|_| executor.can_continue()) {
+            only_caller.take_if(|caller| *caller != call.head.caller);
             if clock < call.head.deadline
                 && let Some(feed) = self.feeds.get_mut(&call.head.caller)
                 && let Ok((key, operation)) = MapOperation::decode(&call.operation)
@@ -389,6 +392,12 @@ impl Primary {
         }
         let has_progressed =
             self.queue.len() < queued_before || replica.last_version() > version_before;
+        if has_progressed
+            && replica.last_version() == version_before
+            && let Some(feed) = only_caller.and_then(|caller| self.feeds.get_mut(&caller))
+        {
+            feed.note_own_round(self.round + 1);
+        }
         if has_progressed && (self.may_have_expired || !self.queue.is_empty()) {
             io.out.continue_soon(io.now);
         }

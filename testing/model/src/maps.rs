@@ -14,6 +14,8 @@ pub enum BrokenMapRule {
     CommitsWithOneBackup,
     /// 1: A read waits for no acknowledgements.
     ReadsWithoutRound,
+    /// 1: A read counts as its caller's acknowledgement, even if the caller knows of a higher epoch.
+    TrustsAnyCaller,
     /// 1: A new primary reads before it has committed its log.
     ReadsBeforeCommit,
     /// 2: A member of an undecided proposal is not required.
@@ -139,8 +141,8 @@ pub struct MapsState {
 pub enum MapsStep {
     /// It appends the write with this number, which may be a retry.
     Write(u8),
-    /// It begins a read.
-    Read,
+    /// It begins a read of this member.
+    Read(usize),
     /// It commits what is acknowledged, and completes its read.
     Commit,
     /// It sends a member its record, its commit, and the next change if there is one.
@@ -305,7 +307,7 @@ impl Maps {
         (!has_result).then(|| member.log.push(change))
     }
 
-    fn read(self, state: &mut MapsState, actor: usize) -> Option<()> {
+    fn read(self, state: &mut MapsState, actor: usize, caller: usize) -> Option<()> {
         let member = &state.members[actor];
         let is_early = self.breaks(BrokenMapRule::ReadsBeforeCommit);
         let result = if is_early { &member.log[..member.committed] } else { &member.log };
@@ -313,7 +315,10 @@ impl Maps {
         let is_newer = state.committed_in(member.record).is_empty()
             && latest.iter().all(|change| change.epoch < member.record.epoch);
         require(self.serves(member) && !is_newer && !result.starts_with(latest))?;
-        state.members[actor].primary.as_mut()?.stale_read.get_or_insert(0);
+        // A caller sends only to the primary of the highest epoch that it knows.
+        let follows = state.members[caller].record.epoch == member.record.epoch;
+        require(follows || self.breaks(BrokenMapRule::TrustsAnyCaller))?;
+        state.members[actor].primary.as_mut()?.stale_read.get_or_insert(bit(caller));
         Some(())
     }
 
@@ -419,7 +424,8 @@ impl Maps {
         let may_resign = resigned < self.resignations && record.copies & bit(actor) != 0;
         steps.extend(may_resign.then_some(MapsStep::Resign));
         if primary.is_some() {
-            steps.extend([MapsStep::Read, MapsStep::Commit]);
+            steps.push(MapsStep::Commit);
+            steps.extend(members_in(!state.exited).map(MapsStep::Read));
             steps.extend(members_in(others).filter(|_| may_resign).map(MapsStep::HandOver));
             steps.extend((0..self.writes).map(MapsStep::Write));
             steps.extend(
@@ -495,7 +501,7 @@ impl Model for Maps {
         let (mut state, copies) = (last.clone(), last.members[actor].record.copies);
         match step {
             MapsStep::Write(call) => self.write(&mut state, actor, call)?,
-            MapsStep::Read => self.read(&mut state, actor)?,
+            MapsStep::Read(caller) => self.read(&mut state, actor, caller)?,
             MapsStep::Commit => self.commit(&mut state, actor)?,
             MapsStep::Feed(to) => self.feed(&mut state, actor, to, false)?,
             MapsStep::Snapshot(to) => self.feed(&mut state, actor, to, true)?,

@@ -30,6 +30,7 @@ fn each_broken_rule_does_harm() {
     for (rule, model, property) in [
         (Rule::CommitsWithOneBackup, FAILOVERS, Maps::NOTHING_LOST),
         (Rule::ReadsWithoutRound, FAILOVERS, Maps::NO_STALE_READ),
+        (Rule::TrustsAnyCaller, FAILOVERS, Maps::NO_STALE_READ),
         (Rule::ReadsBeforeCommit, FAILOVERS, Maps::NO_STALE_READ),
         (Rule::ForgetsProposal, FAILOVERS, Maps::NOTHING_LOST),
         (Rule::ListsEarly, FAILOVERS, Maps::NOTHING_LOST),
