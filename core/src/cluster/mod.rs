@@ -447,7 +447,7 @@ impl Cluster {
         self.shared.check_peers("the owner of a key")?;
         let misses_cluster = self.shared.misses_cluster();
         let view = self.shared.view.read();
-        if misses_cluster || view.is_outside(&self.shared.name) {
+        if misses_cluster || view.is_outside() {
             return Ok(Vec::new());
         }
         let now = self.shared.now();

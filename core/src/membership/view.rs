@@ -58,6 +58,7 @@ pub(crate) struct View {
     nodes: Vec<Entry>,
     /// Number of nodes that are ALIVE or SUSPECTED.
     healthy_count: usize,
+    has_left: bool,
     /// Indexes of the last two updated nodes. At rest, only the neighbours on the ring change.
     recent: [usize; 2],
     /// Increases with each change of `nodes`. Never 0.
@@ -84,6 +85,7 @@ impl Default for View {
         Self {
             nodes: Vec::new(),
             healthy_count: 0,
+            has_left: false,
             recent: [0; 2],
             revision: 1,
             placements: RwLock::default(),
@@ -124,18 +126,19 @@ impl View {
         was_waiting
     }
 
-    /// Returns whether the table does not describe the cluster, because the node `local` waits for its
-    /// name or has left.
-    pub(crate) fn is_outside(&self, local: &str) -> bool {
-        self.name_wait.is_some()
-            || self
-                .search(local)
-                .is_ok_and(|index| self.nodes[index].node.status == NodeStatus::Left)
+    /// Returns whether the table does not describe the cluster, because this node waits for its name or has left.
+    pub(crate) const fn is_outside(&self) -> bool {
+        self.name_wait.is_some() || self.has_left
     }
 
-    /// Applies a change of the engine's table.
-    pub(crate) fn apply(&mut self, change: Change) {
+    /// Applies a change of the engine's table. `local` is the name of this node.
+    pub(crate) fn apply(&mut self, change: Change, local: &str) {
         self.revision += 1;
+        if let Change::Put { node, .. } = &change
+            && *node.name == *local
+        {
+            self.has_left = node.status == NodeStatus::Left;
+        }
         match change {
             Change::Put { node, heard } => self.put(node, heard),
             Change::Remove { name } => {
@@ -216,17 +219,6 @@ impl View {
         let entry = &self.nodes[position];
         let id = (entry.changed << POSITION_BITS) | (position as u64 % (1 << POSITION_BITS));
         NodeReference { id, age_millis: entry.age_millis(now) }
-    }
-
-    /// Returns a reference for a snapshot from the engine. If the table has changed since, it
-    /// [resolves](Self::resolve) to nothing.
-    pub(crate) fn reference_to(&self, node: &Node) -> NodeReference {
-        let state = |node: &Node| (node.generation, node.status);
-        let position = self.search(&node.name).ok();
-        let unchanged = position.filter(|&at| state(&self.nodes[at].node) == state(node));
-        // No entry has changed at revision 0.
-        let id = unchanged.map_or(1, |at| self.reference(at, Time::default()).id);
-        NodeReference { id, age_millis: node.age_millis }
     }
 
     /// Returns the node with a reference's id, unless it has changed or moved since.

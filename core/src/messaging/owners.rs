@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use seafoam_proto::{Engine, Time};
 
-use crate::membership::view::NodeReference;
+use crate::membership::view::{NodeReference, View};
 use crate::{Group, Node, Result};
 
 /// **Owners of keys**
@@ -23,13 +23,21 @@ impl Group {
     /// # Errors
     /// `conflict` if a member of the group shares keys exclusively; `closed`, `forked`.
     pub fn owner(&self, key: &[u8]) -> Result<Option<Arc<Node>>> {
-        self.look_up(|engine, now| engine.group_owner(now, self.id, key))
+        self.read_owner(key, View::node)
     }
 
     /// Returns a reference to the result of [`owner`](Self::owner).
     #[doc(hidden)]
     pub fn owner_reference(&self, key: &[u8]) -> Result<Option<NodeReference>> {
-        Ok(self.owner(key)?.map(|owner| self.shared.view.read().reference_to(&owner)))
+        self.read_owner(key, View::reference)
+    }
+
+    /// Returns the result of `read` for the owner's position in the view, which is current under the engine's lock.
+    fn read_owner<T>(&self, key: &[u8], read: fn(&View, usize, Time) -> T) -> Result<Option<T>> {
+        self.look_up(|engine, now| {
+            let (name, view) = (engine.group_owner_name(self.id, key)?, self.shared.view.read());
+            Ok(name.and_then(|name| view.position(name)).map(|at| read(&view, at, now)))
+        })
     }
 
     /// Returns the first `count` owners of a key, spread over datacenters.

@@ -130,7 +130,7 @@ impl Shared {
         }
         let mut view = self.view.write();
         while let Some(next) = change {
-            view.apply(next);
+            view.apply(next, &self.name);
             output.changed = true;
             change = engine.poll_change();
         }

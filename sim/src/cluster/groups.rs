@@ -192,8 +192,7 @@ impl Cluster {
     /// # Errors
     /// `closed`; `conflict` if a member shares keys exclusively.
     pub fn group_owner(&self, group: Group, key: &[u8]) -> Result<Option<Arc<Node>>> {
-        let (node, id) = self.membership(group)?;
-        self.engine(&node)?.group_owner(self.world.clock_of(self.runs(&node)?), id, key)
+        Ok(self.group_owners(group, key, 1, false)?.pop())
     }
 
     /// Returns the first `count` owners of a key in the group, which are spread over its datacenters.

@@ -145,8 +145,7 @@ impl Workers {
 
     fn owner(&self, node: usize, key: &str) -> seafoam_proto::Result<Option<Arc<str>>> {
         let engine = self.world.engine(node).unwrap();
-        let owner = engine.group_owner(self.world.now, self.groups[node], key.as_bytes());
-        Ok(owner?.map(|owner| Arc::clone(&owner.name)))
+        Ok(engine.group_owner_name(self.groups[node], key.as_bytes())?.map(Arc::from))
     }
 
     /// Checks that `owner` returns the worker of each of these keys, on every member.

@@ -11,23 +11,23 @@ use crate::membership::members::{MemberId, SELF};
 use crate::time::Time;
 
 impl Engine {
-    /// Returns the owner of `key`: the worker that [`share_work`](Self::share_work) chooses, or one of the
+    /// Returns the name of the owner of `key`: the worker that [`share_work`](Self::share_work) chooses, or one of the
     /// members that read if none shares keys.
     ///
     /// # Errors
     /// `conflict` if a member of the group shares keys exclusively.
-    pub fn group_owner(&self, now: Time, group: u64, key: &[u8]) -> Result<Option<Arc<Node>>> {
-        Ok(self
-            .owner_ids(group, key, 1)?
-            .pop()
-            .and_then(|id| self.membership.ctx.aged_node(now, id)))
+    pub fn group_owner_name(&self, group: u64, key: &[u8]) -> Result<Option<&str>> {
+        let owner = self.owner_ids(group, key, 1)?.pop();
+        Ok(owner
+            .and_then(|id| self.membership.ctx.members.get(id))
+            .map(|owner| &*owner.identity.name))
     }
 
     /// Returns the owner of `key`, and further members from the datacenters that have the fewest so far. With
     /// `nearest_first`, they are sorted for a read: this node, its datacenter, other members, suspected members.
     ///
     /// # Errors
-    /// Those of [`group_owner`](Self::group_owner).
+    /// Those of [`group_owner_name`](Self::group_owner_name).
     pub fn group_owners(
         &self,
         now: Time,
