@@ -12,6 +12,9 @@ use crate::api::node::Node;
 use crate::api::validity::TermQuality;
 use crate::api::work::WorkReport;
 use crate::coordination::election::{ListFile, TermFile};
+use crate::coordination::tasks::registers::Finding;
+use crate::ids::Ticket;
+use crate::maps::MapReply;
 use crate::time::Time;
 
 /// Work for the driver: datagrams, connections and files. Returned by
@@ -135,34 +138,6 @@ pub enum StreamFailure {
     Broken,
 }
 
-/// Reports about exclusive work and jobs. Returned by [`crate::Engine::poll_work_notice`].
-#[derive(Clone, PartialEq, Debug)]
-pub enum WorkNotice {
-    /// Result of a survey of the cluster's work.
-    Report {
-        /// Number that was passed to [`crate::Engine::survey_work`].
-        ticket: u64,
-        /// The merged answers.
-        report: Box<WorkReport>,
-    },
-    /// The engine wants to know whether the program of a group still runs. Call
-    /// [`crate::Engine::group_alive`] when the program next looks for events of the group.
-    GroupProbe {
-        /// Id of the group.
-        group: u64,
-    },
-    /// A function has not returned after its progress timeout, and its tenure has ended. The driver must no longer
-    /// report it as running work, because the node would keep the hold for it.
-    FunctionGivenUp {
-        /// The name of the job, or `None` for the lead.
-        job: Option<Arc<str>>,
-        /// Id of the function.
-        function: u64,
-        /// The term of its run.
-        term: u64,
-    },
-}
-
 /// Reports for the host program. Returned by [`crate::Engine::poll_notice`].
 #[derive(Clone, PartialEq, Debug)]
 pub enum Notice {
@@ -181,6 +156,50 @@ pub enum Notice {
         ticket: u64,
         /// Whether the receiver has acknowledged the message. If not, it has been given up.
         acknowledged: bool,
+    },
+    /// Result of a claim.
+    Claimed {
+        /// Number that was passed to [`crate::Engine::claim`].
+        ticket: u64,
+        /// Whether the caller has won.
+        result: Result<bool>,
+    },
+    /// Result of an operator's request about claims, tasks or locks.
+    Found {
+        /// Number that was passed with the request.
+        ticket: u64,
+        /// What the arbiter or the voters have stored.
+        result: Result<Finding>,
+    },
+    /// Result of a call of a map.
+    MapResult {
+        /// Number that was passed to [`crate::Engine::map_call`].
+        ticket: u64,
+        /// The reply.
+        result: Result<MapReply>,
+    },
+    /// Result of a survey of the cluster's work.
+    WorkReport {
+        /// Number that was passed to [`crate::Engine::survey_work`].
+        ticket: u64,
+        /// The merged responses.
+        report: Box<WorkReport>,
+    },
+    /// The engine wants to know whether the application of a group still runs. Call
+    /// [`crate::Engine::group_alive`] when the application next looks for events of the group.
+    GroupProbe {
+        /// Id of the group.
+        group: u64,
+    },
+    /// A function has not returned after its progress timeout, and its tenure has ended. The driver must no longer
+    /// report it as running work, because the node would keep the hold for it.
+    FunctionGivenUp {
+        /// The name of the job, or `None` for the lead.
+        job: Option<Arc<str>>,
+        /// Id of the function.
+        function: u64,
+        /// The term of its run.
+        term: u64,
     },
     /// Result of a key survey or a key rotation.
     Keys {
@@ -309,4 +328,10 @@ pub enum Change {
         /// Name of the node.
         name: Arc<str>,
     },
+}
+
+impl Notice {
+    pub(crate) const fn found(ticket: Ticket, result: Result<Finding>) -> Self {
+        Self::Found { ticket: ticket.0, result }
+    }
 }

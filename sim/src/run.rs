@@ -4,9 +4,10 @@ use std::cmp::Reverse;
 use std::collections::VecDeque;
 use std::time::Duration;
 
+use seafoam_proto::api::validity::TermQuality;
 use seafoam_proto::election::StoredTerm;
 use seafoam_proto::unstable::HoldKey;
-use seafoam_proto::{Change, Notice, StreamFailure, StreamKind, Time, Transmit, WorkNotice};
+use seafoam_proto::{Change, Notice, StreamFailure, StreamKind, Time, Transmit};
 use seafoam_proto::{Event, GroupEvent, limits};
 
 use crate::happening::{Happened, Happening, Seen, SeenInGroup};
@@ -16,6 +17,19 @@ use crate::world::World;
 
 /// Maximum delay before the seeds are contacted again. It matches the runtime.
 pub(crate) const LONGEST_PAUSE: Duration = Duration::from_secs(10);
+
+/// What the outputs of one engine leave to do.
+#[derive(Default)]
+struct Taken {
+    told: Vec<Happening>,
+    leases: Vec<Option<(u64, Time, TermQuality)>>,
+    /// The scope and the term of each leader that was reported.
+    told_terms: Vec<(Option<u8>, u64)>,
+    /// The group and the cost of each event that the application must read.
+    read: Vec<(u64, usize)>,
+    /// The ids of the events that remove or add work.
+    stopped: Vec<u64>,
+}
 
 impl World {
     /// Advances the time until `done` returns true, but by at most `span`. Returns false if `span`
@@ -347,12 +361,6 @@ impl World {
             return;
         };
         engine.advance_maps(clock.at(self.now));
-        while let Some(results) = &mut self.map_results
-            && let Some((ticket, result)) = engine.poll_map_result()
-        {
-            self.trace.output("map_result", &(ticket, &result));
-            results.push((node, ticket, result));
-        }
     }
 
     /// An engine looks only for the marks of members on its own machine.
@@ -377,37 +385,62 @@ impl World {
         let transmits: Vec<_> = std::iter::from_fn(|| engine.poll_transmit()).collect();
         self.trace.begin(self.now, node);
         transmits.iter().for_each(|transmit| self.trace.transmit(transmit));
-        let (mut leases, mut told_terms) = (Vec::new(), Vec::new());
-        let (mut read, mut stopped) = (Vec::new(), Vec::new());
-        let mut told = self.take_changes(node);
-        self.take_work_notices(node, &mut read);
-        let Some(host) = self.hosts.get_mut(node) else { return };
-        while let Some(notice) =
-            host.run_events.pop_front().or_else(|| host.engine.as_mut()?.poll_notice())
-        {
+        let mut taken = Taken { told: self.take_changes(node), ..Taken::default() };
+        self.take_notices(node, &mut taken);
+        let Taken { told, leases, told_terms, read, stopped } = taken;
+        self.note_configuration(node);
+        self.overhear(node, &transmits);
+        self.note_leases(node, &leases);
+        self.check_leader(node, &told_terms);
+        told.into_iter().for_each(|what| self.tell(node, what));
+        transmits.into_iter().for_each(|transmit| self.send(node, transmit));
+        if self.reads_at_once {
+            self.act_for_program(node, &read, &stopped);
+        }
+        self.finish_turn(node);
+    }
+
+    fn next_notice(&mut self, node: usize) -> Option<Notice> {
+        let host = self.hosts.get_mut(node)?;
+        host.run_events.pop_front().or_else(|| host.engine.as_mut()?.poll_notice())
+    }
+
+    /// Stores the notices of an engine, or adds them to `taken`.
+    fn take_notices(&mut self, node: usize, taken: &mut Taken) {
+        while let Some(notice) = self.next_notice(node) {
             self.trace.notice(&notice);
             if self.happened.is_some() {
-                told.push(Happening::Told(notice.clone()));
+                taken.told.push(Happening::Told(notice.clone()));
             }
             match notice {
                 Notice::Event(event) => {
                     if let Event::Leader { term, scope, .. } = &event {
-                        told_terms.push((*scope, *term));
+                        taken.told_terms.push((*scope, *term));
                     }
                     self.seen.push(Seen { at: self.now, by: node, event });
                 }
                 Notice::Group { group, event } => {
                     if let Some(payload) = event.payload() {
-                        read.push((group, payload.len() + limits::GROUP_ITEM_BYTES));
+                        taken.read.push((group, payload.len() + limits::GROUP_ITEM_BYTES));
                     }
                     if let GroupEvent::Work { id, .. } = event {
-                        stopped.push(id);
+                        taken.stopped.push(id);
                     }
                     self.seen_in_groups.push(SeenInGroup { at: self.now, by: node, group, event });
                 }
-                Notice::Lease(lease) => leases.push(lease),
-                Notice::Left => host.left = true,
+                Notice::Lease(lease) => taken.leases.push(lease),
+                Notice::Left => self.hosts[node].left = true,
                 Notice::GroupSize { .. } => {}
+                Notice::GroupProbe { group } => taken.read.push((group, 0)),
+                Notice::FunctionGivenUp { job, term, .. } => {
+                    self.given_up.push((node, job.map_or(HoldKey::Lead, HoldKey::Job), term));
+                }
+                Notice::Claimed { ticket, result } => self.claimed.push((ticket, result)),
+                Notice::Found { result, .. } => self.findings.push(result),
+                Notice::MapResult { ticket, result } => {
+                    self.map_results.push((node, ticket, result));
+                }
+                Notice::WorkReport { ticket, report } => self.work_reports.push((ticket, *report)),
                 outcome @ (Notice::Pong { .. }
                 | Notice::Sent { .. }
                 | Notice::Keys { .. }
@@ -419,25 +452,13 @@ impl World {
                 | Notice::RequestCancelled { .. }
                 | Notice::StreamRoom { .. }
                 | Notice::Lighthouses { .. }
-                | Notice::NameTaken { .. }) => {
-                    self.notices.push((node, outcome));
-                }
+                | Notice::NameTaken { .. }) => self.notices.push((node, outcome)),
                 Notice::OutdatedCluster { reason } => {
                     debug_assert!(false, "all simulated nodes have this version, but: {reason}");
                 }
                 Notice::Log(level, text) => keep_line(self.log.as_mut(), (node, level, text)),
             }
         }
-        self.note_configuration(node);
-        self.overhear(node, &transmits);
-        self.note_leases(node, &leases);
-        self.check_leader(node, &told_terms);
-        told.into_iter().for_each(|what| self.tell(node, what));
-        transmits.into_iter().for_each(|transmit| self.send(node, transmit));
-        if self.reads_at_once {
-            self.act_for_program(node, &read, &stopped);
-        }
-        self.finish_turn(node);
     }
 
     fn note_configuration(&mut self, node: usize) {
@@ -455,22 +476,6 @@ impl World {
         while let Some(key) = engine.advance_holds(clock.at(self.now)) {
             self.trace.output("hold_change", &key);
             self.changed_holds.insert((node, key));
-        }
-    }
-
-    /// Adds the groups whose programs must give a sign of life to `read`, and keeps reports.
-    fn take_work_notices(&mut self, node: usize, read: &mut Vec<(u64, usize)>) {
-        let engine = self.hosts.get_mut(node).and_then(|host| host.engine.as_mut());
-        let Some(engine) = engine else { return };
-        while let Some(notice) = engine.poll_work_notice() {
-            self.trace.work_notice(&notice);
-            match notice {
-                WorkNotice::Report { ticket, report } => self.work_reports.push((ticket, *report)),
-                WorkNotice::GroupProbe { group } => read.push((group, 0)),
-                WorkNotice::FunctionGivenUp { job, term, .. } => {
-                    self.given_up.push((node, job.map_or(HoldKey::Lead, HoldKey::Job), term));
-                }
-            }
         }
     }
 

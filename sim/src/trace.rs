@@ -12,7 +12,7 @@ use std::sync::Arc;
 
 use seafoam_proto::GroupFrame;
 use seafoam_proto::Node;
-use seafoam_proto::{Change, GroupEvent, Notice, Time, Transmit, WorkNotice};
+use seafoam_proto::{Change, GroupEvent, Notice, Time, Transmit};
 use siphasher::sip::SipHasher24;
 
 /// Number of bytes of a group's payload that are hashed. The engine does not read payloads, and hashing
@@ -20,15 +20,12 @@ use siphasher::sip::SipHasher24;
 const HASHED_BYTES: usize = 256;
 
 /// The outputs that are slow to hash, and count only within [`record`]: each by its `poll` function, and the frames of groups.
-pub const RECORDED_OUTPUTS: [&str; 12] = [
-    "claim",
+pub const RECORDED_OUTPUTS: [&str; 9] = [
     "claim_write",
     "exit_mark",
-    "finding",
     "group_action",
     "group_frame",
     "hold_change",
-    "map_result",
     "store",
     "tunneled",
     "watch",
@@ -176,16 +173,6 @@ impl Trace {
         self.0.write(payload.get(..HASHED_BYTES).unwrap_or(payload));
     }
 
-    pub(crate) fn work_notice(&mut self, notice: &WorkNotice) {
-        match notice {
-            WorkNotice::Report { ticket, report } => {
-                self.text(format_args!("work {ticket} {}", report.idle_count()));
-            }
-            WorkNotice::GroupProbe { group } => self.text(format_args!("group probe {group}")),
-            WorkNotice::FunctionGivenUp { .. } => self.text(format_args!("{notice:?}")),
-        }
-    }
-
     pub(crate) fn notice(&mut self, notice: &Notice) {
         match notice {
             Notice::Event(event) => self.text(format_args!("{event:?}")),
@@ -222,6 +209,14 @@ impl Trace {
                 self.text(format_args!("resigned {ticket} {done}"));
             }
             Notice::Lighthouses { lighthouses } => self.text(format_args!("{lighthouses:?}")),
+            Notice::WorkReport { ticket, report } => {
+                self.text(format_args!("work {ticket} {}", report.idle_count()));
+            }
+            Notice::Claimed { .. }
+            | Notice::Found { .. }
+            | Notice::MapResult { .. }
+            | Notice::GroupProbe { .. }
+            | Notice::FunctionGivenUp { .. } => self.text(format_args!("{notice:?}")),
             Notice::Left => self.0.write_u8(4),
             Notice::NameTaken { other, at_once } => {
                 self.text(format_args!("name taken {other} {at_once}"));
@@ -246,8 +241,7 @@ mod tests {
             .flat_map(|file| std::fs::read_to_string(file?.path()))
             .collect();
         let polls = code.split("fn poll_").skip(1).filter_map(|rest| rest.split('(').next());
-        let hashed =
-            ["transmit", "notice", "work_notice", "change"].into_iter().chain(RECORDED_OUTPUTS);
+        let hashed = ["transmit", "notice", "change"].into_iter().chain(RECORDED_OUTPUTS);
         assert_eq!(
             BTreeSet::from_iter(polls.chain(["group_frame", "hold_change"])),
             hashed.collect()

@@ -19,9 +19,7 @@ fn complete(world: &mut World, node: usize, map: MapId, call: MapCall<'_>) -> Ma
     world.command(node, |engine, now| engine.map_call(now, map, 1, call)).unwrap().unwrap();
     loop {
         world.run(Duration::from_millis(1));
-        if let Some((_, result)) =
-            world.command(node, |engine, _| engine.poll_map_result()).unwrap()
-        {
+        if let Some((.., result)) = world.map_results.pop() {
             return result.unwrap();
         }
     }

@@ -6,7 +6,7 @@ use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use seafoam_proto::unstable::{HoldKey, name_wait};
-use seafoam_proto::{Engine, Error, GroupAction, Notice, Time, WorkNotice};
+use seafoam_proto::{Engine, Error, GroupAction, Notice, Time};
 
 use super::batching::DIRECT_WRITES;
 use super::calls::Reply;
@@ -51,6 +51,16 @@ pub(super) struct EngineOutput {
     lighthouses: Option<Vec<String>>,
 }
 
+impl EngineOutput {
+    fn reply(&mut self, ticket: u64, reply: Reply) {
+        self.replies.push((ticket, reply));
+    }
+
+    fn complete(&mut self, ticket: u64, result: Result<Reply, Error>) {
+        self.reply(ticket, result.unwrap_or_else(Reply::Failed));
+    }
+}
+
 fn name_taken(name: &str, other: SocketAddr) -> Error {
     Error::conflict(format!(
         "another running node, at {other}, uses the name of this one, {name}, and started first: this \
@@ -77,15 +87,6 @@ impl Shared {
         output.has_sent = engine.take_has_sent();
         if self.search.set_exchanging(engine.awaits_seed()) && !self.search.has_ended() {
             self.seeds.evidence_changed.notify_one();
-        }
-        while let Some((ticket, result)) = engine.poll_claim() {
-            output.replies.push((ticket, Reply::Claimed(result)));
-        }
-        while let Some((ticket, result)) = engine.poll_finding() {
-            output.replies.push((ticket, result.map_or_else(Reply::Failed, Reply::Found)));
-        }
-        while let Some((ticket, result)) = engine.poll_map_result() {
-            output.replies.push((ticket, result.map_or_else(Reply::Failed, Reply::Map)));
         }
         if engine.has_claim_write() {
             self.claims_changed.notify_one();
@@ -119,9 +120,6 @@ impl Shared {
         self.valid_until.store(engine.valid_until().0, Ordering::Release);
         let mut output = EngineOutput::default();
         output.group_actions.extend(std::iter::from_fn(|| engine.poll_group_action()));
-        while let Some(notice) = engine.poll_work_notice() {
-            self.apply_work_notice(notice, &mut output);
-        }
         let mut change = engine.poll_change();
         let mut notice = engine.poll_notice();
         // Most inputs change nothing, and must not lock the view against its readers.
@@ -180,33 +178,27 @@ impl Shared {
         }
     }
 
-    /// Applies a notice about shared work, or adds it to `output`.
-    fn apply_work_notice(&self, notice: WorkNotice, output: &mut EngineOutput) {
-        match notice {
-            WorkNotice::Report { ticket, report } => {
-                output.replies.push((ticket, Reply::Work(report)));
-            }
-            WorkNotice::GroupProbe { group } => self.inboxes.probe(group),
-            WorkNotice::FunctionGivenUp { job, function, term } => {
-                output.given_up.push((job.map_or(HoldKey::Lead, HoldKey::Job), term, function));
-            }
-        }
-    }
-
     /// Applies a notice of the engine, or adds it to `output`. Returns it if it is an event of the cluster.
     fn apply_notice(&self, notice: Notice, output: &mut EngineOutput) -> Option<Event> {
         match notice {
             Notice::Event(event) => return Some(event),
-            Notice::Pong { ticket, millis } => output.replies.push((ticket, Reply::Pong(millis))),
+            Notice::Pong { ticket, millis } => output.reply(ticket, Reply::Pong(millis)),
             Notice::Sent { ticket, acknowledged } => {
-                output.replies.push((ticket, Reply::Sent { acknowledged }));
+                output.reply(ticket, Reply::Sent { acknowledged });
             }
-            Notice::Keys { ticket, outcome } => output.replies.push((ticket, Reply::Keys(outcome))),
+            Notice::Keys { ticket, outcome } => output.reply(ticket, Reply::Keys(outcome)),
+            Notice::Claimed { ticket, result } => output.reply(ticket, Reply::Claimed(result)),
+            Notice::Found { ticket, result } => output.complete(ticket, result.map(Reply::Found)),
+            Notice::MapResult { ticket, result } => output.complete(ticket, result.map(Reply::Map)),
+            Notice::WorkReport { ticket, report } => output.reply(ticket, Reply::Work(report)),
+            Notice::Resigned { ticket, done } => output.reply(ticket, Reply::Resigned { done }),
             Notice::Receipt { ticket, index, confirmed, missing } => {
                 let label = Label::new(self.advertised(), index);
-                output
-                    .replies
-                    .push((ticket, Reply::Receipt(Receipt { label, confirmed, missing })));
+                output.reply(ticket, Reply::Receipt(Receipt { label, confirmed, missing }));
+            }
+            Notice::GroupProbe { group } => self.inboxes.probe(group),
+            Notice::FunctionGivenUp { job, function, term } => {
+                output.given_up.push((job.map_or(HoldKey::Lead, HoldKey::Job), term, function));
             }
             Notice::Group { group, event } => {
                 output.changed |=
@@ -234,13 +226,10 @@ impl Shared {
                 self.calls.complete(ticket, Reply::Answer { event, is_last: false });
             }
             Notice::GroupAnswer { ticket, event, is_last } => {
-                output.replies.push((ticket, Reply::Answer { event, is_last }));
+                output.reply(ticket, Reply::Answer { event, is_last });
             }
             Notice::RequestCancelled { .. } | Notice::StreamRoom { .. } => {} // see `follow_request`
             Notice::Lease(_) => output.changed = true,
-            Notice::Resigned { ticket, done } => {
-                output.replies.push((ticket, Reply::Resigned { done }));
-            }
             Notice::Left => output.left = true,
             Notice::Lighthouses { lighthouses } => output.lighthouses = Some(lighthouses),
             Notice::NameTaken { other, at_once } => {

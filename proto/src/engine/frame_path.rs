@@ -19,9 +19,9 @@ pub struct FramePath<'a> {
 }
 
 /// Returns the lengths of the output queues that the driver does not poll after these inputs.
-fn other_outputs(engine: &Engine) -> [usize; 4] {
+fn other_outputs(engine: &Engine) -> [usize; 3] {
     let (ctx, work) = (&engine.membership.ctx, &engine.coordination.work.outputs);
-    [ctx.notices.len(), work.notices.len(), ctx.transmits.len(), work.leases.len()]
+    [ctx.notices.len(), ctx.transmits.len(), work.leases.len()]
 }
 
 impl FramePath<'_> {

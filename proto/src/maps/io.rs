@@ -12,6 +12,7 @@ use crate::api::map::{MapChanges, MapCounter, MapEntry};
 use crate::context::Context;
 use crate::coordination::map_record::MapRequest;
 use crate::membership::members::Member;
+use crate::output::Notice;
 use crate::support::paged::PagedMap;
 use crate::time::Time;
 use crate::wire::ClaimKey;
@@ -65,8 +66,6 @@ pub(crate) struct Outputs {
     /// The payloads of frames, each with the short id of its receiver.
     pub(crate) packets: VecDeque<(u32, Arc<[u8]>)>,
     pub(crate) accesses: VecDeque<(MapId, ClaimKey, RegisterAccess)>,
-    /// With the ticket of the call.
-    pub(crate) results: VecDeque<(u64, Result<MapReply>)>,
     /// The packets of a primary's session with itself.
     pub(super) local_packets: VecDeque<Arc<[u8]>>,
     /// For each member that a map does not reach directly, the one that forwards its packets.
@@ -108,7 +107,7 @@ impl MapIo<'_> {
     }
 
     pub(super) fn complete_call(&mut self, ticket: u64, result: Result<MapReply>) {
-        self.out.results.push_back((ticket, result));
+        self.ctx.notices.push_back(Notice::MapResult { ticket, result });
     }
 
     /// Returns whether `time` has been reached. If not, schedules a step of the maps for that time.

@@ -254,6 +254,12 @@ impl Cluster {
                 Notice::Event(_)
                 | Notice::Pong { .. }
                 | Notice::Keys { .. }
+                | Notice::Claimed { .. }
+                | Notice::Found { .. }
+                | Notice::MapResult { .. }
+                | Notice::WorkReport { .. }
+                | Notice::GroupProbe { .. }
+                | Notice::FunctionGivenUp { .. }
                 | Notice::Receipt { .. }
                 | Notice::Group { .. }
                 | Notice::GroupCurrent { .. }

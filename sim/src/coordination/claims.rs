@@ -50,15 +50,12 @@ impl ClaimFile {
 }
 
 impl World {
-    /// Collects the results of a node's claims, and starts its next write. A write is lost if the
-    /// process ends before it is complete.
+    /// Starts the next write of a node's claims. A write is lost if the process ends
+    /// before it is complete.
     pub(crate) fn settle_claims(&mut self, node: usize) {
         let Some(host) = self.hosts.get_mut(node) else { return };
         let (now, run) = (host.clock.at(self.now), host.runs);
         let Some(engine) = &mut host.engine else { return };
-        self.claimed.extend(
-            std::iter::from_fn(|| engine.poll_claim()).inspect(|it| self.trace.output("claim", it)),
-        );
         if let Some(write) = engine.poll_claim_write(now) {
             let write = (write, engine.take_register_write());
             self.trace.output("claim_write", &write);

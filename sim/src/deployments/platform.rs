@@ -103,7 +103,6 @@ impl Platform {
         if drawn.mode == Mode::Machine {
             world.use_one_machine();
         }
-        world.map_results = drawn.has_maps.then(Vec::new);
         world.share_machines(drawn.nodes_per_machine);
         Self {
             world,
@@ -444,9 +443,7 @@ impl Platform {
         for (ticket, result) in std::mem::take(&mut self.world.claimed) {
             self.on_claim_result(ticket, result);
         }
-        for (node, ticket, result) in
-            self.world.map_results.as_mut().map(std::mem::take).unwrap_or_default()
-        {
+        for (node, ticket, result) in std::mem::take(&mut self.world.map_results) {
             self.on_map_result(node, ticket, result);
         }
         for pod in self.pods.values_mut() {
@@ -523,7 +520,7 @@ fn has_outputs(world: &World) -> bool {
     !world.changed_holds.is_empty()
         || !world.seen_in_groups.is_empty()
         || !world.claimed.is_empty()
-        || world.map_results.as_ref().is_some_and(|results| !results.is_empty())
+        || !world.map_results.is_empty()
 }
 
 /// Returns the entries of `lighthouses` for voters with these names.

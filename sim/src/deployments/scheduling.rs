@@ -231,9 +231,8 @@ impl Platform {
         let Some(node) = self.long_lived().first().copied() else { return };
         let mut records = None;
         self.wait_until(Duration::from_secs(60), |it| {
-            let finding = it.world.command(node, |engine, _| engine.poll_finding()).flatten();
-            match finding.inspect(|finding| it.world.trace.output("finding", finding)) {
-                Some((_, Ok(Finding::Tasks(tasks)))) => records = Some(tasks),
+            match std::mem::take(&mut it.world.findings).pop() {
+                Some(Ok(Finding::Tasks(tasks))) => records = Some(tasks),
                 _ => _ = it.world.command(node, |engine, now| engine.list_tasks(now, now.0)),
             }
             records.is_some()

@@ -103,13 +103,8 @@ impl Shared {
     }
 
     fn collect(&mut self) {
-        let active: Vec<_> =
-            self.world.running().filter(|node| !self.world.is_held_up(*node)).collect();
-        for node in active {
-            self.world.command(node, |engine, _| {
-                self.results.extend(std::iter::from_fn(|| engine.poll_map_result()));
-            });
-        }
+        let results = self.world.map_results.drain(..);
+        self.results.extend(results.map(|(_, ticket, result)| (ticket, result)));
     }
 
     #[track_caller]

@@ -148,7 +148,7 @@ pub fn running(config: Config, count: usize) -> World {
 pub fn finding(world: &mut World) -> Result<Finding> {
     let poll = |_| {
         world.run(millis(10));
-        world.command(0, |engine, _| engine.poll_finding())?
+        world.findings.pop()
     };
-    (0..1000).find_map(poll).unwrap().1
+    (0..1000).find_map(poll).unwrap()
 }

@@ -329,7 +329,6 @@ impl World {
             }
             outputs.changes.push(change);
         }
-        while self.engine.poll_work_notice().is_some() {}
         while let Some(notice) = self.engine.poll_notice() {
             self.trace_notice(&notice);
             if let Notice::Lease(lease) = notice {

@@ -14,7 +14,6 @@
 //! only the age of the row suggests a crash. All calls of a node that concern one record share its reads and
 //! writes, and so do all that concern rows.
 
-use std::collections::VecDeque;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -33,6 +32,7 @@ use crate::coordination::claims::{
 use crate::coordination::store_policy::StorePolicy;
 use crate::coordination::tasks::registers::Finding;
 use crate::ids::Ticket;
+use crate::output::Notice;
 use crate::support::invariant::Invariant;
 use crate::support::paged::{PagedMap, PagedSet};
 use crate::time::Time;
@@ -227,20 +227,13 @@ pub(crate) struct StoreClaims {
     /// The record of the last request.
     last_index: u8,
     pub(super) budget: Budget,
-    results: VecDeque<(Ticket, Result<bool>)>,
-    pub(super) findings: VecDeque<(Ticket, Result<Finding>)>,
     /// The number of claims in the record that was read last.
     last_rows: usize,
 }
 
 impl StoreClaims {
-    pub(super) fn is_idle(&self) -> bool {
+    pub(crate) fn is_idle(&self) -> bool {
         self.queues.is_empty()
-    }
-
-    /// Returns whether a caller has yet to get its result.
-    pub(crate) fn has_calls(&self) -> bool {
-        !self.is_idle() || !self.results.is_empty()
     }
 
     /// Returns the index of the queue of a record.
@@ -254,10 +247,6 @@ impl StoreClaims {
         let index = self.queue_of(bucket::index_of(&key));
         self.queues
             .get_or_insert_with(index, || ClaimQueue { not_before: now, ..ClaimQueue::default() })
-    }
-
-    pub(crate) fn poll_result(&mut self) -> Option<(Ticket, Result<bool>)> {
-        self.results.pop_front()
     }
 
     pub(crate) fn call(
@@ -310,7 +299,7 @@ impl StoreClaims {
     }
 
     /// Completes the lookups of a record, or removes the rows that they release.
-    fn look_up(&mut self, index: u8, draft: &mut BucketDraft, clock: Duration) {
+    fn look_up(&mut self, ctx: &mut Context, index: u8, draft: &mut BucketDraft, clock: Duration) {
         let BucketDraft { bucket, source } = draft;
         let Some(queue) = self.queues.get_mut(&index) else { return };
         queue.lookups.retain_mut(|lookup| {
@@ -328,7 +317,7 @@ impl StoreClaims {
                 return true; // a later read shows whether the write has succeeded
             }
             let left = lookup.found.map(|(_, left)| left);
-            self.findings.push_back((lookup.ticket, Ok(Finding::Claim(left))));
+            ctx.notices.push_back(Notice::found(lookup.ticket, Ok(Finding::Claim(left))));
             false
         });
     }
@@ -415,7 +404,7 @@ impl StoreClaims {
             let has_won = result.is_ok();
             queue.settlements.push(Settlement { key: call.key, caller, has_won });
         }
-        self.results.push_back((call.ticket, result));
+        ctx.notices.push_back(Notice::Claimed { ticket: call.ticket.0, result });
     }
 
     /// Reads the records that have waited longest. Returns when to call this again.
@@ -631,8 +620,11 @@ impl StoreClaims {
         let Some(queue) = self.queues.get_mut(&index) else { return };
         if let Some(failure) = self.lane.explain() {
             let error = Error::timeout(failure);
-            let failed = queue.lookups.drain(..).map(|lookup| (lookup.ticket, Err(error.clone())));
-            self.findings.extend(failed);
+            let failed = queue
+                .lookups
+                .drain(..)
+                .map(|lookup| Notice::found(lookup.ticket, Err(error.clone())));
+            ctx.notices.extend(failed);
         }
         queue.pause = (queue.pause * 2).clamp(FIRST_PAUSE, LONGEST_PAUSE);
         queue.not_before = now + queue.pause / 2 + ctx.random_delay(queue.pause / 2);
@@ -655,7 +647,7 @@ impl StoreClaims {
         draft.bucket.rows.retain(|_, row| u128::from(row.expires) > time.earliest.as_millis());
         let found = draft.bucket.rows.clone();
         self.last_rows = if index == ALL_ROWS { 0 } else { found.len() };
-        self.look_up(index, &mut draft, time.earliest);
+        self.look_up(ctx, index, &mut draft, time.earliest);
         // Ended calls are settled first, which frees the names of the failed ones. The second pass
         // covers the calls that `decide` has ended.
         self.settle(index, &mut draft.bucket);

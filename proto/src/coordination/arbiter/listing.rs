@@ -3,18 +3,17 @@
 
 use super::rows::table::{Page, RowOutcome, RowPosition, RowResponse};
 use super::shelf::name_of;
-use crate::api::error::{Error, Result};
+use crate::api::error::Error;
 use crate::context::Context;
-use crate::coordination::tasks::registers::{Finding, Inventory, Listed};
+use crate::coordination::tasks::registers::{Inventory, Listed};
 use crate::ids::Ticket;
+use crate::output::Notice;
 use crate::time::Time;
 
 /// Number of rows that one request examines.
 const PAGE_ROWS: usize = 2000;
 /// Maximum number of rows of one kind.
 const LISTED_ROWS: usize = 20_000;
-
-type Findings = Vec<(Ticket, Result<Finding>)>;
 
 #[derive(Default)]
 pub(super) struct Listing {
@@ -41,8 +40,8 @@ impl Listing {
         }
     }
 
-    /// Returns the results that this page completes.
-    pub(super) fn on_page(&mut self, ctx: &Context, now: Time, page: RowResponse) -> Findings {
+    /// Reports the results that this page completes.
+    pub(super) fn on_page(&mut self, ctx: &mut Context, now: Time, page: RowResponse) {
         (self.read_at, self.position) = (now, page.last);
         self.rows += page.rows.len();
         for (key, outcome) in page.rows {
@@ -61,32 +60,30 @@ impl Listing {
         let complete = self
             .tickets
             .extract_if(.., |(_, listed)| has_all_tasks && matches!(listed, Listed::Tasks));
-        let mut findings: Vec<_> = complete
-            .map(|(ticket, listed)| (ticket, Ok(self.inventory.finding(ctx, listed))))
-            .collect();
+        for (ticket, listed) in complete {
+            ctx.notices.push_back(Notice::found(ticket, Ok(self.inventory.finding(ctx, listed))));
+        }
         if self.rows > LISTED_ROWS {
             let kind = if has_all_tasks { "locks" } else { "tasks" };
             let text = format!(
                 "there are more than {LISTED_ROWS} {kind}, which is the limit of a list: query the table \
                  seafoam_names instead"
             );
-            findings.extend(self.fail(&Error::busy(text)));
+            self.fail(ctx, &Error::busy(text));
         } else if self.tickets.is_empty() {
             *self = Self::default();
         }
-        findings
     }
 
-    pub(super) fn finish(&mut self, ctx: &Context) -> Findings {
+    pub(super) fn finish(&mut self, ctx: &mut Context) {
         let Self { tickets, inventory, .. } = std::mem::take(self);
-        tickets
-            .into_iter()
-            .map(|(ticket, listed)| (ticket, Ok(inventory.finding(ctx, listed))))
-            .collect()
+        for (ticket, listed) in tickets {
+            ctx.notices.push_back(Notice::found(ticket, Ok(inventory.finding(ctx, listed))));
+        }
     }
 
-    pub(super) fn fail(&mut self, error: &Error) -> Findings {
-        let tickets = std::mem::take(self).tickets;
-        tickets.into_iter().map(|(ticket, _)| (ticket, Err(error.clone()))).collect()
+    pub(super) fn fail(&mut self, ctx: &mut Context, error: &Error) {
+        let tickets = std::mem::take(self).tickets.into_iter();
+        ctx.notices.extend(tickets.map(|(ticket, _)| Notice::found(ticket, Err(error.clone()))));
     }
 }

@@ -32,6 +32,7 @@ use crate::api::error::{Error, Result};
 use crate::context::Context;
 use crate::ids::Ticket;
 use crate::membership::members::{Member, MemberId};
+use crate::output::Notice;
 use crate::support::invariant::Invariant;
 use crate::support::paged::PagedMap;
 use crate::support::retransmit::Retransmit;
@@ -104,7 +105,6 @@ pub(super) struct ClaimCalls {
     calls: PagedMap<u64, ClaimCall>,
     queued: VecDeque<u64>,
     active: usize,
-    pub(super) results: VecDeque<(Ticket, Result<bool>)>,
     pub(super) reports: Reports,
 }
 
@@ -341,7 +341,7 @@ impl ClaimCalls {
             Err(_) => AttemptEnd::Failed,
         };
         self.end_attempt(io, caller, call, outcome);
-        self.results.push_back((call.ticket, result));
+        io.ctx.notices.push_back(Notice::Claimed { ticket: call.ticket.0, result });
     }
 
     /// Reports the end of an attempt to the keepers, if any were asked.

@@ -1,7 +1,6 @@
 //! Requests of an operator: the list of tasks or locks, and the lookup or release of a claim. Each asks all keepers over
 //! streams.
 
-use std::collections::VecDeque;
 use std::time::Duration;
 
 use super::io::{ClaimIo, request};
@@ -14,6 +13,7 @@ use crate::coordination::register::Register;
 use crate::coordination::tasks::registers::{Finding, Inspection, Inventory};
 use crate::ids::Ticket;
 use crate::limits;
+use crate::output::Notice;
 use crate::support::invariant::Invariant;
 use crate::support::paged::PagedMap;
 use crate::support::sorted::SortedMap;
@@ -44,7 +44,6 @@ struct KeeperSurvey {
 pub(super) struct Surveys {
     /// By ticket.
     open: SortedMap<Ticket, KeeperSurvey>,
-    pub(super) findings: VecDeque<(Ticket, Result<Finding>)>,
 }
 
 impl Surveys {
@@ -134,7 +133,7 @@ impl Surveys {
             }
         }
         if survey.exchanges.is_empty() {
-            self.findings.push_back((ticket, survey.finding(io.ctx, io.now)));
+            io.ctx.notices.push_back(Notice::found(ticket, survey.finding(io.ctx, io.now)));
         } else {
             self.open.insert(ticket, survey);
         }

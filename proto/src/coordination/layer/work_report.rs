@@ -15,7 +15,7 @@ use crate::limits;
 use crate::membership::Membership;
 use crate::membership::members::{MemberId, SELF};
 use crate::membership::roles::is_valid_group_name;
-use crate::output::{StreamFailure, WorkNotice};
+use crate::output::{Notice, StreamFailure};
 use crate::support::paged::PagedMap;
 use crate::time::Time;
 use crate::wire::Message;
@@ -155,10 +155,8 @@ impl Coordination {
                 self.work_reports.watch.on_report(&mut membership.ctx, now, &report);
             }
             (Some(report), Some(ticket)) => {
-                self.work
-                    .outputs
-                    .notices
-                    .push_back(WorkNotice::Report { ticket: ticket.0, report: Box::new(report) });
+                let notice = Notice::WorkReport { ticket: ticket.0, report: Box::new(report) };
+                membership.ctx.notices.push_back(notice);
             }
         }
     }

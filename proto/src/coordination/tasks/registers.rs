@@ -78,9 +78,8 @@ pub(crate) trait Registers {
     }
     /// Does what is due, and returns the next result.
     fn poll_response(&mut self, ctx: &mut Context, now: Time) -> Option<Response>;
-    /// Starts an operator's request. [`poll_finding`](Self::poll_finding) returns its result.
+    /// Starts an operator's request. [`Notice::Found`](crate::Notice::Found) has its result.
     fn inspect(&mut self, ctx: &mut Context, now: Time, ticket: Ticket, inspection: Inspection);
-    fn poll_finding(&mut self) -> Option<(Ticket, Result<Finding>)>;
     /// Returns the number of such requests without a result.
     fn inspections(&self) -> usize;
 }

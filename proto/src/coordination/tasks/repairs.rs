@@ -1,7 +1,5 @@
 //! The requests by which an operator releases a lock or removes the record of a task.
 
-use std::collections::VecDeque;
-
 use super::RunId;
 use super::call::TaskIo;
 use super::operation::{Action, Operation, Verdict};
@@ -10,6 +8,7 @@ use crate::api::error::{Error, Result};
 use crate::api::task::LockRecord;
 use crate::ids::Ticket;
 use crate::limits;
+use crate::output::Notice;
 use crate::support::paged::PagedMap;
 use crate::timers::CoordinationTimer;
 use crate::wire::ClaimKey;
@@ -25,7 +24,6 @@ struct Repair {
 #[derive(Default)]
 pub(super) struct Repairs {
     open: PagedMap<RunId, Repair>,
-    pub(super) findings: VecDeque<(Ticket, Result<Finding>)>,
 }
 
 impl Repairs {
@@ -71,7 +69,7 @@ impl Repairs {
             Ok(_) => Ok(Finding::Released(repair.hold.take())),
             Err(error) => Err(error),
         };
-        self.findings.push_back((repair.ticket, finding));
+        io.ctx.notices.push_back(Notice::found(repair.ticket, finding));
         self.open.remove(&id);
         io.ctx.timers.disarm(CoordinationTimer::Run(id));
     }
@@ -84,7 +82,7 @@ impl Repairs {
             false => "nothing was changed",
         };
         let text = format!("no decision within {:?}, and {effect}: {why}", limits::LOCK_TIMEOUT);
-        self.findings.push_back((ticket, Err(Error::timeout(text))));
+        io.ctx.notices.push_back(Notice::found(ticket, Err(Error::timeout(text))));
     }
 }
 

@@ -8,16 +8,16 @@ use super::watchdog::Watchdog;
 use crate::context::Context;
 use crate::ids::GroupId;
 use crate::membership::roles::GroupMember;
-use crate::output::WorkNotice;
+use crate::output::Notice;
 use crate::time::Time;
 use crate::timers::{CoordinationTimer, MessagingTimer};
 
 impl Work {
     /// Requests a sign of life from an application that is watched, if one is due.
-    pub(crate) fn probe_sharer(&mut self, ctx: &Context, now: Time, id: GroupId) {
+    pub(crate) fn probe_sharer(&mut self, ctx: &mut Context, now: Time, id: GroupId) {
         let group = self.groups.get_mut(&id).filter(|group| group.is_watched());
         if group.is_some_and(|group| group.watchdog.probe(now, ctx.work_timeout())) {
-            self.outputs.notices.push_back(WorkNotice::GroupProbe { group: id.0 });
+            ctx.notices.push_back(Notice::GroupProbe { group: id.0 });
         }
     }
 }

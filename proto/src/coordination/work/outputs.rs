@@ -1,18 +1,14 @@
-//! The reports about work that wait for the driver, and for the holds.
+//! The reports about work that wait for the holds.
 
-use std::collections::VecDeque;
 use std::sync::Arc;
 
 use crate::api::validity::TermQuality;
 use crate::coordination::holds::HoldKey;
 use crate::coordination::lead::{GrantedLease, LeaseChanges};
-use crate::output::WorkNotice;
 use crate::time::Time;
 
 #[derive(Default)]
 pub(crate) struct WorkOutputs {
-    pub(crate) notices: VecDeque<WorkNotice>,
-    /// Inputs for the holds.
     pub(crate) leases: Vec<(HoldKey, Option<GrantedLease>)>,
 }
 

@@ -7,14 +7,13 @@ use super::assignment::{Ask, Assignment};
 use super::departures::EndedWork;
 use super::exclusive::Exclusive;
 use super::group::{GroupKeys, Reader};
-use super::outputs::WorkOutputs;
 use super::sharing::{Moves, Sharing, checked_keys, shares_otherwise};
 use super::weight::check_weight;
 use crate::api::error::Result;
 use crate::context::Context;
 use crate::membership::roles::GroupMember;
 use crate::messaging::groups::KeyListRequest;
-use crate::output::WorkNotice;
+use crate::output::Notice;
 use crate::time::Time;
 use crate::timers::{CoordinationTimer, MessagingTimer};
 
@@ -125,13 +124,12 @@ impl GroupKeys {
     pub(super) fn ask(
         &mut self,
         ctx: &mut Context,
-        out: &mut WorkOutputs,
         now: Time,
         departures: &mut EndedWork,
         term: Option<u64>,
     ) -> Option<Ask> {
         self.expire(ctx, now);
-        self.check_application(ctx, out, now);
+        self.check_application(ctx, now);
         let work = self.exclusive.as_mut()?;
         // The application has ended its work and stopped it. A departure sends the remaining requests.
         if !work.is_wanted && work.permit.worker.has_stopped() {
@@ -159,13 +157,13 @@ impl GroupKeys {
     }
 
     /// Requests a sign of life from the application, and tells it to stop all work if it hangs.
-    fn check_application(&mut self, ctx: &mut Context, out: &mut WorkOutputs, now: Time) {
+    fn check_application(&mut self, ctx: &mut Context, now: Time) {
         let can_confirm = self.can_confirm();
         let Some(work) = &mut self.exclusive else { return };
         if work.check_application(ctx, now, &self.name, can_confirm) {
             self.take_keys(ctx, now);
         } else if work.watchdog.probe(now, ctx.work_timeout()) {
-            out.notices.push_back(WorkNotice::GroupProbe { group: self.id.0 });
+            ctx.notices.push_back(Notice::GroupProbe { group: self.id.0 });
         }
     }
 

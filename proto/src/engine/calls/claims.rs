@@ -17,7 +17,7 @@ impl Engine {
     }
 
     /// Claims a name for the time `remember`, which can be
-    /// [`CLAIM_FOREVER`](crate::limits::CLAIM_FOREVER). [`poll_claim`](Self::poll_claim) returns the result,
+    /// [`CLAIM_FOREVER`](crate::limits::CLAIM_FOREVER). [`Notice::Claimed`](crate::Notice::Claimed) has the result,
     /// after `timeout` at the latest.
     ///
     /// # Errors
@@ -31,16 +31,6 @@ impl Engine {
         ticket: u64,
     ) -> Result<()> {
         self.coordination.claim(&mut self.membership, now, name, (remember, timeout), ticket)
-    }
-
-    /// Returns the ticket and the result of the next call of [`claim`](Self::claim) that has ended.
-    pub fn poll_claim(&mut self) -> Option<(u64, Result<bool>)> {
-        let (ticket, result) = self
-            .coordination
-            .claims
-            .poll_result()
-            .or_else(|| self.coordination.arbiter.as_mut()?.claims.poll_result())?;
-        Some((ticket.0, result))
     }
 
     /// Sets why this voter does not have its disk yet: another process with its name still does. Until `None`, the

@@ -59,7 +59,7 @@ impl Engine {
     pub fn poll_notice(&mut self) -> Option<Notice> {
         self.membership.poll_notice().or_else(|| {
             // A claim that the store has granted would be lost with this node, so its caller gets the result first.
-            if self.coordination.arbiter.as_ref().is_some_and(|it| it.claims.has_calls()) {
+            if self.coordination.arbiter.as_ref().is_some_and(|it| !it.claims.is_idle()) {
                 return None;
             }
             self.membership.take_reason_to_close().map(|reason| Notice::OutdatedCluster { reason })

@@ -9,7 +9,7 @@ use crate::coordination::functions::{Expiry, Function, FunctionStatus};
 use crate::coordination::holds::HoldKey;
 use crate::coordination::work_report::FunctionEvent;
 use crate::engine::Engine;
-use crate::output::WorkNotice;
+use crate::output::Notice;
 use crate::support::sorted::SortedMap;
 use crate::time::Time;
 use crate::timers::CoordinationTimer;
@@ -148,8 +148,8 @@ impl<'a> FunctionCalls<'a> {
             Some(Expiry::GiveUp(term)) => {
                 self.release(term);
                 let job = if let HoldKey::Job(name) = key { Some(Arc::clone(name)) } else { None };
-                let notice = WorkNotice::FunctionGivenUp { job, function: id, term };
-                self.engine.coordination.work.outputs.notices.push_back(notice);
+                let notice = Notice::FunctionGivenUp { job, function: id, term };
+                self.engine.membership.ctx.notices.push_back(notice);
             }
         }
     }

@@ -5,8 +5,7 @@ use crate::api::map::{MapEntry, MapInfo, MapOptions};
 use crate::engine::Engine;
 use crate::ids::GroupId;
 use crate::maps::{
-    GROUP, LeaveStage, ListedCopies, MapCall, MapId, MapPage, MapReply, Maps, check_options,
-    has_left,
+    GROUP, LeaveStage, ListedCopies, MapCall, MapId, MapPage, Maps, check_options, has_left,
 };
 use crate::time::Time;
 
@@ -47,7 +46,7 @@ impl Engine {
         }
     }
 
-    /// Starts a call, whose result [`poll_map_result`](Self::poll_map_result) returns.
+    /// Starts a call, whose result is a [`Notice::MapResult`](crate::Notice::MapResult).
     pub fn map_call(
         &mut self,
         now: Time,
@@ -62,11 +61,6 @@ impl Engine {
             ticket,
             call,
         )
-    }
-
-    /// Returns the next result of a call of a map, with its ticket.
-    pub fn poll_map_result(&mut self) -> Option<(u64, Result<MapReply>)> {
-        self.maps.as_mut()?.out.results.pop_front()
     }
 
     /// Returns an entry from this node's copy of a map.

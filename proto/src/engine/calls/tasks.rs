@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use crate::api::error::Result;
 use crate::api::task::{LockOptions, LockRecord, TaskOptions, TaskRecord};
-use crate::coordination::tasks::registers::{Finding, Inspection, Listed, Registers};
+use crate::coordination::tasks::registers::{Inspection, Listed};
 use crate::coordination::tasks::{Grant, RunId, RunStatus};
 use crate::engine::Engine;
 use crate::ids::Ticket;
@@ -116,7 +116,7 @@ impl Engine {
         self.with_tasks(now, |tasks, io| tasks.detach(io, id));
     }
 
-    /// Requests the list of tasks. [`poll_finding`](Self::poll_finding) returns it.
+    /// Requests the list of tasks. [`Notice::Found`](crate::Notice::Found) has it.
     ///
     /// # Errors
     /// `not_valid` without a store or voters; `busy` if too many such requests are open.
@@ -151,7 +151,7 @@ impl Engine {
         self.with_tasks(now, |tasks, io| tasks.remove_task(io, name, Ticket(ticket)))
     }
 
-    /// Looks up a claim, and frees its name if `releases` is set. [`poll_finding`](Self::poll_finding) has the result.
+    /// Looks up a claim, and frees its name if `releases` is set. [`Notice::Found`](crate::Notice::Found) has the result.
     pub fn inspect_claim(
         &mut self,
         now: Time,
@@ -160,18 +160,6 @@ impl Engine {
         ticket: u64,
     ) -> Result<()> {
         self.coordination.inspect_claim(&mut self.membership.ctx, now, name, releases, ticket)
-    }
-
-    /// Returns the next result of a lookup of claims, tasks or locks, with its ticket.
-    pub fn poll_finding(&mut self) -> Option<(u64, Result<Finding>)> {
-        let finding = self
-            .coordination
-            .tasks
-            .poll_finding()
-            .or_else(|| self.coordination.claims.poll_finding());
-        let (ticket, result) =
-            finding.or_else(|| self.coordination.arbiter.as_mut()?.poll_finding())?;
-        Some((ticket.0, result))
     }
 
     /// Returns the tasks that this node stores, without asking any other. It stores none with an arbiter.

@@ -11,7 +11,7 @@ use crate::support::paged::PagedMap;
 use crate::time::Time;
 
 impl Engine {
-    /// Asks the members who works on which keys and jobs. [`WorkNotice::Report`] with this `ticket` reports
+    /// Asks the members who works on which keys and jobs. [`Notice::WorkReport`](crate::Notice::WorkReport) with this `ticket` reports
     /// the result within `timeout`.
     ///
     /// # Errors
