@@ -26,7 +26,7 @@ func (c *observedContext) Err() error {
 
 // Value counts too, because [context.Cause] can read the cause through it alone.
 func (c *observedContext) Value(key any) any {
-	if _, isOwn := key.(holdKey); !isOwn {
+	if _, isOwn := key.(waitingKey); !isOwn {
 		c.isUsed.Store(true)
 	}
 	return c.Context.Value(key)
@@ -46,51 +46,23 @@ func watchHold(ctx context.Context, message string, cause error, awaitEnd func()
 	return inside, over
 }
 
-// holdKey is the key of the innermost hold of this cluster in a context.
-type holdKey struct{ cluster *Cluster }
-
-// markedHold is a tenure, run or lock from whose context another one is derived.
-type markedHold struct {
-	outer  *markedHold
-	checks *failedChecks
-	// noteWaiting tells the library that the work of this hold waits for a leave.
-	noteWaiting func()
-}
-
-// failedChecks counts the calls of IsHeld that have returned false for one hold.
-type failedChecks struct{ count atomic.Uint64 }
-
-func (f *failedChecks) note(isHeld bool) bool {
-	if !isHeld {
-		f.count.Add(1)
-	}
-	return isHeld
-}
+// waitingKey is the key of a function in the context of a hold of this cluster. The function tells the
+// library that the work of that hold, and of those around it, waits for a leave.
+type waitingKey struct{ cluster *Cluster }
 
 // withHold marks the context of a hold.
-func withHold(ctx context.Context, cluster *Cluster, checks *failedChecks, noteWaiting func()) context.Context {
+func withHold(ctx context.Context, cluster *Cluster, note func()) context.Context {
 	// The library counts the reports, because several loops can share a tenure.
-	return context.WithValue(ctx, holdKey{cluster}, &markedHold{holdOf(ctx, cluster), checks, sync.OnceFunc(noteWaiting)})
-}
-
-func holdOf(ctx context.Context, cluster *Cluster) *markedHold {
-	hold, _ := ctx.Value(holdKey{cluster}).(*markedHold)
-	return hold
+	return context.WithValue(ctx, waitingKey{cluster}, sync.OnceFunc(func() {
+		note()
+		noteWaiting(ctx, cluster)
+	}))
 }
 
 // noteWaiting keeps a leave from waiting for the holds from whose contexts ctx is derived. The node keeps
 // them until their work has ended.
 func noteWaiting(ctx context.Context, cluster *Cluster) {
-	for hold := holdOf(ctx, cluster); hold != nil; hold = hold.outer {
-		hold.noteWaiting()
+	if note, ok := ctx.Value(waitingKey{cluster}).(func()); ok {
+		note()
 	}
-}
-
-// failedChecksAround returns a number that rises whenever IsHeld is false for a hold from whose context ctx is
-// derived.
-func failedChecksAround(ctx context.Context, cluster *Cluster) (sum uint64) {
-	for hold := holdOf(ctx, cluster); hold != nil; hold = hold.outer {
-		sum += hold.checks.count.Load()
-	}
-	return sum
 }

@@ -120,7 +120,9 @@ func (c *Cluster) Lock(ctx context.Context, name string, options LockOptions, fu
 	}
 	defer lock.run.runner.free()
 	inside, _ := lock.run.watch(ctx, ErrLockLost)
-	err = lock.run.observe(ctx, inside, func(ctx context.Context) error { return function(ctx, lock) })
+	observed := &observedContext{Context: inside}
+	err = function(observed, lock)
+	lock.run.noteStop(ctx, observed)
 	if lost := lock.unlock(); lost != nil {
 		return errors.Join(lost, err)
 	}

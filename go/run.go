@@ -52,11 +52,10 @@ type Run struct {
 	Attempt int
 
 	runner *runner
-	checks *failedChecks
 }
 
 func (r *runner) last() *Run {
-	return &Run{uint64(seafoamRunToken.call(r.raw)), int(uint32(seafoamRunAttempt.call(r.raw))), r, new(failedChecks)}
+	return &Run{uint64(seafoamRunToken.call(r.raw)), int(uint32(seafoamRunAttempt.call(r.raw))), r}
 }
 
 // with calls a function with the handle, unless a later run has started.
@@ -71,7 +70,7 @@ func (r *Run) with(call func(raw uintptr)) {
 // IsHeld reports whether this run still excludes all others. Each call reads the clock.
 func (r *Run) IsHeld() (held bool) {
 	r.with(func(raw uintptr) { held = isTrue(seafoamRunIsHeld.call(raw)) })
-	return r.checks.note(held)
+	return held
 }
 
 // Progress reports progress, which restarts the ProgressTimeout of [LeaderOptions].
@@ -81,7 +80,7 @@ func (r *Run) Progress() {
 
 // mark lets Leave recognise a context as that of this run.
 func (r *Run) mark(ctx context.Context) context.Context {
-	return withHold(ctx, r.runner.cluster, r.checks, func() {
+	return withHold(ctx, r.runner.cluster, func() {
 		r.with(func(raw uintptr) { seafoamFlatRunNoteIdle.call(raw) })
 	})
 }
@@ -95,16 +94,12 @@ func (r *Run) watch(ctx context.Context, cause error) (context.Context, <-chan s
 	})
 }
 
-// observe calls the function of this run, and reports to the library if it could see that it must stop. It can
-// watch the caller's context directly, but the loss of its run only through its own.
-func (r *Run) observe(callers, inside context.Context, function func(context.Context) error) error {
-	own, failedBefore := &observedContext{Context: inside}, failedChecksAround(callers, r.runner.cluster)
-	err := function(own)
-	hasSeenOuterEnd := failedChecksAround(callers, r.runner.cluster) != failedBefore
-	if hasSeenOuterEnd || callers.Err() != nil || (own.isUsed.Load() && inside.Err() != nil) {
+// noteStop reports to the library if a function that has returned could see that it must stop. It can watch the
+// caller's context directly, but the loss of its run only through its own.
+func (r *Run) noteStop(callers context.Context, own *observedContext) {
+	if callers.Err() != nil || (own.isUsed.Load() && own.Context.Err() != nil) {
 		r.with(func(raw uintptr) { seafoamFlatRunNoteStop.call(raw) })
 	}
-	return err
 }
 
 // drive calls the function for each run, and frees the handle. It returns whether there was a run, the
@@ -118,8 +113,9 @@ func (r *runner) drive(ctx context.Context, function func(context.Context, *Run)
 		}
 		run := r.last()
 		inside, over := run.watch(ctx, ErrLeadershipLost)
-		ran = true
-		last = run.observe(ctx, inside, func(ctx context.Context) error { return r.call(ctx, run, function) })
+		observed := &observedContext{Context: inside}
+		ran, last = true, r.call(observed, run, function)
+		run.noteStop(ctx, observed)
 		if last == nil {
 			r.end("")
 		} else {

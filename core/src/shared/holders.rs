@@ -127,10 +127,8 @@ impl Holders {
             Sign::FunctionReturned(id) => self.functions.retain(|other| *other != id),
             Sign::OneReturned => self.receivers = self.receivers.saturating_sub(1),
             Sign::Returned => self.receivers = 0,
-            Sign::SteppedDown => {
-                self.has_stepped_down = true;
-                self.offers.clear();
-            }
+            // Open offers stay, because their callers can still take them and begin to work.
+            Sign::SteppedDown => self.has_stepped_down = true,
             Sign::Waits => (self.waiting, self.is_spared) = (self.waiting + 1, true),
             Sign::MayWait => self.is_spared = true,
         }
@@ -147,7 +145,7 @@ pub(crate) enum Sign {
     OneReturned,
     /// All receivers have returned, because a call that names only the term cannot tell them apart.
     Returned,
-    /// The application ends the tenure, also for calls that have not taken it yet.
+    /// The application ends the tenure.
     SteppedDown,
     /// One part of the work waits for `leave` or `resign`.
     Waits,

@@ -103,6 +103,18 @@ fn the_lead_moves_when_the_last_of_its_tenures_is_dropped() {
 }
 
 #[test]
+fn a_call_that_takes_the_lead_after_another_has_ended_it_still_counts() {
+    let (node, other) = pair(ENDLESS_MILLIS);
+    let first = node.leadership().next_timeout(LONG).unwrap().unwrap();
+    let (late, successor) = (node.elected(0), other.elected(0));
+    drop(first);
+    let term = late.wait().unwrap().term;
+    assert_kept(&successor);
+    node.end_tenure(None, term, true).wait().unwrap();
+    assert_moves(&successor);
+}
+
+#[test]
 fn a_resignation_beside_a_tenure_fails_and_takes_effect_when_that_is_dropped() {
     let (node, other) = pair(200);
     let tenure = node.leadership().next_timeout(LONG).unwrap().unwrap();
