@@ -86,6 +86,20 @@ fn the_first_start_waits_a_lease_and_later_ones_do_not() {
 }
 
 #[test]
+fn an_idle_leader_yields_to_each_of_several_scripts_in_a_row() {
+    let mut world = running(1, 1);
+    for _ in 0..3 {
+        let script = world.start(&[]);
+        world.want_leadership(script);
+        let took = time_until(&mut world, |world| leader(world) == Some(script));
+        assert!(took < LEASE, "{took:?}");
+        world.run(millis(100));
+        leave(&mut world, script);
+        time_until(&mut world, |world| leader(world) == Some(0));
+    }
+}
+
+#[test]
 fn the_lead_and_the_job_of_a_node_that_leaves_move_immediately() {
     for seed in 0..4 {
         let mut world = running(seed, 4);
