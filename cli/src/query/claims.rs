@@ -5,7 +5,7 @@ use seafoam::unstable::RecordRequest;
 use serde::Deserialize;
 
 use super::records::Records;
-use crate::client::{ClaimState, Quorum};
+use crate::client::{ClaimState, Members};
 use crate::outcome::{Failure, Outcome, yes_or_no};
 use crate::show::{print, span};
 
@@ -53,13 +53,13 @@ impl Claims {
         )
     }
 
-    /// Only voters have all claims. Other nodes have read at most a sample of their store.
+    /// Only voters store claims. Other nodes have read at most a sample of a store.
     async fn count(&self) -> Outcome {
         let node = self.records.node().await?;
-        let quorum: Quorum = node.get("/quorum").await?;
-        if quorum.has_arbiter() || quorum.state == "fallback" {
+        let Members { local, members, .. } = node.get("/members").await?;
+        if !members.iter().any(|member| member.name == local && member.is_lighthouse) {
             return Err(Failure::usage(
-                "only a cluster with voters counts its claims: pass the name of a claim to look it up",
+                "only a voter can count the claims: ask one, or pass the name of a claim to look it up",
             ));
         }
         let Counts { claims, claims_limit } = node.get("/stats").await?;
