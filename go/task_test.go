@@ -159,27 +159,6 @@ func TestATaskInAStoppingJobFailsOnlyIfItHasGotTheContextOfThatJob(t *testing.T)
 	}
 }
 
-func TestATaskThatHasSeenTheEndOfItsJobFails(t *testing.T) {
-	t.Parallel()
-	cluster := start(t, seafoam.WithArbiter("in-process"), seafoam.WithLeaderLeaseMillis(600_000))
-	for tenure, err := range cluster.Job("mailer").Leadership(soon(t)) {
-		must(t, err)
-		ctx := context.WithoutCancel(tenure.Context())
-		run := func(task func()) (bool, error) {
-			return cluster.RunTask(ctx, "report", time.Time{}, seafoam.TaskOptions{}, func(context.Context, *seafoam.Run) error {
-				task()
-				return nil
-			})
-		}
-		must(t, errorOf(run(func() { tenure.IsHeld() })))
-		if ran, err := run(func() { must(t, tenure.Resign(ctx)); tenure.IsHeld() }); !errors.Is(err, seafoam.ErrNotLeader) {
-			t.Errorf("the task has succeeded: %v, %v", ran, err)
-		}
-		must(t, errorOf(run(func() {})))
-		break
-	}
-}
-
 func TestTheLeadMovesWhenTheLastOfItsLoopsHasEnded(t *testing.T) {
 	t.Parallel()
 	cluster := start(t, seafoam.WithArbiter("in-process"), seafoam.WithLeaderLeaseMillis(600_000))

@@ -36,7 +36,6 @@ type Tenure struct {
 	kept bool
 	// Other loops can share the tenure, so the library must count each loop only once.
 	isGivenBack atomic.Bool
-	checks      failedChecks
 	// The job is empty for the lead of the cluster.
 	cluster *Cluster
 	job     string
@@ -52,7 +51,7 @@ func (t *Tenure) Context() context.Context { return t.ctx }
 // so send the term with each write.
 func (t *Tenure) IsHeld() bool {
 	lease, err := t.role.Lease()
-	return t.checks.note(err == nil && lease != nil && lease.Term == t.Term)
+	return err == nil && lease != nil && lease.Term == t.Term
 }
 
 // Resign ends this tenure, but no later one, so that another node can begin at once. For the lead of
@@ -141,7 +140,7 @@ func tenures(ctx context.Context, of role) iter.Seq2[*Tenure, error] {
 func (t *Tenure) hold(ctx context.Context, yield func(*Tenure, error) bool) bool {
 	// The watch outlasts ctx, so that the end of ctx is never reported as a loss.
 	watching, stopWatching := context.WithCancel(context.Background())
-	body, endBody := context.WithCancel(withHold(ctx, t.cluster, &t.checks, func() {
+	body, endBody := context.WithCancel(withHold(ctx, t.cluster, func() {
 		_ = t.cluster.callWithText(seafoamFlatWorkWaits, "job", t.job, uintptr(t.Term)) // fails only after Close
 	}))
 	t.ctx, _ = watchHold(body, fmt.Sprintf("the lead of term %d was lost", t.Term), ErrLeadershipLost, func() {

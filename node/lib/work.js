@@ -11,7 +11,7 @@ const entered = new AsyncLocalStorage({ defaultValue: [] })
 class Work {
   #rank
   #noteLeave
-  /** The signals that the function has read, of its own hold and of earlier ones. */
+  /** The signals that the function may be watching: the caller's, and that of its own hold once it was read. */
   #watched = new Set()
   #hasSeenEnd = false
 
@@ -40,19 +40,15 @@ class Work {
     return hasSeenStop
   }
 
-  static #inside(hold) {
-    return entered.getStore().filter((work) => work.#noteLeave !== null && work.#rank > hold.rank)
-  }
-
-  /** Returns the signal of a hold. Work inside that hold may return early when it aborts. */
+  /** Returns the signal of a hold. A caller that gets an aborted one has seen the end of that hold. */
   static showSignal(hold) {
-    for (const work of Work.#inside(hold)) work.watch(hold.signal)
+    Work.showHeld(hold, !hold.signal.aborted)
     return hold.signal
   }
 
-  /** Returns `isHeld`. If that is false, work inside the hold may now return early. */
+  /** Returns `isHeld`. If that is false, the calling work may return early if it began after the hold. */
   static showHeld(hold, isHeld) {
-    if (!isHeld) for (const work of Work.#inside(hold)) work.#hasSeenEnd = true
+    if (!isHeld) for (const work of entered.getStore()) work.#hasSeenEnd ||= work.#rank > hold.rank
     return isHeld
   }
 

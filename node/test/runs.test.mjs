@@ -150,12 +150,11 @@ for (const [way, look] of [
   test(`a task that has seen the end of its job through ${way} has failed`, async (t) => {
     const [one] = await cluster(t, 1, LONG_LEASE)
     for await (const job of one.leadership({ job: 'mailer' })) {
-      assert.equal(await one.runTask('report', null, () => look(job)), true)
-      const task = async () => {
-        await Promise.all([once(job.signal, 'abort'), job.resign()])
-      }
-      const stopped = way === 'signal' ? task : () => job.resign().then(() => look(job))
-      await assert.rejects(one.runTask('report', null, stopped), { code: 'not_leader' })
+      const { signal } = job
+      const end = () => Promise.all([once(signal, 'abort'), job.resign()])
+      // An earlier look has shown nothing.
+      assert.equal(await one.runTask('report', null, () => Promise.all([look(job), end()])), true)
+      await assert.rejects(one.runTask('report', null, () => look(job)), { code: 'not_leader' })
       assert.equal(await one.runTask('report', null, () => {}), true)
       break
     }
