@@ -16,46 +16,12 @@ const (
 	// reduce the cost of an event, and an event that the program keeps would keep more memory alive.
 	batchEvents = 256
 	// batchBytes is the initial size of a buffer. Any single event fits.
-	batchBytes = 131_072 // SEAFOAM_FLAT_ANY_EVENT_BYTES
+	batchBytes = flatAnyEventBytes
 	// batchBytesMost is the maximum size of a buffer, in case an event does not fit in batchBytes.
 	batchBytesMost = 128 << 20
-	// flatVersion is the version of the layout that this package reads: SEAFOAM_FLAT_VERSION.
-	flatVersion = 1
 	// isLent marks an event whose bytes are the address and the length of its payload: IS_LENT in
 	// ffi-c/src/flat_loan.rs.
 	isLent = -1
-)
-
-// The structs of a flat batch, which include/seafoam.h documents.
-type (
-	flatBytes struct{ at, length uint32 }
-
-	flatBatch struct {
-		version, events, eventsAt, eventSize uint32
-		nodes, nodesAt, nodeSize, length     uint32
-		bytes, nodeBytes                     flatBytes
-	}
-
-	flatEvent struct {
-		kind             int32
-		node             uint32
-		number           uint64
-		status, previous int32
-		text, bytes      flatBytes
-	}
-
-	flatNode struct {
-		generation, ageMillis, timestampMillis uint64
-		pingMillis                             float64
-		name, address, statusSource, tags      flatBytes
-		incarnation                            uint32
-		status, rank                           int32
-		port, emitCounter                      uint16
-		datacenter, isLighthouse, ipLength, _  uint8
-		ip                                     [16]byte
-		// The length of the metadata, which follows the tags.
-		reservedEnd uint32
-	}
 )
 
 // buffers contains the memory that C writes batches to. A buffer is in use only while a batch is
@@ -287,9 +253,10 @@ func (f *flat) nodeLike(record *flatNode, like *Node) *Node {
 	if record.tags.length > 0 {
 		node.Tags = readTags(f.all[record.tags.at : record.tags.at+record.tags.length])
 	}
-	if record.reservedEnd > 0 {
+	// The metadata follows the tags, and reservedEnd contains its length.
+	if length := binary.NativeEndian.Uint32(record.reservedEnd[:]); length > 0 {
 		meta := record.tags.at + record.tags.length
-		node.Meta = bytes.Clone(f.all[meta : meta+record.reservedEnd])
+		node.Meta = bytes.Clone(f.all[meta : meta+length])
 	}
 	plain := node.Tags == nil && like.Tags == nil && node.Meta == nil && like.Meta == nil
 	if plain && node.equal(like) {

@@ -1,7 +1,5 @@
 package seafoam
 
-import "reflect"
-
 // Tests expect the engine's own error after a deadline, which a busy machine delays.
 func init() { grace *= 20 }
 
@@ -33,16 +31,6 @@ func numbers[T ~int](words []word[T]) map[string]int {
 		made[each.name] = int(each.value)
 	}
 	return made
-}
-
-// FlatStructs are the structs of a flat batch, by their names in C.
-func FlatStructs() map[string]reflect.Type {
-	return map[string]reflect.Type{
-		"seafoam_flat_bytes": reflect.TypeFor[flatBytes](),
-		"seafoam_flat_batch": reflect.TypeFor[flatBatch](),
-		"seafoam_flat_event": reflect.TypeFor[flatEvent](),
-		"seafoam_flat_node":  reflect.TypeFor[flatNode](),
-	}
 }
 
 // WaitOnThreads makes new subscriptions wait as they do on systems where Go's poller cannot watch the

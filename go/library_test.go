@@ -1,13 +1,9 @@
 package seafoam_test
 
 import (
-	"bufio"
 	"os"
 	"path/filepath"
-	"reflect"
-	"regexp"
 	"runtime"
-	"strconv"
 	"strings"
 	"testing"
 
@@ -74,52 +70,5 @@ func TestTheLibraryInTheProgram(t *testing.T) {
 	}
 	if _, err := seafoam.LoadEmbedded("no library", "other", false); err == nil {
 		t.Error("loaded a text")
-	}
-}
-
-var assertion = regexp.MustCompile(`_Static_assert\((sizeof|offsetof)\((\w+)(?:, (\w+))?\) == (\d+),`)
-
-// The structs of Go have the layout that the library reports about its own.
-func TestTheLayoutOfBatches(t *testing.T) {
-	file := must1(os.Open(filepath.Join("..", "ffi-c", "abi", "layout.h")))(t)
-	defer file.Close()
-	seen := 0
-	for lines := bufio.NewScanner(file); lines.Scan(); {
-		found := assertion.FindStringSubmatch(lines.Text())
-		if found == nil {
-			continue
-		}
-		made, ok := seafoam.FlatStructs()[found[2]]
-		if !ok {
-			t.Errorf("no struct for %s", found[2])
-			continue
-		}
-		expected := must1(strconv.Atoi(found[4]))(t)
-		if found[1] == "sizeof" {
-			if int(made.Size()) != expected {
-				t.Errorf("%s has %d bytes, not %d", found[2], made.Size(), expected)
-			}
-			seen++
-		} else if field, ok := made.FieldByNameFunc(func(name string) bool {
-			return strings.EqualFold(name, strings.ReplaceAll(found[3], "_", ""))
-		}); ok {
-			if int(field.Offset) != expected {
-				t.Errorf("%s.%s is at %d, not %d", found[2], found[3], field.Offset, expected)
-			}
-			seen++
-		} else if !strings.HasPrefix(found[3], "reserved") {
-			t.Errorf("%s has no field %s", found[2], found[3])
-		}
-	}
-	fields := 0
-	for _, made := range seafoam.FlatStructs() {
-		for _, field := range reflect.VisibleFields(made) {
-			if field.Name != "_" {
-				fields++
-			}
-		}
-	}
-	if expected := fields + len(seafoam.FlatStructs()); seen != expected {
-		t.Errorf("compared %d sizes and places, not %d", seen, expected)
 	}
 }

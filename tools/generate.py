@@ -20,6 +20,7 @@ from codegen import (
     exports,
     go,
     java,
+    layout,
     node,
     python,
     reference,
@@ -48,6 +49,7 @@ def generate(sources: Sources, *, only_rust: bool = False) -> list[str]:
     node.write(sources)
     go.write(sources, table)
     java.write(sources, table)
+    layout.write(sources)
     wrappers.write_regions(sources, table)
     for language in documentation.BINDINGS:
         documentation.write(sources, table, language)

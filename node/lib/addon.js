@@ -3,7 +3,7 @@
 // Loads the native addon, and explains what to do if there is none that fits.
 
 const { version } = require('../package.json')
-const { LAYOUT } = require('./layout.js')
+const { FLAT_VERSION } = require('./layout.js')
 
 /** Returns the name of the package with the addon for a platform, such as `linux-x64-gnu`. */
 const packageOf = (platform) => `@seafoam/${platform}`
@@ -55,7 +55,7 @@ function check(native, name) {
   // Some bundlers replace the addon by the path of its file.
   if (typeof native === 'string' || native.default) fail(`${name} was not loaded as an addon. ${BUNDLES}`)
   const found = native.identity?.()
-  const wanted = describe(version, LAYOUT)
+  const wanted = describe(version, FLAT_VERSION)
   if (found !== undefined && describe(found.version, found.layout) === wanted) return
   const actual =
     found === undefined ? 'one from before layouts had numbers' : describe(found.version, found.layout)

@@ -3,12 +3,47 @@
 // Decodes batches of events and nodes from the addon.
 //
 // A batch is one buffer with records of events and nodes, and their texts. core/src/batch.rs writes
-// it. The structs `seafoam_flat_...` in include/seafoam.h show the offsets of the fields. A node is
-// decoded at most once per batch, when the first event that refers to it is read. Payloads are views into
-// the memory of the batch and keep it alive.
+// it, and layout.js has the offsets of the fields. A node is decoded at most once per batch, when the
+// first event that refers to it is read. Payloads are views into the memory of the batch and keep it alive.
 
 const { SocketAddress } = require('node:net')
 
+const {
+  BATCH_EVENTS,
+  BATCH_EVENTS_AT,
+  BATCH_EVENT_SIZE,
+  BATCH_NODES,
+  BATCH_NODES_AT,
+  BATCH_NODE_SIZE,
+  BYTES_AT,
+  BYTES_LENGTH,
+  EVENT_BYTES,
+  EVENT_KIND,
+  EVENT_NODE,
+  EVENT_NUMBER,
+  EVENT_PREVIOUS,
+  EVENT_STATUS,
+  EVENT_TEXT,
+  NODE_ADDRESS,
+  NODE_AGE_MILLIS,
+  NODE_DATACENTER,
+  NODE_EMIT_COUNTER,
+  NODE_GENERATION,
+  NODE_INCARNATION,
+  NODE_IP,
+  NODE_IP_LENGTH,
+  NODE_IS_LIGHTHOUSE,
+  NODE_NAME,
+  NODE_PING_MILLIS,
+  NODE_PORT,
+  NODE_RANK,
+  NODE_RESERVED_END,
+  NODE_STATUS,
+  NODE_STATUS_SOURCE,
+  NODE_TAGS,
+  NODE_TIMESTAMP_MILLIS,
+  SIZE_OF_BYTES,
+} = require('./layout.js')
 const { constants, eventKinds, words } = require('./tables.js')
 
 /** Whether this machine is little-endian. Batches use the byte order of the machine. */
@@ -19,6 +54,10 @@ const { ANSWER, BROADCAST, MESSAGE, PRESENCE, REQUEST, SUBJECT_MESSAGE } = const
 const statuses = words('NodeStatus')
 const ranks = words('NodeRank')
 const errorCodes = words('ErrorCode')
+
+/** The part of a node's record with the offsets and lengths of its texts and tags, which are adjacent. */
+const RANGES_AT = NODE_NAME
+const RANGES_END = NODE_TAGS + SIZE_OF_BYTES
 
 /** The metadata of nodes that have none. */
 const NO_META = Buffer.alloc(0)
@@ -52,13 +91,13 @@ class Batch {
     this.start = start
     this.view = block.view
     /** Number of events that have not been read. */
-    this.left = this.u32(4)
+    this.left = this.u32(BATCH_EVENTS)
     /** Offset of the record of the next event. */
-    this.at = this.u32(8)
-    this.eventBytes = this.u32(12)
-    this.nodes = new Array(this.u32(16))
-    this.nodesAt = this.u32(20)
-    this.nodeBytes = this.u32(24)
+    this.at = this.u32(BATCH_EVENTS_AT)
+    this.eventBytes = this.u32(BATCH_EVENT_SIZE)
+    this.nodes = new Array(this.u32(BATCH_NODES))
+    this.nodesAt = this.u32(BATCH_NODES_AT)
+    this.nodeBytes = this.u32(BATCH_NODE_SIZE)
     /** The last origin of a broadcast. `endpoint` is its address, with which its labels begin. */
     this.origin = null
     this.endpoint = ''
@@ -91,7 +130,7 @@ class Batch {
 
   /** Returns the bytes whose offset and length are stored at `at`. */
   bytes(at) {
-    return this.slice(this.u32(at), this.u32(at + 4))
+    return this.slice(this.u32(at + BYTES_AT), this.u32(at + BYTES_LENGTH))
   }
 
   /** Returns a view into the buffer. `subarray` does the same, but is slower. */
@@ -101,8 +140,8 @@ class Batch {
 
   /** Returns the text whose offset and length are stored at `at`. */
   text(at) {
-    const start = this.u32(at)
-    return this.utf8(start, start + this.u32(at + 4))
+    const start = this.u32(at + BYTES_AT)
+    return this.utf8(start, start + this.u32(at + BYTES_LENGTH))
   }
 
   utf8(from, to) {
@@ -131,7 +170,7 @@ class Batch {
 
   /** Returns the kind of the next event, as a number. */
   peek() {
-    return this.i32(this.at)
+    return this.i32(this.at + EVENT_KIND)
   }
 
   skip() {
@@ -143,21 +182,32 @@ class Batch {
   next() {
     const { at } = this
     this.skip()
-    const kind = this.i32(at)
+    const kind = this.i32(at + EVENT_KIND)
     // Frequent kinds have their own code, which is faster than `readEvent`.
     if (kind === BROADCAST) return readBroadcast(this, at)
-    if (kind === MESSAGE) return { type: 'message', sender: this.node(at + 4), bytes: this.bytes(at + 32) }
+    if (kind === MESSAGE)
+      return { type: 'message', sender: this.node(at + EVENT_NODE), bytes: this.bytes(at + EVENT_BYTES) }
     if (kind === SUBJECT_MESSAGE) {
-      const subject = this.text(at + 24)
-      return { type: 'subject_message', sender: this.node(at + 4), subject, bytes: this.bytes(at + 32) }
+      const subject = this.text(at + EVENT_TEXT)
+      return {
+        type: 'subject_message',
+        sender: this.node(at + EVENT_NODE),
+        subject,
+        bytes: this.bytes(at + EVENT_BYTES),
+      }
     }
     if (kind === REQUEST)
-      return { type: 'request', sender: this.node(at + 4), id: this.u64(at + 8), bytes: this.bytes(at + 32) }
+      return {
+        type: 'request',
+        sender: this.node(at + EVENT_NODE),
+        id: this.u64(at + EVENT_NUMBER),
+        bytes: this.bytes(at + EVENT_BYTES),
+      }
     if (kind === ANSWER)
       return {
         type: 'answer',
-        node: this.node(at + 4),
-        bytes: this.bytes(at + 32),
+        node: this.node(at + EVENT_NODE),
+        bytes: this.bytes(at + EVENT_BYTES),
         error: readError(this, at),
       }
     if (kind === PRESENCE) return readPresence(this, at)
@@ -170,61 +220,71 @@ class Batch {
  * The label is empty in the record if it consists of the origin's address and the index.
  */
 function readBroadcast(batch, at) {
-  const origin = batch.node(at + 4)
-  const index = batch.u32(at + 8 + LOW)
+  const origin = batch.node(at + EVENT_NODE)
+  const index = batch.u32(at + EVENT_NUMBER + LOW)
   if (origin !== batch.origin) {
     const { ip, port } = origin
     batch.origin = origin
     batch.endpoint = ip?.includes(':') ? `[${ip}]:${port}` : `${ip}:${port}`
   }
-  const label = batch.u32(at + 28) === 0 ? `${batch.endpoint}:${index}` : batch.text(at + 24)
-  return { type: 'broadcast', origin, index, label, bytes: batch.bytes(at + 32) }
+  const label =
+    batch.u32(at + EVENT_TEXT + BYTES_LENGTH) === 0
+      ? `${batch.endpoint}:${index}`
+      : batch.text(at + EVENT_TEXT)
+  return { type: 'broadcast', origin, index, label, bytes: batch.bytes(at + EVENT_BYTES) }
 }
 
 /** Decodes a presence event, whose text has two lines. The value is a copy, because applications keep it. */
 function readPresence(batch, at) {
-  const [subject, key] = batch.text(at + 24).split('\n')
-  const value = Buffer.from(batch.bytes(at + 32))
-  return { type: 'presence', node: batch.node(at + 4), subject, key, value, joined: batch.i32(at + 16) !== 0 }
+  const [subject, key] = batch.text(at + EVENT_TEXT).split('\n')
+  const value = Buffer.from(batch.bytes(at + EVENT_BYTES))
+  return {
+    type: 'presence',
+    node: batch.node(at + EVENT_NODE),
+    subject,
+    key,
+    value,
+    joined: batch.i32(at + EVENT_STATUS) !== 0,
+  }
 }
 
 /**
  * Decodes an event with the fields that the core lists for its kind.
  *
- * A record has fields for one node (at 4), one number (8), two words (16, 20), a text (24) and a
- * payload (32). Two lists of names use the places of the text and the payload.
+ * A record has fields for one node, one number, two words (`status` and `previous`), a text and a
+ * payload. Two lists of names use the places of the text and the payload.
  */
 function readEvent(batch, at, { word: type, fields }) {
   const event = { type }
-  let word = at + 16
-  let names = at + 24
+  let word = at + EVENT_STATUS
+  let names = at + EVENT_TEXT
   for (const { name, shape } of fields) {
     switch (shape) {
       case 'Node':
       case 'Node or none':
-        event[name] = batch.node(at + 4)
+        event[name] = batch.node(at + EVENT_NODE)
         break
       case 'u8':
       case 'u32':
       case 'u64':
-        event[name] = batch.u64(at + 8)
+        event[name] = batch.u64(at + EVENT_NUMBER)
         break
       case 'text':
-        event[name] = batch.text(at + 24)
+        event[name] = batch.text(at + EVENT_TEXT)
         break
       case 'text or none':
         event[name] = readError(batch, at)
         break
       case 'bytes':
-        event[name] = batch.bytes(at + 32)
+        event[name] = batch.bytes(at + EVENT_BYTES)
         break
       case 'list of text':
-        event[name] = batch.u32(names + 4) === 0 ? [] : batch.text(names).split('\n')
-        names += 8
+        event[name] = batch.u32(names + BYTES_LENGTH) === 0 ? [] : batch.text(names).split('\n')
+        names = at + EVENT_BYTES
         break
       default:
         event[name] = readWord(shape, batch.i32(word))
-        word += 4
+        word = at + EVENT_PREVIOUS
     }
   }
   return event
@@ -235,8 +295,8 @@ function readEvent(batch, at, { word: type, fields }) {
  * it.
  */
 function readError(batch, at) {
-  const code = batch.u64(at + 8)
-  return code === 0 ? null : `${errorCodes[code]}: ${batch.text(at + 24)}`
+  const code = batch.u64(at + EVENT_NUMBER)
+  return code === 0 ? null : `${errorCodes[code]}: ${batch.text(at + EVENT_TEXT)}`
 }
 
 function readWord(shape, word) {
@@ -250,7 +310,7 @@ function readWord(shape, word) {
  * batch can have as few as two events, which cost less than their sender.
  */
 function reuseOrReadNode(batch, at) {
-  const hash = (batch.u32(at + LOW) << 14) ^ batch.u16(at + 76)
+  const hash = (batch.u32(at + NODE_GENERATION + LOW) << 14) ^ batch.u16(at + NODE_PORT)
   const last = batch.block.decoded.get(hash)
   if (last !== undefined && isSameNode(batch, at, last)) return last.node
   const node = readNode(batch, at)
@@ -259,41 +319,44 @@ function reuseOrReadNode(batch, at) {
   return node
 }
 
-/** Compares two records of nodes. From 32 to 64, they have the offsets and lengths of their texts and tags. */
+/** Compares two records of nodes, and the texts and tags that they refer to. */
 function isSameNode(batch, at, last) {
   const { block } = batch
   const one = batch.start + at
   const other = last.batch.start + last.at
-  if (!block.isEqual(one, other, 32) || !block.isEqual(one + 64, other + 64, batch.nodeBytes - 64))
+  if (
+    !block.isEqual(one, other, RANGES_AT) ||
+    !block.isEqual(one + RANGES_END, other + RANGES_END, batch.nodeBytes - RANGES_END)
+  )
     return false
-  for (let field = 32; field < 64; field += 8) {
-    const length = batch.u32(at + field + 4)
-    if (length !== last.batch.u32(last.at + field + 4)) return false
-    const lastText = last.batch.start + last.batch.u32(last.at + field)
-    if (!block.isEqual(batch.start + batch.u32(at + field), lastText, length)) return false
+  for (let field = RANGES_AT; field < RANGES_END; field += SIZE_OF_BYTES) {
+    const length = batch.u32(at + field + BYTES_LENGTH)
+    if (length !== last.batch.u32(last.at + field + BYTES_LENGTH)) return false
+    const lastText = last.batch.start + last.batch.u32(last.at + field + BYTES_AT)
+    if (!block.isEqual(batch.start + batch.u32(at + field + BYTES_AT), lastText, length)) return false
   }
   return true
 }
 
 function readNode(batch, at) {
-  const status = statuses[batch.i32(at + 68)]
+  const status = statuses[batch.i32(at + NODE_STATUS)]
   const node = {
-    name: batch.text(at + 32),
-    address: batch.text(at + 40),
-    ip: readIp(batch, at + 84, batch.u8(at + 82)),
-    port: batch.u16(at + 76),
+    name: batch.text(at + NODE_NAME),
+    address: batch.text(at + NODE_ADDRESS),
+    ip: readIp(batch, at + NODE_IP, batch.u8(at + NODE_IP_LENGTH)),
+    port: batch.u16(at + NODE_PORT),
     status,
-    rank: ranks[batch.i32(at + 72)],
-    isLighthouse: batch.u8(at + 81) !== 0,
-    datacenter: batch.u8(at + 80),
-    generation: batch.u64(at),
-    incarnation: batch.u32(at + 64),
-    pingMillis: batch.f64(at + 24),
-    ageMillis: batch.u64(at + 8),
-    timestampMillis: batch.u64(at + 16),
-    emitCounter: batch.u16(at + 78),
-    statusSource: batch.text(at + 48),
-    tags: readTags(batch, at + 56),
+    rank: ranks[batch.i32(at + NODE_RANK)],
+    isLighthouse: batch.u8(at + NODE_IS_LIGHTHOUSE) !== 0,
+    datacenter: batch.u8(at + NODE_DATACENTER),
+    generation: batch.u64(at + NODE_GENERATION),
+    incarnation: batch.u32(at + NODE_INCARNATION),
+    pingMillis: batch.f64(at + NODE_PING_MILLIS),
+    ageMillis: batch.u64(at + NODE_AGE_MILLIS),
+    timestampMillis: batch.u64(at + NODE_TIMESTAMP_MILLIS),
+    emitCounter: batch.u16(at + NODE_EMIT_COUNTER),
+    statusSource: batch.text(at + NODE_STATUS_SOURCE),
+    tags: readTags(batch, at + NODE_TAGS),
     meta: readMeta(batch, at),
     isHealthy: status === 'alive' || status === 'suspected',
   }
@@ -312,8 +375,8 @@ function readIp(batch, at, length) {
 /** Decodes tags. Each has the lengths of its name and value, 4 bytes each, and then both texts. */
 function readTags(batch, at) {
   const tags = {}
-  let next = batch.u32(at)
-  const end = next + batch.u32(at + 4)
+  let next = batch.u32(at + BYTES_AT)
+  const end = next + batch.u32(at + BYTES_LENGTH)
   while (next < end) {
     const valueAt = next + 8 + batch.u32(next)
     const valueEnd = valueAt + batch.u32(next + 4)
@@ -326,11 +389,11 @@ function readTags(batch, at) {
   return Object.freeze(tags)
 }
 
-/** Returns a copy of the metadata, which follows the tags. */
+/** Returns a copy of the metadata, which follows the tags. `reserved_end` contains its length. */
 function readMeta(batch, at) {
-  const length = batch.u32(at + 100)
+  const length = batch.u32(at + NODE_RESERVED_END)
   if (length === 0) return NO_META
-  const start = batch.u32(at + 56) + batch.u32(at + 60)
+  const start = batch.u32(at + NODE_TAGS + BYTES_AT) + batch.u32(at + NODE_TAGS + BYTES_LENGTH)
   return Buffer.from(batch.slice(start, length))
 }
 

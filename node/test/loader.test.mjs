@@ -12,10 +12,11 @@ import { native } from './helpers.mjs'
 
 const require = createRequire(import.meta.url)
 const { load } = require('../lib/addon.js')
-const { LAYOUT } = require('../lib/layout.js')
+const { FLAT_VERSION } = require('../lib/layout.js')
 const { byLinker, byReport, platform } = require('../lib/platform.js')
 const { version } = require('../package.json')
 
+const LAYOUT = String(FLAT_VERSION)
 const LOCAL = './seafoam.linux-x64-gnu.node'
 const PACKAGE = '@seafoam/linux-x64-gnu'
 const BUNDLES =
@@ -109,7 +110,7 @@ test('the real addon beside newer JavaScript does not load', (t) => {
   }
   cpSync(join(root, 'lib'), join(copy, 'lib'), { recursive: true })
   const layout = join(copy, 'lib', 'layout.js')
-  const newer = readFileSync(layout, 'utf8').replace(LAYOUT, '2-00000000')
+  const newer = readFileSync(layout, 'utf8').replace(/FLAT_VERSION = .*/, "FLAT_VERSION = '2-00000000'")
   writeFileSync(layout, newer)
   assert.throws(() => require(copy), {
     message: new RegExp(`it is version .*, layout ${LAYOUT}; needed is version .*, layout 2-00000000`),

@@ -9,6 +9,7 @@ import seafoam, * as exported from 'seafoam'
 import { camel, cluster, handleOf, manifest, nameOf, native, publish, testWithNode } from './helpers.mjs'
 
 const { Batch, Block } = (await import('../lib/decode.js')).default
+const { NODE_ADDRESS, NODE_NAME, NODE_STATUS, NODE_TAGS } = (await import('../lib/layout.js')).default
 const { configKeys, statNames } = (await import('../lib/tables.js')).default
 
 const declarations = [
@@ -307,7 +308,7 @@ testWithNode('a batch reuses the node of an earlier one only if they are equal',
   const batch = alone(sample)
   const fields = [4, 8, 16, 31, 36, 64, 68, 72, 78, 80, 81, 87].map((at) => batch.nodesAt + at)
   const lastByte = (at) => batch.u32(batch.nodesAt + at) + batch.u32(batch.nodesAt + at + 4) - 1
-  for (const at of [...fields, ...[32, 40, 56].map(lastByte)]) {
+  for (const at of [...fields, ...[NODE_NAME, NODE_ADDRESS, NODE_TAGS].map(lastByte)]) {
     const changed = Buffer.from(sample)
     changed[at] ^= 1
     const [first, second] = afterSample(changed)
@@ -320,7 +321,7 @@ testWithNode('a node is healthy while it is alive or suspected', async (one) => 
   const sample = Buffer.from(native.sampleEvents(handleOf(one)))
   const isHealthy = ({ number }) => {
     const batch = new Batch(new Block(sample))
-    sample.set(new Uint8Array(Int32Array.of(number).buffer), batch.nodesAt + 68)
+    sample.set(new Uint8Array(Int32Array.of(number).buffer), batch.nodesAt + NODE_STATUS)
     return batch.nodeAt(0).isHealthy
   }
   assert.deepEqual(namesOf(manifest.node_statuses.filter(isHealthy)), ['alive', 'suspected'])

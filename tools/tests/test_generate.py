@@ -3,7 +3,7 @@
 import re
 
 import pytest
-from codegen import documentation, records, reference
+from codegen import documentation, layout, records, reference
 from codegen.calls import TABLE, parse
 from codegen.tree import HEADER, MANIFEST, SourceError, Sources
 from generate import TREE, generate
@@ -56,7 +56,10 @@ def test_edits_of_generated_text_are_undone() -> None:
     for path, line in {
         "go/members.go": "// LocalNode returns this node.",
         "go/functions_gen.go": "package seafoam",
+        "go/layout_gen.go": "type flatNode struct {",
+        "java/src/generated/java/seafoam/Layout.java": "final class Layout {",
         "node/lib/cluster.js": "  allNodes() {",
+        "node/lib/layout.js": "'use strict'",
         "node/types/cluster.d.ts": "   * Gives up the lead.",
         "py/python/seafoam/blocking.py": "        Raises `not_leader`;",
     }.items():
@@ -92,6 +95,23 @@ def test_a_note_is_kept() -> None:
 def test_a_mistake_in_the_table_is_named(old: str, new: str, message: str) -> None:
     with pytest.raises(SourceError, match=re.escape(message)):
         generate(edited(TABLE, old, new))
+
+
+def test_a_new_field_of_a_batch_moves_the_later_ones() -> None:
+    sources = edited(HEADER, "  uint16_t port;", "  int16_t new_ports[4];\n  uint16_t port;")
+    layout.write(sources)
+    assert re.search(r"newPorts +\[4]int16\n\tport ", sources.read("go/layout_gen.go"))
+    for path in ("java/src/generated/java/seafoam/Layout.java", "node/lib/layout.js"):
+        assert "NODE_PORT = 84" in sources.read(path)
+
+
+@pytest.mark.parametrize(
+    ("new", "message"),
+    [("size_t", "has `size_t port`"), ("uint64_t", "before port"), ("uint32_t", "at its end")],
+)
+def test_a_layout_that_depends_on_the_platform_is_rejected(new: str, message: str) -> None:
+    with pytest.raises(SourceError, match=f"seafoam_flat_node .*{message}"):
+        layout.write(edited(HEADER, "  uint16_t port;", f"  {new} port;"))
 
 
 def test_a_call_that_one_language_lacks_is_named() -> None:

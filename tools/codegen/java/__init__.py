@@ -7,7 +7,7 @@ from codegen.java import functions, maps, settings, source, spring, values
 from codegen.tree import Sources
 from codegen.wrappers import java_methods
 
-_FOLDER = "java/src/generated/java/seafoam"
+FOLDER = "java/src/generated/java/seafoam"
 _CALLS = """\
 /** The methods of {@link Cluster} that only call the C library. */
 abstract sealed class ClusterCalls extends LiveKeys permits TaskCalls {
@@ -25,8 +25,8 @@ def write(sources: Sources, calls: list[Call]) -> None:
     used = set(re.findall(r"\bC(?:\.|::)([a-z]\w*)", "".join(callers)))
     bodies["C"], bodies["Jni"], methods = functions.write(sources, used)
     sources.write("ffi-c/src/jni/methods.rs", methods)
-    for path in sources.find(f"{_FOLDER}/*.java"):
+    for path in sources.find(f"{FOLDER}/*.java"):
         sources.write(path, None)
     for name, body in bodies.items():
-        sources.write(f"{_FOLDER}/{name}.java", source.file(body))
+        sources.write(f"{FOLDER}/{name}.java", source.file(body))
     spring.write(sources)

@@ -15,14 +15,10 @@ import java.util.Queue;
 import java.util.concurrent.ArrayBlockingQueue;
 import java.util.function.ToLongFunction;
 
-/**
- * Reads events and nodes from a flat batch, which one call of C fills. The offsets are those of the
- * structs {@code seafoam_flat_...} in include/seafoam.h.
- */
+/** Reads events and nodes from a flat batch, which one call of C fills. */
 final class Batch {
-  private static final int VERSION = 1;
   private static final int MOST_EVENTS = 256;
-  private static final int BUFFER_BYTES = 128 << 10;
+  private static final int BUFFER_BYTES = Layout.FLAT_ANY_EVENT_BYTES;
   private static final int LARGEST_BUFFER_BYTES = 128 << 20;
 
   /** How long events wait for space on the heap. */
@@ -36,11 +32,14 @@ final class Batch {
 
   private Batch(ByteBuffer memory) {
     this.memory = memory.order(ByteOrder.nativeOrder());
-    if (integer(0) != VERSION) {
-      throw Library.mismatch("the layout " + VERSION + " of batches");
+    if (integer(Layout.BATCH_VERSION) != Layout.FLAT_VERSION) {
+      throw Library.mismatch("the layout " + Layout.FLAT_VERSION + " of batches");
     }
-    nodes = new Node[integer(16)];
-    Arrays.setAll(nodes, index -> readNode(integer(20) + index * integer(24)));
+    nodes = new Node[integer(Layout.BATCH_NODES)];
+    Arrays.setAll(
+        nodes,
+        index ->
+            readNode(integer(Layout.BATCH_NODES_AT) + index * integer(Layout.BATCH_NODE_SIZE)));
   }
 
   /** Takes the events that wait in a subscription. Returns null if none arrives in time. */
@@ -115,10 +114,12 @@ final class Batch {
   }
 
   private Event[] events() {
-    var events = new Event[integer(4)];
+    var events = new Event[integer(Layout.BATCH_EVENTS)];
     var count = 0;
-    int at = integer(8);
-    for (int index = 0, size = integer(12); index < events.length; index++, at += size) {
+    int at = integer(Layout.BATCH_EVENTS_AT);
+    for (int index = 0, size = integer(Layout.BATCH_EVENT_SIZE);
+        index < events.length;
+        index++, at += size) {
       var event = EventDecoder.decode(this, at);
       if (event != null) {
         events[count++] = event;
@@ -128,46 +129,48 @@ final class Batch {
   }
 
   int kind(int event) {
-    return integer(event);
+    return integer(event + Layout.EVENT_KIND);
   }
 
   /** Returns null for an event without a node. */
   Node node(int event) {
-    var index = integer(event + 4);
+    var index = integer(event + Layout.EVENT_NODE);
     return index < 0 ? null : nodes[index];
   }
 
   long number(int event) {
-    return memory.getLong(event + 8);
+    return memory.getLong(event + Layout.EVENT_NUMBER);
   }
 
   int status(int event) {
-    return integer(event + 16);
+    return integer(event + Layout.EVENT_STATUS);
   }
 
   int previous(int event) {
-    return integer(event + 20);
+    return integer(event + Layout.EVENT_PREVIOUS);
   }
 
   String text(int event) {
-    return string(event + 24);
+    return string(event + Layout.EVENT_TEXT);
   }
 
   byte[] bytes(int event) {
-    return copy(integer(event + 32), integer(event + 36));
+    return copy(start(event + Layout.EVENT_BYTES), length(event + Layout.EVENT_BYTES));
   }
 
   List<String> textLines(int event) {
-    return lines(string(event + 24));
+    return lines(string(event + Layout.EVENT_TEXT));
   }
 
   List<String> byteLines(int event) {
-    return lines(string(event + 32));
+    return lines(string(event + Layout.EVENT_BYTES));
   }
 
   /** The library leaves out a label that consists of the origin's address and the index. */
   String label(int event) {
-    return integer(event + 28) == 0 ? node(event).address() + ":" + number(event) : text(event);
+    return length(event + Layout.EVENT_TEXT) == 0
+        ? node(event).address() + ":" + number(event)
+        : text(event);
   }
 
   Optional<SeafoamException> error(int event) {
@@ -182,25 +185,26 @@ final class Batch {
   }
 
   private Node readNode(int at) {
-    var tagsEnd = integer(at + 56) + integer(at + 60);
+    // The metadata follows the tags, and reserved_end contains its length.
+    var tagsEnd = start(at + Layout.NODE_TAGS) + length(at + Layout.NODE_TAGS);
     return new Node(
-        string(at + 32),
-        string(at + 40),
-        ip(copy(at + 84, memory.get(at + 82))),
-        Short.toUnsignedInt(memory.getShort(at + 76)),
-        NodeStatus.of(integer(at + 68)),
-        NodeRank.of(integer(at + 72)),
-        memory.get(at + 81) != 0,
-        Byte.toUnsignedInt(memory.get(at + 80)),
-        memory.getLong(at),
-        Integer.toUnsignedLong(integer(at + 64)),
-        memory.getDouble(at + 24),
-        memory.getLong(at + 8),
-        memory.getLong(at + 16),
-        Short.toUnsignedInt(memory.getShort(at + 78)),
-        string(at + 48),
-        tags(integer(at + 56), tagsEnd),
-        copy(tagsEnd, integer(at + 100)));
+        string(at + Layout.NODE_NAME),
+        string(at + Layout.NODE_ADDRESS),
+        ip(copy(at + Layout.NODE_IP, memory.get(at + Layout.NODE_IP_LENGTH))),
+        Short.toUnsignedInt(memory.getShort(at + Layout.NODE_PORT)),
+        NodeStatus.of(integer(at + Layout.NODE_STATUS)),
+        NodeRank.of(integer(at + Layout.NODE_RANK)),
+        memory.get(at + Layout.NODE_IS_LIGHTHOUSE) != 0,
+        Byte.toUnsignedInt(memory.get(at + Layout.NODE_DATACENTER)),
+        memory.getLong(at + Layout.NODE_GENERATION),
+        Integer.toUnsignedLong(integer(at + Layout.NODE_INCARNATION)),
+        memory.getDouble(at + Layout.NODE_PING_MILLIS),
+        memory.getLong(at + Layout.NODE_AGE_MILLIS),
+        memory.getLong(at + Layout.NODE_TIMESTAMP_MILLIS),
+        Short.toUnsignedInt(memory.getShort(at + Layout.NODE_EMIT_COUNTER)),
+        string(at + Layout.NODE_STATUS_SOURCE),
+        tags(start(at + Layout.NODE_TAGS), tagsEnd),
+        copy(tagsEnd, integer(at + Layout.NODE_RESERVED_END)));
   }
 
   private static Optional<InetAddress> ip(byte[] bytes) {
@@ -226,8 +230,16 @@ final class Batch {
     return memory.getInt(at);
   }
 
+  private int start(int range) {
+    return integer(range + Layout.BYTES_AT);
+  }
+
+  private int length(int range) {
+    return integer(range + Layout.BYTES_LENGTH);
+  }
+
   private String string(int range) {
-    return utf8(copy(integer(range), integer(range + 4)));
+    return utf8(copy(start(range), length(range)));
   }
 
   private byte[] copy(int at, int length) {
