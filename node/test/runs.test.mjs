@@ -154,7 +154,10 @@ for (const [way, look] of [
       const end = () => Promise.all([once(signal, 'abort'), job.resign()])
       // An earlier look has shown nothing.
       assert.equal(await one.runTask('report', null, () => Promise.all([look(job), end()])), true)
-      await assert.rejects(one.runTask('report', null, () => look(job)), { code: 'not_leader' })
+      await assert.rejects(
+        one.runTask('report', null, () => look(job)),
+        { code: 'not_leader' },
+      )
       assert.equal(await one.runTask('report', null, () => {}), true)
       break
     }
