@@ -8,13 +8,13 @@ use crate::api::error::Result;
 use crate::api::event::{Event, GroupEvent};
 use crate::api::keys::MemberKeys;
 use crate::api::level::LogLevel;
+use crate::api::map::MapReply;
 use crate::api::node::Node;
+use crate::api::task::Finding;
 use crate::api::validity::TermQuality;
 use crate::api::work::WorkReport;
 use crate::coordination::election::{ListFile, TermFile};
-use crate::coordination::tasks::registers::Finding;
 use crate::ids::Ticket;
-use crate::maps::MapReply;
 use crate::time::Time;
 
 /// Work for the driver: datagrams, connections and files. Returned by

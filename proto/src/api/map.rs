@@ -159,3 +159,18 @@ pub struct MapInfo {
     #[doc(hidden)]
     pub may_be_held: bool,
 }
+
+/// The result of a call.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub enum MapReply {
+    /// Of `ready`, and of the wait that precedes a `scan`.
+    Ready,
+    /// Of `get` and `delete`.
+    Entry(Option<MapEntry>),
+    /// Of `set`.
+    Version(Option<u64>),
+    /// Of `add`.
+    Counter(MapCounter),
+    /// Of `changes`.
+    Changes(MapChanges),
+}

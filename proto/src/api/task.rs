@@ -196,3 +196,19 @@ impl LockRecord {
         self.name.strip_prefix("job:").is_some_and(|job| id(job) == *self.id)
     }
 }
+
+/// The result of an operator's request.
+#[derive(Clone, PartialEq, Eq, Debug)]
+#[non_exhaustive]
+pub enum Finding {
+    /// All tasks, sorted by name.
+    Tasks(Vec<TaskRecord>),
+    /// The time for which a name stays claimed, or would have before its release. `None` if it is free.
+    Claim(Option<Duration>),
+    /// All locks that are held, sorted by name.
+    Locks(Vec<LockRecord>),
+    /// The hold that was revoked, with the longest time until others can acquire the lock. `None` if it was free.
+    Released(Option<LockRecord>),
+    /// Whether the task had a record.
+    Removed(bool),
+}

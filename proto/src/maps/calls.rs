@@ -6,9 +6,9 @@ use std::time::Duration;
 
 use super::bytes::Body;
 use super::change::{CallHead, CallOutcome, MapOperation};
-use super::io::{MapIo, MapReply};
+use super::io::MapIo;
 use crate::api::error::{Error, ErrorCode, Result};
-use crate::api::map::MapCounter;
+use crate::api::map::{MapCounter, MapReply};
 use crate::limits::map::{CALLS, CALLS_BYTES, ENTRY_BYTES, WINDOW_BYTES};
 use crate::time::Time;
 

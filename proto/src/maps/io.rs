@@ -8,7 +8,7 @@ use super::bytes::Body;
 use super::packet::{MapPacket, Route};
 use super::table::Table;
 use crate::api::error::Result;
-use crate::api::map::{MapChanges, MapCounter, MapEntry};
+use crate::api::map::MapReply;
 use crate::context::Context;
 use crate::coordination::map_record::MapRequest;
 use crate::membership::members::Member;
@@ -35,21 +35,6 @@ pub(crate) struct LocalFacts {
     pub(crate) follows_outage: bool,
     /// Whether all processes of the cluster run on this machine.
     pub(crate) is_one_machine: bool,
-}
-
-/// The result of a call.
-#[derive(Clone, PartialEq, Eq, Debug)]
-pub enum MapReply {
-    /// Of `ready`, and of the wait that precedes a `scan`.
-    Ready,
-    /// Of `get` and `delete`.
-    Entry(Option<MapEntry>),
-    /// Of `set`.
-    Version(Option<u64>),
-    /// Of `add`.
-    Counter(MapCounter),
-    /// Of `changes`.
-    Changes(MapChanges),
 }
 
 pub(crate) enum RegisterAccess {

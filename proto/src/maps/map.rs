@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use super::arguments::{MapCall, check_key, check_operation, check_prefix};
 use super::bytes::FramePart;
-use super::io::{MapIo, MapReply, TICK, is_healthy};
+use super::io::{MapIo, TICK, is_healthy};
 use super::packet::{Abilities, FromPrimary, MapPacket};
 use super::peers::MapPeers;
 use super::primary::Primary;
@@ -15,7 +15,7 @@ use super::session::Session;
 use super::succession::{MapSuccession, SILENCE};
 use super::watches::Watches;
 use crate::api::error::{Error, Result};
-use crate::api::map::MapOptions;
+use crate::api::map::{MapOptions, MapReply};
 use crate::coordination::map_record::{MapIntent, MapRecord};
 use crate::coordination::tasks::registers::Response;
 use crate::limits::map::WAITERS;

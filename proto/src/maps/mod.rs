@@ -46,7 +46,7 @@ use packet::MapPacket;
 pub(crate) use arguments::check_options;
 pub use arguments::{MapCall, is_valid_map_key};
 pub use change::MapOperation;
-pub use io::{MapId, MapReply};
+pub use io::MapId;
 pub(crate) use map::{LeaveStage, has_left};
 pub use reads::{ListedCopies, MapPage};
 

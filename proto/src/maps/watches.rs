@@ -6,11 +6,11 @@
 use std::collections::VecDeque;
 use std::time::Duration;
 
-use super::io::{MapIo, MapReply};
+use super::io::MapIo;
 use super::replica::Replica;
 use super::row::Row;
 use crate::api::error::{Result, invalid};
-use crate::api::map::{MapChanges, MapEvent, MapEventKind};
+use crate::api::map::{MapChanges, MapEvent, MapEventKind, MapReply};
 use crate::limits::map::{KEY_BYTES, SLICE, WINDOW_BYTES};
 use crate::support::paged::PagedMap;
 use crate::time::Time;

@@ -25,12 +25,12 @@ use super::rows::table::RowOutcome;
 use super::rows::{MARKER, Moved};
 use super::store::{Access, Lane, ReadTime, Record, RecordWrite, Snapshot, StoreResponse};
 use crate::api::error::{Error, Result};
+use crate::api::task::Finding;
 use crate::context::Context;
 use crate::coordination::claims::{
     cancelled, check_call, full, not_decided, not_decided_before_leave,
 };
 use crate::coordination::store_policy::StorePolicy;
-use crate::coordination::tasks::registers::Finding;
 use crate::ids::Ticket;
 use crate::output::Notice;
 use crate::support::invariant::Invariant;

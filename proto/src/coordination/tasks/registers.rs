@@ -8,7 +8,7 @@ use super::lock_rules::lock_record;
 use super::operation::{Operation, StoreState, Verdict};
 use super::task_rules::task_record;
 use crate::api::error::{Error, Result};
-use crate::api::task::{LockRecord, TaskRecord};
+use crate::api::task::{Finding, LockRecord, TaskRecord};
 use crate::context::Context;
 use crate::coordination::register::Content;
 use crate::ids::Ticket;
@@ -96,22 +96,6 @@ pub(crate) enum Inspection {
 pub(crate) enum Listed {
     Tasks,
     Locks,
-}
-
-/// The result of an operator's request.
-#[derive(Clone, PartialEq, Eq, Debug)]
-#[non_exhaustive]
-pub enum Finding {
-    /// All tasks, sorted by name.
-    Tasks(Vec<TaskRecord>),
-    /// The time for which a name stays claimed, or would have before its release. `None` if it is free.
-    Claim(Option<Duration>),
-    /// All locks that are held, sorted by name.
-    Locks(Vec<LockRecord>),
-    /// The hold that was revoked, with the longest time until others can acquire the lock. `None` if it was free.
-    Released(Option<LockRecord>),
-    /// Whether the task had a record.
-    Removed(bool),
 }
 
 /// The contents of registers, from which lists are made.

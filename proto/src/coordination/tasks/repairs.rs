@@ -3,9 +3,9 @@
 use super::RunId;
 use super::call::TaskIo;
 use super::operation::{Action, Operation, Verdict};
-use super::registers::{Finding, Request};
+use super::registers::Request;
 use crate::api::error::{Error, Result};
-use crate::api::task::LockRecord;
+use crate::api::task::{Finding, LockRecord};
 use crate::ids::Ticket;
 use crate::limits;
 use crate::output::Notice;
