@@ -22,6 +22,8 @@ PAUSE_SECONDS = 0.01
 PATIENCE_SECONDS = 300
 SETTINGS = {
     "PYTHONHASHSEED": "0",
+    "SEAFOAM_ARBITER": "none",
+    "SEAFOAM_CLUSTER_NAME": "gate",
     "SEAFOAM_HEARTBEAT_MILLIS": "10000",  # the counts must not depend on the duration
     "SEAFOAM_LISTEN_IP": "127.0.0.1",
     "SEAFOAM_LISTEN_PORT": "0",
