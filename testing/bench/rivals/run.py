@@ -25,7 +25,7 @@ PARTS = [*messaging.SYSTEMS, "scale", "coordination", "pauses"]
 MODES = {"plain": "unencrypted", "secure": "with a key or TLS"}
 BRIEF_PARTS = ["asyncio", "blocking", "go"]
 PAGE = TREE / "testing" / "bench" / "rivals" / "results.md"
-BLOCK = re.compile(r"(?<=<!-- measured: rivals -->\n).*?(?=<!-- end -->)", re.DOTALL)
+BLOCK = re.compile(r"(<!-- measured: rivals -->\n).*?(<!-- end -->)", re.DOTALL)
 SUMMARY = WORK / "summary.md"
 
 
@@ -104,7 +104,7 @@ def main() -> int:
     if options.docs:
         if not SUMMARY.exists():
             sys.exit("--docs needs an earlier run that has measured messages in both modes")
-        PAGE.write_text(BLOCK.sub(lambda _: SUMMARY.read_text(), PAGE.read_text()))
+        PAGE.write_text(BLOCK.sub(lambda at: at[1] + SUMMARY.read_text() + at[2], PAGE.read_text()))
         return 0
     enter_namespaces({"PYTHONPATH": f"{TOOLS}/seafoam/py/python:{TREE}/testing/lab"})
     shutil.rmtree(WORK, ignore_errors=True)

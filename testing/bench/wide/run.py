@@ -37,7 +37,7 @@ PARTS = {
 }
 TABLE = WORK / "table.md"
 PAGE = TREE / "docs" / "internals" / "measurements.md"
-BLOCK = re.compile(r"(?<=<!-- measured: wide -->\n).*?(?=<!-- end -->)", re.DOTALL)
+BLOCK = re.compile(r"(<!-- measured: wide -->\n).*?(<!-- end -->)", re.DOTALL)
 
 
 def parse() -> argparse.Namespace:
@@ -84,7 +84,7 @@ def main() -> int:
     if options.docs:
         if not TABLE.exists():
             sys.exit("--docs needs an earlier run")
-        PAGE.write_text(BLOCK.sub(lambda _: TABLE.read_text(), PAGE.read_text()))
+        PAGE.write_text(BLOCK.sub(lambda at: at[1] + TABLE.read_text() + at[2], PAGE.read_text()))
         return 0
     if os.geteuid() != 0:
         sys.exit("the benchmark needs root, to run PostgreSQL as another user in its namespaces")
