@@ -3,7 +3,6 @@
 package seafoam_test
 
 import (
-	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -48,14 +47,14 @@ func TestSlowAnotherModuleUsesThePackage(t *testing.T) {
 	write("main.go", strangersProgram)
 	// The folder with the library of `make -C go`, where the loader looks first.
 	library, _, _ := strings.Cut(os.Getenv("LD_LIBRARY_PATH"), ":")
-	describe := func(name, libraries string) {
-		include := filepath.Join(here, "..", "include")
-		write(name+".pc", fmt.Sprintf("Name: %s\nDescription: cluster membership\nVersion: %s\nCflags: -I%s\nLibs: -L%s %s\n",
-			name, seafoam.Version(), include, library, libraries))
+	template := func(name string) string {
+		return string(must1(os.ReadFile(filepath.Join("..", "tools", "packaging", "c", name)))(t))
 	}
-	native := strings.TrimSpace(string(must1(os.ReadFile(filepath.Join("..", "tools", "packaging", "c", "native-static-libs")))(t)))
-	describe("seafoam", "-lseafoam")
-	describe("seafoam-static", "-l:libseafoam.a "+native)
+	values := strings.NewReplacer("@LIBDIR@", library, "@INCLUDEDIR@", filepath.Join(here, "..", "include"),
+		"@VERSION@", seafoam.Version(), "@STATIC_LIBS@", template("native-static-libs"), "@RUN_PATH@", "")
+	for _, name := range []string{"seafoam.pc", "seafoam-static.pc"} {
+		write(name, values.Replace(template(name+".in")))
+	}
 	for _, tags := range []string{"", "seafoam_pkgconfig", "seafoam_static"} {
 		t.Run("tags="+tags, func(t *testing.T) {
 			if _, err := exec.LookPath("pkg-config"); tags != "" && err != nil {

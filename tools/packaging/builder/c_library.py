@@ -108,13 +108,11 @@ def _values(system: System, musl: bool, places: Places) -> dict[str, str]:
     if places.movable:
         up = os.path.relpath(places.prefix, f"{places.libdir}/pkgconfig")
         prefix = f"${{pcfiledir}}/{up}"
-    archive = "-l:libseafoam.a" if system == "linux" else "${libdir}/libseafoam.a"
     return {
         "CMAKE_BEFORE": _CMAKE_BEFORE if system == "windows" else "",
         "CMAKE_SHARED": "\n    ".join(_CMAKE_SHARED[system]),
         # The install name begins with @rpath, and dyld searches no directory for it by default.
         "RUN_PATH": " -Wl,-rpath,${libdir}" if system == "macos" else "",
-        "STATIC_ARCHIVE": archive,
         "STATIC_LIBS": static,
         "STATIC_LIBS_LIST": ";".join(re.findall(r"-l(\S+)", static)),
         "PREFIX": prefix.replace(" ", "\\ "),  # as pkg-config needs it

@@ -27,7 +27,9 @@ runs() { # program; seafoam, static, or nothing for one that needs no shared lib
   if [[ $2 == seafoam ]]; then
     grep -q 'NEEDED.*\[libseafoam.so.0\]' <<<"$needed" || return 1
   else
-    ! grep -q 'NEEDED.*lib\(seafoam\|gcc\)' <<<"$needed" || return 1
+    ! grep -q 'NEEDED.*libseafoam' <<<"$needed" || return 1
+    # The C++ library needs libgcc_s itself.
+    grep -q 'NEEDED.*libstdc++' <<<"$needed" || ! grep -q 'NEEDED.*libgcc' <<<"$needed" || return 1
     [[ $2 == static ]] || ! grep -q NEEDED <<<"$needed" || return 1
   fi
   [[ $(LD_LIBRARY_PATH=$lib timeout 30 "$1" | tail -n 1) == "seafoam $version" ]]
