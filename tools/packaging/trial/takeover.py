@@ -51,5 +51,6 @@ def main(command: list[str]) -> None:
 if __name__ == "__main__":
     with tempfile.TemporaryDirectory(ignore_cleanup_errors=True) as state:
         os.environ["SEAFOAM_CLUSTER_NAME"] = f"takeover-{os.getpid()}"
+        os.environ["SEAFOAM_ARBITER"] = "none"  # required if the trial runs in a container
         os.environ["XDG_STATE_HOME"] = state
         main(sys.argv[1:])
