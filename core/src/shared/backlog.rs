@@ -216,7 +216,7 @@ impl Backlog {
             return outgoing.send(engine, now, ticket, timeout).map(|()| false);
         }
         let entry = Entry { outgoing: outgoing.into_owned(), group, ticket, timeout, since: now };
-        // As in the engine's queues, a single message fits whatever its size.
+        // An empty backlog accepts a message of any size, as the engine's queues do.
         if !state.entries.is_empty() && !state.usage.with(&entry).fits() {
             let (count, why) = (state.entries.len(), why());
             let text =

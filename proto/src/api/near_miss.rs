@@ -6,7 +6,7 @@ use super::environment::names;
 use super::text::{bare, trimmed};
 
 const PREFIX: &str = "SEAFOAM";
-/// Number of letters after the prefix from which a similar name is no coincidence.
+/// Minimum number of letters after the prefix for [`is_distinctive`].
 const DISTINCTIVE_LETTERS: usize = 10;
 
 /// Settings, and what people write for them after the prefix, without underscores. Words that an
@@ -43,7 +43,7 @@ pub fn has_similar_prefix(name: &str) -> bool {
     strsim::osa_distance(&start, PREFIX) <= 2
 }
 
-/// Returns whether a name is so long that its similarity to a setting is no coincidence.
+/// Returns whether a name is long enough that it is unlikely to resemble a setting by chance.
 pub(super) fn is_distinctive(name: &str) -> bool {
     letters(name).len() >= PREFIX.len() + DISTINCTIVE_LETTERS
 }

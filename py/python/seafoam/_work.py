@@ -100,7 +100,7 @@ def entered(run: NativeRun | None = None) -> list[Work]:
     """
     works, places = _frame.get()
     if works and threading.get_ident() not in places and _place() not in places:
-        # Whatever a function of `to_thread` has started must learn of its cancellation.
+        # Cancelling a `to_thread` call must also reach the threads and tasks that it has started.
         works = [it for it in works if it.hold.kind == "call" or (run and it.hold.run is run)]
     return [work for work in works if work.is_open]
 
