@@ -59,9 +59,11 @@ fn a_value_is_copied_only_to_send_or_keep_it() {
         // The open call, a frame to the primary and to each backup, and the row of each copy.
         let set = MapOperation::Set { value: &value, ttl: None, if_version: None };
         assert_eq!(copies(node, set), 7, "set in node {node}");
-        // The frame of the response, and the caller's entry.
-        assert_eq!(copies(node, MapOperation::Get), 2, "get in node {node}");
     }
+    // The frame of the response, and the caller's entry.
+    assert_eq!(copies(0, MapOperation::Get), 2, "get in the primary");
+    // The value is not sent to a member that has it.
+    assert_eq!(copies(1, MapOperation::Get), 1, "get in a backup");
 }
 
 #[test]

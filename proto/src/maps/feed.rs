@@ -9,6 +9,7 @@ use super::change::CallOutcome;
 use super::io::MapIo;
 use super::packet::{FromPrimary, MapPacket, PrimaryReport, ToPrimary, item};
 use super::replica::Replica;
+use super::row::Row;
 use crate::limits::map::WINDOW_BYTES;
 use crate::time::Time;
 use crate::wire::fields::Sink;
@@ -136,7 +137,7 @@ impl Feed {
                 wants_ack |= self.put_changes(&mut items, replica) && due.is_required;
                 // A response follows its change, so that the caller finds that in its copy.
                 let max_version = if self.report.wants_copy { self.sent_commit } else { u64::MAX };
-                self.put_responses(&mut items, |response| {
+                self.put_responses(&mut items, replica, |response| {
                     is_certain(response) && response.version <= max_version
                 });
                 wants_ack |= self.put_snapshot(&mut items, replica);
@@ -200,16 +201,39 @@ impl Feed {
 
     /// Adds the responses that are due, in order. They have their own share of a packet, so that
     /// the writes of other members cannot starve them.
-    fn put_responses(&mut self, items: &mut Body, is_due: impl Fn(&PendingResponse) -> bool) {
+    fn put_responses(
+        &mut self,
+        items: &mut Body,
+        replica: &Replica,
+        is_due: impl Fn(&PendingResponse) -> bool,
+    ) {
         let end = items.len() + PACKET_BYTES;
         while let Some(response) =
             self.responses.front().filter(|response| items.len() < end && is_due(response))
         {
-            items.push(item::RESPONSE);
-            items.put_varint(response.number);
-            response.outcome.encode(items);
+            if let CallOutcome::Entry(row) = &response.outcome
+                && self.copy_has(row, replica)
+            {
+                items.push(item::RESPONSE_FROM_COPY);
+                items.put_varint(response.number);
+                items.put_prefixed(row.key());
+                items.put_varint(row.version());
+            } else {
+                items.push(item::RESPONSE);
+                items.put_varint(response.number);
+                response.outcome.encode(items);
+            }
             self.responses.pop_front();
         }
+    }
+
+    /// Returns whether the member's table will have this row when the next item arrives.
+    fn copy_has(&self, row: &Row, replica: &Replica) -> bool {
+        // The two tables are equal only after the whole snapshot and the latest commit.
+        self.report.reads_own_copy
+            && self.snapshot.is_none()
+            && self.sent_commit == replica.committed()
+            && replica.table.get(row.key()).is_some_and(|stored| stored.version() == row.version())
     }
 
     /// Adds the next part of the snapshot, as the table has it now. The member must have the whole log, so that no

@@ -42,6 +42,8 @@ pub(super) mod item {
     pub(crate) const SNAPSHOT_END: u8 = 7;
     /// The primary has resigned, and has sent its whole log.
     pub(crate) const LOG_END: u8 = 8;
+    /// The number of a call whose outcome is a row that the receiver's copy has, and that row's key and version.
+    pub(crate) const RESPONSE_FROM_COPY: u8 = 9;
 }
 
 #[derive(Clone, Copy, Default)]
@@ -63,6 +65,8 @@ pub(super) struct ToPrimary {
     pub(super) is_server: bool,
     /// Whether the member will never lead, and has no undecided proposal that removes a running copy.
     pub(super) has_resigned: bool,
+    /// Whether the member accepts [`item::RESPONSE_FROM_COPY`]. One without a copy does not, nor does version 0.6.0.
+    pub(super) reads_own_copy: bool,
 }
 
 /// What the sender of a status can do in the epoch of its record.
@@ -183,6 +187,7 @@ impl MapPacket<Body> {
                     head.is_lasting,
                     head.is_server,
                     head.has_resigned,
+                    head.reads_own_copy,
                 ];
                 put_fields(out, 2, &numbers, &flags);
                 Some(calls)
@@ -242,7 +247,7 @@ impl MapPacket<FramePart> {
             2 => {
                 let [session, epoch, index, received_bytes, round, matched, first_epoch] =
                     take_numbers(fields)?;
-                let [wants_copy, is_leaving, is_lasting, is_server, has_resigned] =
+                let [wants_copy, is_leaving, is_lasting, is_server, has_resigned, reads_own_copy] =
                     fields.flags()?;
                 let head = ToPrimary {
                     session,
@@ -257,6 +262,7 @@ impl MapPacket<FramePart> {
                     is_lasting,
                     is_server,
                     has_resigned,
+                    reads_own_copy,
                 };
                 Self::ToPrimary(head, part.tail(fields.rest().len()))
             }

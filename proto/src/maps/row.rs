@@ -31,6 +31,10 @@ impl Row {
     pub(super) fn encode(&self, out: &mut Body) {
         out.put_shared(&self.0);
     }
+
+    pub(super) fn borrowed(&self) -> Row<&[u8]> {
+        Row(&self.0)
+    }
 }
 
 impl<B: Deref<Target = [u8]>> Row<B> {

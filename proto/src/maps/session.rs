@@ -81,7 +81,8 @@ impl Session {
     ) {
         (self.primary, self.silent_since) = (primary, io.now);
         (self.has_final_log, self.report.has_resigned) = (false, false);
-        (self.report.epoch, self.report.wants_copy) = (epoch, wants_copy);
+        self.report.epoch = epoch;
+        (self.report.wants_copy, self.report.reads_own_copy) = (wants_copy, wants_copy);
         self.begin_anew(io);
     }
 
@@ -207,6 +208,15 @@ impl Session {
                 self.on_response(io, fields.varint()?, CallOutcome::decode(fields)?);
             }
             _ if !self.report.wants_copy => return Err(DecodeError::UnknownKind(kind)),
+            (item::RESPONSE_FROM_COPY, Some(replica)) if !is_loading => {
+                let (number, key, version) =
+                    (fields.varint()?, fields.prefixed()?, fields.varint()?);
+                // Another version is not the row that the primary has read.
+                let row = replica.table.get(key).filter(|row| row.version() == version).cloned();
+                debug_assert!(row.is_some(), "the copy differs from the primary's table");
+                let row = row.ok_or(DecodeError::BadField("version"))?;
+                self.on_response(io, number, CallOutcome::Entry(row.borrowed()));
+            }
             (item::CHANGE, Some(replica)) if replica.uncommitted_bytes() < 2 * BACKLOG_BYTES => {
                 replica.merge_change(self.position + 1, LoggedChange::decode(fields)?);
                 self.position += 1;
