@@ -16,6 +16,8 @@ pub use crate::unix::*;
 
 pub(crate) use libc::PTHREAD_CANCEL_DISABLE;
 
+pub(crate) const NO_SIGPIPE: c_int = 0;
+
 /// `CLOCK_MONOTONIC` also includes suspension here, but it follows adjustments of the wall clock.
 /// `CLOCK_MONOTONIC_RAW` does not (clock_gettime(3)). rustix has no name for it.
 pub(crate) fn boot_time() -> Duration {

@@ -271,6 +271,10 @@ pub fn sync_folder(path: &Path) -> io::Result<()> {
 
 // Sockets
 
+/// The flags with which a write to a closed connection raises no SIGPIPE on Linux. They are 0 on
+/// other systems, so on macOS only a thread that blocks the signal may write.
+pub const NO_SIGPIPE: i32 = system::NO_SIGPIPE;
+
 /// A Unix socket in the file system that only the current user can open. Its file is removed when
 /// this value is dropped. Tokio has no such sockets on Windows.
 #[derive(Debug)]

@@ -22,6 +22,8 @@ use crate::Inbox;
 
 pub use crate::unix::*;
 
+pub(crate) use libc::MSG_NOSIGNAL as NO_SIGPIPE;
+
 /// Value of the constant in glibc and musl.
 pub(crate) const PTHREAD_CANCEL_DISABLE: c_int = 1;
 

@@ -50,6 +50,8 @@ unsafe extern "system" {
     fn BCryptGenRandom(algorithm: *mut c_void, buffer: *mut u8, length: u32, flags: u32) -> i32;
 }
 
+pub(crate) const NO_SIGPIPE: i32 = 0;
+
 /// The clock that ends waits advances every 15.6 ms. Tokio's timers add 1 ms.
 ///
 /// `timeBeginPeriod` could change this, but for the whole process, which belongs to the program.

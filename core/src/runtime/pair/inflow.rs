@@ -24,6 +24,8 @@ pub(super) const TICK: Duration = Duration::from_millis(500);
 const LARGE_BYTES: usize = 1 << 20;
 /// Bytes from this number on get a buffer of the pool.
 const POOLED_BYTES: usize = BUFFER_BYTES / 3;
+/// Factor by which the buffer of a long frame grows. Each step can copy it.
+const GROWTH: usize = 16;
 /// Length from which on no more frames are decoded for one call of the engine.
 const DECODED_BYTES: usize = 64 << 10;
 
@@ -153,13 +155,20 @@ impl<'a> Inflow<'a> {
 
     /// Appends bytes, which `rest` more will follow.
     pub(super) fn push(&mut self, bytes: &[u8], rest: usize, pool: &mut Option<Arc<Pool>>) {
-        let needed = self.buffer.len() + bytes.len() + rest.min(POOLED_BYTES);
-        // A buffer of the pool is used only if the bytes fit into it and fill enough of it. The
-        // announced `rest` counts only up to a limit, so that memory grows with the received bytes.
+        let received = self.buffer.len() + bytes.len();
+        let front = if self.buffer.is_empty() { bytes } else { self.bytes() };
+        let frame = GroupFrameHead::decode(front).ok().flatten().map_or(0, |head| head.length);
+        // What the sender announces counts only up to a limit, so that memory grows with the received bytes.
+        let mut needed = received + rest.min(POOLED_BYTES);
+        if frame > BUFFER_BYTES {
+            // The last read can bring the start of further frames.
+            needed = needed.max((frame + BUFFER_BYTES).min(GROWTH * received));
+        }
+        // A buffer of the pool is used only if the bytes fit into it and fill enough of it.
         if needed > self.buffer.capacity() && (POOLED_BYTES..=BUFFER_BYTES).contains(&needed) {
             let pool = pool.get_or_insert_with(|| self.shared.groups.buffers.pool());
             self.move_to(pool.buffer());
-        } else if self.buffer.len() + bytes.len() > self.buffer.capacity() {
+        } else if received > self.buffer.capacity() {
             self.buffer.reserve(needed - self.buffer.len());
         }
         self.buffer.extend_from_slice(bytes);

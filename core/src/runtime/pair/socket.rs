@@ -8,8 +8,9 @@ use std::pin::Pin;
 use std::task::{Context, Poll, ready};
 use std::time::Duration;
 
+use seafoam_os::NO_SIGPIPE;
 use socket2::SockRef;
-use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
+use tokio::io::{AsyncRead, AsyncWrite, Interest, ReadBuf};
 use tokio::net::TcpStream;
 
 use super::tls::{ENCRYPTED_BYTES, RECORD_BYTES, Reader, Tls};
@@ -49,19 +50,33 @@ impl Output {
     /// that are already there.
     fn write(&mut self, context: &mut Context<'_>, mut parts: &mut [IoSlice<'_>]) {
         while self.unsent.is_empty() && !parts.is_empty() {
-            let stream = Pin::new(&mut self.stream);
-            let written = match parts {
-                [only] => stream.poll_write(context, only),
-                _ if is_engine_thread() => stream.poll_write_vectored(context, parts),
-                _ => break, // `writev` can raise SIGPIPE, so `poll_flush` writes a copy
-            };
-            match written {
+            match self.poll_send(context, parts) {
                 Poll::Ready(Ok(count @ 1..)) => IoSlice::advance_slices(&mut parts, count),
                 Poll::Ready(_) => return self.shut(),
                 Poll::Pending => break,
             }
         }
         parts.iter().for_each(|part| self.unsent.extend_from_slice(part));
+    }
+
+    /// Unlike Tokio's `poll_write_vectored`, this raises no SIGPIPE in a thread of the application.
+    fn poll_send(
+        &self,
+        context: &mut Context<'_>,
+        parts: &[IoSlice<'_>],
+    ) -> Poll<io::Result<usize>> {
+        let socket = SockRef::from(&self.stream);
+        let send = || match parts {
+            [only] => socket.send_with_flags(only, NO_SIGPIPE),
+            _ => socket.send_vectored_with_flags(parts, NO_SIGPIPE),
+        };
+        loop {
+            ready!(self.stream.poll_write_ready(context))?;
+            match self.stream.try_io(Interest::WRITABLE, send) {
+                Err(error) if error.kind() == io::ErrorKind::WouldBlock => {}
+                sent => return Poll::Ready(sent),
+            }
+        }
     }
 
     fn shut(&mut self) {
