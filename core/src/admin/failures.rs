@@ -89,7 +89,7 @@ pub(super) fn explain(function: &FailingFunction) -> Option<Explanation> {
         |failure: &Failure| (failure.kind, failure.is_blocked) == (last.kind, last.is_blocked);
     let alike = function.failures.iter().filter(|(_, failure)| is_alike(failure));
     let mut members: Vec<_> = alike.map(|(member, _)| &**member).collect();
-    members.sort();
+    members.sort_unstable();
     members.dedup();
     let mut title = format!("{subject} {verb} on {}", list(&members, NAMED));
     if let Some(successor) = &function.successor {
@@ -124,9 +124,9 @@ pub(super) fn add_to_work(
         }
         described.push(describe(function, &explanation));
     }
-    work.jobs.sort_by(|one, other| one.name.cmp(&other.name));
+    work.jobs.sort_unstable_by(|one, other| one.name.cmp(&other.name));
     work.unanswered.extend(failures.unanswered.iter().cloned());
-    work.unanswered.sort();
+    work.unanswered.sort_unstable();
     work.unanswered.dedup();
     described
 }

@@ -81,7 +81,7 @@ impl Cluster {
 fn is_same(key: &str, one: &[u8], other: &[u8]) -> bool {
     let [one, other] = [one, other].map(|value| {
         let mut items: Vec<_> = value.split(|byte| *byte == b',' && key != "meta").collect();
-        items.sort();
+        items.sort_unstable();
         items
     });
     one == other

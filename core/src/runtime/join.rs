@@ -158,9 +158,9 @@ async fn reach_all(shared: &Arc<Shared>, seeds: Vec<(String, Seed)>, deadline: I
             }
         }
     }
-    members.sort_by(|one: &Arc<Node>, other| one.name.cmp(&other.name));
+    members.sort_unstable_by(|one: &Arc<Node>, other| one.name.cmp(&other.name));
     members.dedup_by(|one, other| one.name == other.name);
-    failures.sort_by_key(|(index, _)| *index);
+    failures.sort_unstable_by_key(|(index, _)| *index);
     Joined::new(members, failures.into_iter().map(|(_, failure)| failure).collect())
 }
 

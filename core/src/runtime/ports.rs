@@ -138,7 +138,7 @@ impl PortSearch {
             return None;
         }
         results.retain(|(_, result)| *result == TcpProbeResult::Accepted);
-        results.sort_by_key(|(address, _)| *address);
+        results.sort_unstable_by_key(|(address, _)| *address);
         Some(results.into_iter().map(|(address, _)| address).collect())
     }
 

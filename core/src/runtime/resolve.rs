@@ -106,7 +106,7 @@ impl Shared {
             }
             match found {
                 Ok(mut addresses) if self.waits_for(text) => {
-                    addresses.sort(); // resolvers rotate their answers, which is not a change
+                    addresses.sort_unstable(); // resolvers rotate their answers, which is not a change
                     // Checked again under the engine's lock, so that it cannot undo a `remove_node`.
                     self.feed(|engine, now| {
                         if self.waits_for(text) {

@@ -286,7 +286,7 @@ fn multicast_interfaces(all: &[Local], listen: IpAddr) -> Vec<(u32, IpAddr)> {
         let family = all.iter().filter(|local| local.ip.is_ipv4() == listen.is_ipv4());
         let found = family.filter(|local| local.is_up && local.interface != 0 && wanted(local));
         let mut found: Vec<_> = found.map(|local| (local.interface, local.ip)).collect();
-        found.sort();
+        found.sort_unstable();
         found.dedup_by_key(|(number, _)| *number);
         found
     };

@@ -59,7 +59,7 @@ impl LighthouseEntry {
     pub fn parse_all<T: AsRef<str>>(items: &[T]) -> Option<Vec<Self>> {
         let mut entries: Vec<_> =
             items.iter().map(|item| Self::parse(item.as_ref())).collect::<Option<_>>()?;
-        entries.sort();
+        entries.sort_unstable();
         let has_duplicate = entries.windows(2).any(|pair| pair[0].name == pair[1].name);
         (!has_duplicate).then_some(entries)
     }

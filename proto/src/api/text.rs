@@ -133,7 +133,7 @@ fn closest(name: &str, names: &[&'static str]) -> Vec<&'static str> {
     let costs =
         names.iter().filter_map(|known| Some((distance(&wanted, &snake_case(known))?, *known)));
     let mut costs: Vec<_> = costs.collect();
-    costs.sort();
+    costs.sort_unstable();
     let least = costs.first().map(|(cost, _)| *cost);
     let best = costs.iter().filter(|(cost, _)| Some(*cost) == least).map(|(_, name)| *name);
     let best: Vec<_> = best.collect();

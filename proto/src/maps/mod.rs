@@ -196,7 +196,7 @@ impl Maps {
             .values()
             .map(|map| map.map_info(ctx, now, self.local.follows_outage))
             .collect();
-        infos.sort_by(|one, other| one.name.cmp(&other.name));
+        infos.sort_unstable_by(|one, other| one.name.cmp(&other.name));
         infos
     }
 
@@ -207,7 +207,7 @@ impl Maps {
     /// Updates the maps after any change of a member. `members` has the short ids of those in the
     /// group.
     fn set_members(&mut self, ctx: &mut Context, now: Time, mut members: Vec<u32>) {
-        members.sort();
+        members.sort_unstable();
         let met: Vec<_> =
             members.iter().copied().filter(|id| self.members.binary_search(id).is_err()).collect();
         self.members = members;

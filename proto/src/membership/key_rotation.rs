@@ -246,7 +246,7 @@ impl RunningSurvey {
                 }
             })
             .collect();
-        report.sort_by(|one, other| one.name.cmp(&other.name));
+        report.sort_unstable_by(|one, other| one.name.cmp(&other.name));
         report
     }
 

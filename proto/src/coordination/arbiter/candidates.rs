@@ -83,7 +83,7 @@ impl<'a> StoreCandidates<'a> {
         let mut first = Vec::with_capacity(STANDBYS + 1);
         for (id, member) in self.successors() {
             first.push((candidate_key(self.ctx, member), id));
-            first.sort();
+            first.sort_unstable();
             first.truncate(STANDBYS);
         }
         first.into_iter().map(|(_, id)| id).collect()

@@ -436,7 +436,7 @@ impl StoreClaims {
             self.budget.count_read(self.policy, now);
         }
         turns.retain(|(due, _, index)| *due <= now && ![first, ALL_ROWS].contains(index));
-        turns.sort();
+        turns.sort_unstable();
         let mut indices = vec![first];
         // After a failure, each record goes alone. Rows never share a request with records.
         if self.policy.batches && self.lane.failures == 0 && first != ALL_ROWS {

@@ -118,7 +118,7 @@ impl Shelf {
             }
             is_doubtful
         });
-        doubtful.sort();
+        doubtful.sort_unstable();
         let most =
             if store.policy.is_kubernetes { KUBERNETES_EXPIRED_BYTES } else { EXPIRED_BYTES };
         let mut total = 0;

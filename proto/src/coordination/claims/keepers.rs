@@ -115,6 +115,6 @@ pub(super) fn healthy(ctx: &Context, is_selected: impl Fn(&Member) -> bool) -> V
     let healthy =
         ctx.members.iter().filter(|(_, member)| member.is_healthy() && is_selected(member));
     let mut short_ids: Vec<u32> = healthy.map(|(_, member)| member.short_id).collect();
-    short_ids.sort();
+    short_ids.sort_unstable();
     short_ids
 }

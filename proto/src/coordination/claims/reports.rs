@@ -158,7 +158,7 @@ impl OutcomeReport {
             let heirs = healthy(io.ctx, |member| member.is_lighthouse).into_iter();
             all.extend(heirs.filter_map(|short_id| io.ctx.members.by_short_id(short_id)));
         }
-        all.sort();
+        all.sort_unstable();
         all.dedup();
         let all = all.into_iter().filter_map(|id| io.ctx.members.get(id));
         all.filter(|member| !self.acknowledged.contains(&member.short_id)).collect()

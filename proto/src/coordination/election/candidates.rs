@@ -122,7 +122,7 @@ impl Candidates {
             .filter(|(id, _)| *id != except)
             .map(|(id, member)| (candidate_key(ctx, member), id))
             .collect();
-        all.sort();
+        all.sort_unstable();
         all.into_iter().take(INFORMED_CANDIDATES).map(|(_, id)| id).collect()
     }
 

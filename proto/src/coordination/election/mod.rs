@@ -209,7 +209,7 @@ impl Election {
         let leader = self.leader(ctx).and_then(|(name, _)| ctx.members.by_name(&name));
         let mut all: Vec<_> =
             voters.chain(leader).chain(self.candidates.first_in_line(ctx)).collect();
-        all.sort();
+        all.sort_unstable();
         all.dedup();
         all
     }

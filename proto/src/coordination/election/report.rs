@@ -140,7 +140,7 @@ impl Election {
                 blocks,
             });
         }
-        lists.iter_mut().for_each(|list| list.members.sort());
+        lists.iter_mut().for_each(|list| list.members.sort_unstable());
         lists
     }
 
@@ -173,7 +173,7 @@ impl Election {
         let mut fixes: Vec<_> = unable.iter().filter_map(|voter| voter.state.fix()).collect();
         // An operator must act only if the voters that need no fix are no majority.
         let is_lasting = voters.len() - fixes.len() < needed;
-        fixes.sort();
+        fixes.sort_unstable();
         fixes.dedup();
         Some(Obstacle { cause, fix: is_lasting.then(|| fixes.join("; ")) })
     }

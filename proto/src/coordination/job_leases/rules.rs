@@ -100,7 +100,7 @@ impl VoterTimes {
             *own = time.max(*own);
         }
         let mut sorted = self.times;
-        sorted.sort_by(|one, other| other.cmp(one));
+        sorted.sort_unstable_by(|one, other| other.cmp(one));
         sorted.get(voters.quorum.saturating_sub(1)).copied().unwrap_or_default()
     }
 }

@@ -195,7 +195,7 @@ fn changed(list: &[LighthouseEntry], change: &VoterChange) -> Result<Vec<Lightho
             }
         },
     }
-    list.sort();
+    list.sort_unstable();
     Ok(list)
 }
 

@@ -286,7 +286,7 @@ impl Quorum {
                 None => count.missing.push(Arc::clone(name)),
             }
         }
-        count.expiries.sort_by_key(|expiry| Reverse(*expiry));
+        count.expiries.sort_unstable_by_key(|expiry| Reverse(*expiry));
         count
     }
 

@@ -107,7 +107,7 @@ impl OwnWill {
                 (is_far, member.identity.generation, (id, member.identity.instance))
             })
             .collect();
-        others.sort();
+        others.sort_unstable();
         let tried = others.into_iter().take(limits::WITNESSES_TRIED);
         let tried: Vec<_> = tried.map(|(.., custodian)| custodian).collect();
         if !tried.is_empty() {

@@ -201,7 +201,7 @@ impl GroupKeys {
             self.lists().map(|lists| lists.hashes()).filter(|hashes| !hashes.is_empty())?;
         let digest = digest(hashes);
         let mut listed = if known.contains(&digest) { Vec::new() } else { hashes.to_vec() };
-        listed.sort();
+        listed.sort_unstable();
         let work = self.exclusive.as_ref();
         let state = if work.map_or(self.sharing_weight(), |work| work.weight) == 0 {
             WorkerState::Leaving

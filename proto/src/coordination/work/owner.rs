@@ -82,7 +82,7 @@ impl GroupPlacement {
         let mut candidates: Vec<_> = candidates(&readers)
             .filter_map(|(id, weight, list)| Some((ctx.members.get(id)?, weight, (id, list))))
             .collect();
-        candidates.sort_by(|one, other| one.0.identity.name.cmp(&other.0.identity.name));
+        candidates.sort_unstable_by(|one, other| one.0.identity.name.cmp(&other.0.identity.name));
         let described = candidates
             .iter()
             .map(|(member, weight, _)| (&member.identity.name, *weight, member.datacenter));

@@ -166,7 +166,7 @@ impl WorkTally {
     ) -> (GroupWork, Vec<(u64, Arc<str>)>) {
         let listers = self.listers(group);
         let mut all: Vec<u64> = listers.iter().flat_map(|lister| lister.hashes).copied().collect();
-        all.sort();
+        all.sort_unstable();
         all.dedup();
         let mut held = Vec::new();
         for (member, share) in &group.shares {

@@ -99,7 +99,7 @@ impl Placement {
             return ranks.min().map(|(_, index, _)| index).into_iter().collect();
         }
         let mut ranks: Vec<_> = ranks.collect();
-        ranks.sort();
+        ranks.sort_unstable();
         let mut better_in_datacenter = [0_usize; 256];
         let rounds = ranks.into_iter().map(|(score, index, datacenter)| {
             let round = &mut better_in_datacenter[usize::from(datacenter)];
@@ -107,7 +107,7 @@ impl Placement {
             (*round, score, index)
         });
         let mut rounds: Vec<_> = rounds.filter(|(round, ..)| *round <= count).collect();
-        rounds.sort();
+        rounds.sort_unstable();
         rounds.into_iter().take(count).map(|(.., index)| index).collect()
     }
 

@@ -183,7 +183,7 @@ impl Broadcasts {
         };
         let mut lacking: Vec<_> =
             lacking.map(|(id, member)| (due_at(member.short_id), id)).collect();
-        lacking.sort();
+        lacking.sort_unstable();
         let due =
             lacking.iter().take(OFFERS_PER_STEP).filter(|(at, _)| *at <= now).map(|(_, id)| *id);
         let silent = due.filter(|id| handover.offer(ctx, now, *id) == Some(true)).collect();

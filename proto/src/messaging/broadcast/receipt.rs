@@ -148,7 +148,7 @@ impl Receipts {
         };
         let by_name = |members: &SortedMap<u32, Arc<Node>>| -> Vec<Arc<Node>> {
             let mut nodes: Vec<_> = members.iter().map(snapshot).collect();
-            nodes.sort_by(|one, other| one.name.cmp(&other.name));
+            nodes.sort_unstable_by(|one, other| one.name.cmp(&other.name));
             nodes
         };
         let (confirmed, missing) = (by_name(&done.confirmed), by_name(&done.missing));

@@ -362,7 +362,7 @@ impl Calls {
         }
         let Delivery { number, mut confirmed, mut missing, .. } = delivery;
         for nodes in [&mut confirmed, &mut missing] {
-            nodes.sort_by(|one, other| one.name.cmp(&other.name));
+            nodes.sort_unstable_by(|one, other| one.name.cmp(&other.name));
         }
         ctx.notices.push_back(Notice::GroupSent { ticket: ticket.0, number, confirmed, missing });
     }

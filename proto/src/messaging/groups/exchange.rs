@@ -187,7 +187,7 @@ impl StateExchanges {
         } else {
             holders.retain(|(_, id)| !self.has_asked(*id));
         }
-        holders.sort();
+        holders.sort_unstable();
         let half = holders.len().div_ceil(2) as u64;
         holders.get((random % half.max(1)) as usize).map(|(_, id)| *id)
     }

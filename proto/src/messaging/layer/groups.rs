@@ -69,7 +69,7 @@ impl Messaging {
                 groups.entry(name.to_string()).or_default().push(Arc::clone(&member.identity.name));
             }
         }
-        groups.values_mut().for_each(|members| members.sort());
+        groups.values_mut().for_each(|members| members.sort_unstable());
         groups
     }
 
@@ -107,7 +107,7 @@ impl Messaging {
     ) -> Result<()> {
         let mut part: Vec<_> =
             names.iter().filter_map(|name| membership.ctx.members.find(name.as_ref())).collect();
-        part.sort();
+        part.sort_unstable();
         part.dedup();
         let call = call.map(|(ticket, timeout)| SendCall { ticket: Ticket(ticket), timeout });
         self.send_in_group(membership, work, now, GroupId(group), |group, io| {

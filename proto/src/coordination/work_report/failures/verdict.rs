@@ -115,7 +115,7 @@ impl FailureReport {
         functions.sort_by(|one, other| {
             one.severity.cmp(&other.severity).then_with(|| one.job.cmp(&other.job))
         });
-        unanswered.sort();
+        unanswered.sort_unstable();
         Self { functions, unanswered }
     }
 }
