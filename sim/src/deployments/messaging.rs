@@ -14,6 +14,8 @@ use crate::world::World;
 
 /// Time after which `ready` returns even if discovery has found no member.
 const SEARCH: Duration = Duration::from_secs(3);
+/// Time within which a process must reach its seeds, or an orderly deployment may give it `lagged`.
+const OVERDUE: Duration = Duration::from_secs(5);
 /// The ticket of `ready`.
 pub(super) const READY: u64 = u64::MAX - 1;
 /// Time in which a message must arrive or be reported, and for which a fault explains `lagged`.
@@ -43,6 +45,8 @@ struct Messenger {
     posted_while_alone: Option<usize>,
     /// The senders that had posted before they met it.
     met_late: BTreeSet<usize>,
+    /// Whether a process has departed while this one's search for seeds was overdue, and `lagged` has not followed.
+    has_searched_past_departure: bool,
 }
 
 #[derive(Default)]
@@ -53,12 +57,21 @@ pub(super) struct Messaging {
     /// Until when a fault explains `lagged`.
     disturbed_until: Time,
     /// When a process was last shutting down.
-    pub(super) last_departure: Option<Time>,
+    last_departure: Option<Time>,
 }
 
 impl Messaging {
     pub(super) fn note_fault(&mut self, now: Time) {
         self.disturbed_until = now + AFTERMATH;
+    }
+
+    pub(super) fn note_departure(&mut self, world: &World) {
+        self.last_departure = Some(world.now);
+        for (node, messenger) in &mut self.messengers {
+            let searches = world.engine(*node).is_some_and(|it| it.unreached_seeds().is_some());
+            messenger.has_searched_past_departure |=
+                searches && world.now > messenger.started + OVERDUE;
+        }
     }
 
     /// Whether discovery has kept a node alone while a process departed, or no member can tell it otherwise.
@@ -202,11 +215,15 @@ impl Platform {
             receiver.owed.clear();
         }
         receiver.is_up_to_date = true;
+        let has_searched_past_departure = std::mem::take(&mut receiver.has_searched_past_departure);
         let is_disturbed = self.world.now < self.messaging.disturbed_until;
         let verdict = if has_lost || is_disturbed || self.report.deployment.has_faults() {
             Verdict::Held
         } else if is_in_doubt {
             Verdict::Excused("a process had exited while discovery kept it alone")
+        } else if has_searched_past_departure {
+            // Until its seeds respond, a node cannot know that its members are the whole cluster.
+            Verdict::Excused("a process had exited while its seeds were overdue")
         } else if !receiver.met_late.is_subset(&receiver.found) {
             Verdict::Excused("late discovery had hidden it from a sender")
         } else {

@@ -289,7 +289,7 @@ impl Platform {
         };
         self.world.resume(node);
         pod.terminated = Some(now);
-        self.messaging.last_departure = Some(now);
+        self.messaging.note_departure(&self.world);
         self.observe_map();
         self.dns.withdraw(node, now + self.random.up_to(self.drawn.dns_stale));
         if self.drawn.has(Control::SkipsLeave) {
@@ -320,7 +320,7 @@ impl Platform {
         if self.pods.get(&node).is_some_and(|pod| pod.terminated.is_none()) {
             self.messaging.note_fault(self.world.now);
         }
-        self.messaging.last_departure = Some(self.world.now);
+        self.messaging.note_departure(&self.world);
         // A mistaken list can then decide without the old voters.
         if self.outnumbers_voters && self.pods.get(&node).is_some_and(|it| it.role == Role::Voter) {
             self.claims.note_loss();
