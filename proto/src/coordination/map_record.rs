@@ -4,6 +4,9 @@
 //! varint, and the names of the map and the primary as texts. The record follows: serial, epoch, generation, reserved
 //! version and lease in milliseconds as varints, the number of copies as u8, and for each its short id u32, 1 as u8 for
 //! IPv6, and its address.
+//!
+//! While the arbiter recovers from lost writes, only a primary writes, and it only renews the record. The last copy
+//! to leave may also change it, if its backups have just confirmed that none of them has taken over.
 
 use std::net::SocketAddr;
 use std::sync::Arc;

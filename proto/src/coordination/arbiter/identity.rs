@@ -8,6 +8,13 @@
 //!   then read their stores and try again, and report the difference only if it remains.
 //! - Announcements carry the id too. A node accepts a new term with the id of its own store, or of
 //!   the tenure that it follows. Otherwise it reads the record, in turn with the other members.
+//!
+//! In PostgreSQL, the id is a hash of the server's start time, the database and the schema. In Kubernetes, it is a
+//! hash of the uid of the leader's Lease. A PIECE record with the id begins each table exchange, and precedes each
+//! announcement. In an exchange it has the id as u64, and the milliseconds since its confirmation as u32.
+//!
+//! A possibly stale record may be a copy from another cluster, so a node sends no member records when it first
+//! contacts the addresses there.
 
 use std::net::SocketAddr;
 use std::time::Duration;

@@ -8,6 +8,9 @@
 //!
 //! A released record cannot be taken yet if its writer left within the first lease of a store. A node that finds
 //! nobody then adds only its address, so that it need not wait to start.
+//!
+//! While no member can lead, this costs each node a read per lease. `seafoam once` and `doctor` never list
+//! themselves.
 
 use std::time::Duration;
 

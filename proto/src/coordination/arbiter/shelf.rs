@@ -182,6 +182,7 @@ impl Shelf {
         let (others, size) = (self.usage_without(key), ROW_BYTES + new.value.len());
         let row_bytes = others.total() + size;
         // The names and queues of locks must not take the space that tasks need to grow.
+        // The reserve is enough for 20 to 50 tasks in each of the 32 records.
         let is_queued = matches!(verdict, Verdict::Queued { .. });
         let is_new =
             is_vacant(&content.value) || (is_queued && new.value.len() > content.value.len());

@@ -1,4 +1,9 @@
 //! What the engine asks of a store, and the state of one sequence of such requests.
+//!
+//! With records, a node has up to three requests in flight: one for `leader`, one for claims, and one for tasks and
+//! locks. In PostgreSQL, a round trip carries at most 1.6 MB. A request fails if no data arrives within its timeout,
+//! and in any case after three times its timeout. With rows, a node renews twice as often once a request takes an
+//! eighth of the lease.
 
 use std::sync::Arc;
 use std::time::Duration;

@@ -5,6 +5,9 @@
 //! exclusive work with a single key, under a name that no group can have.
 //!
 //! With a store, a candidate to which no leader responds requests the lock by itself.
+//!
+//! After a release, any other node can acquire the lock immediately. If other nodes wait for it, the last holder can
+//! acquire it only after 1.5 s.
 
 use std::sync::Arc;
 

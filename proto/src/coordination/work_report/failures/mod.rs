@@ -3,6 +3,9 @@
 //! A node records the failures of its own functions, and marks its tag while it has a record. A node that an
 //! operator asks fetches the records of the marked members, and the holders of jobs from the leader. Nothing
 //! is sent while no member is marked.
+//!
+//! A report covers up to 32 failing members, and reuses their responses for 0.5 s. The leader counts as running its
+//! function only if its application has asked to lead.
 
 mod inquiry;
 mod records;

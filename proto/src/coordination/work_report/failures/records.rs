@@ -1,4 +1,8 @@
 //! The failures of this node's own functions, and when they are forgotten.
+//!
+//! A *recovery* removes a record. It is a run that succeeds, or that lasts twice as long as the failed one, between 10
+//! and 60 s. After a missed progress timeout, it must last twice that timeout, and at least 10 s. Without another run,
+//! a record is forgotten after 90 s plus twice that time. A hang is reported for as long as it lasts.
 
 use std::sync::Arc;
 use std::time::Duration;
