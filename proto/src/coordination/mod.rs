@@ -21,3 +21,8 @@ pub(crate) mod work_report;
 mod write_watch;
 
 pub(crate) use layer::Coordination;
+
+/// Returns the short id of the node that has made a call. It is the lower half of the call's number.
+const fn node_of(caller: u64) -> u32 {
+    caller as u32
+}

@@ -14,6 +14,8 @@ pub(crate) const LEAD_WANTED_FOR: Duration = Duration::from_secs(3);
 /// Time for which a node still asks for a job after the application has stopped waiting for it. It covers
 /// the gaps of an application that waits in short intervals.
 pub(crate) const JOB_WANTED_FOR: Duration = Duration::from_millis(50);
+/// The rates of two clocks differ by less than one part in this number.
+pub(crate) const CLOCK_RATE_DIVISOR: u32 = 500;
 
 /// Returns the length of the last part of a lease, which is reserved for stopping the work. It also covers
 /// clocks that run at different speeds.

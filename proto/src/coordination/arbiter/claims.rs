@@ -30,6 +30,7 @@ use crate::context::Context;
 use crate::coordination::claims::{
     cancelled, check_call, full, not_decided, not_decided_before_leave,
 };
+use crate::coordination::node_of;
 use crate::coordination::store_policy::StorePolicy;
 use crate::ids::Ticket;
 use crate::output::Notice;
@@ -43,11 +44,14 @@ use crate::{hash, limits};
 /// Bounds of the pause after a conflict, a failure or an unconfirmed row. It doubles each time.
 const FIRST_PAUSE: Duration = Duration::from_millis(10);
 const LONGEST_PAUSE: Duration = Duration::from_secs(1);
+/// First pause of the whole lane after a failed request.
+const FIRST_FAILURE_PAUSE: Duration = Duration::from_millis(100);
 /// Time that a caller has to confirm or remove its row before a node without peers takes it for crashed.
 const SETTLEMENT_TIME: Duration = limits::CLAIM_SETTLEMENT;
 /// The index of the one queue that all moved records share.
 const ALL_ROWS: u8 = BUCKETS;
 
+/// The row that a call has tried to write.
 #[derive(Clone, Copy)]
 struct WrittenRow {
     expires: u64,
@@ -249,6 +253,7 @@ impl StoreClaims {
             .get_or_insert_with(index, || ClaimQueue { not_before: now, ..ClaimQueue::default() })
     }
 
+    /// Queues a claim and arms its timeout. [`Notice::Claimed`] has its result with the same ticket.
     pub(crate) fn call(
         &mut self,
         ctx: &mut Context,
@@ -339,6 +344,12 @@ impl StoreClaims {
         else {
             return;
         };
+        let error = self.timeout_error(ctx, call, obstacle);
+        self.finish(ctx, index, caller, Err(error));
+    }
+
+    /// Returns the error of a call that has reached its deadline, with the most likely cause.
+    fn timeout_error(&self, ctx: &Context, call: &StoreClaimCall, obstacle: Option<&str>) -> Error {
         // The budget counts as the cause only if nothing else keeps the call from the store.
         let delay = call.delay.filter(|_| obstacle.is_none() && self.lane.failure().is_none());
         let why = match (obstacle, self.lane.explain(), call.rival) {
@@ -349,7 +360,7 @@ impl StoreClaims {
                  as the winner after {SETTLEMENT_TIME:?}"
             ),
             (None, None, Some((rival, _))) => {
-                let name = ctx.members.name_of(rival as u32);
+                let name = ctx.members.name_of(node_of(rival));
                 format!("the outcome of a call of {name} is not known yet")
             }
             (None, None, None) if self.backlog > 0 && self.lane.ended > call.began => format!(
@@ -359,14 +370,13 @@ impl StoreClaims {
             ),
             (None, None, None) => "the arbiter has not responded yet".to_owned(),
         };
-        let error = match delay {
+        match delay {
             Some(Delay { excess, .. }) => {
                 let error = not_decided(&call.name, call.timeout, &excess.to_string());
                 Error::busy(error.message().to_owned())
             }
             None => not_decided(&call.name, call.timeout, &why),
-        };
-        self.finish(ctx, index, caller, Err(error));
+        }
     }
 
     /// Fails all calls, because this node leaves. An application that is about to exit must not win.
@@ -390,6 +400,7 @@ impl StoreClaims {
         true
     }
 
+    /// Reports the result of a call, and queues the confirmation or removal of its row.
     fn finish(&mut self, ctx: &mut Context, index: u8, caller: u64, result: Result<bool>) {
         let Some(queue) = self.queues.get_mut(&index).invariant("a call is in a queue") else {
             return;
@@ -425,7 +436,7 @@ impl StoreClaims {
         // outage.
         let probe = (self.lane.probe_at().max(now), Time::NEVER, self.queue_of(self.last_index));
         let (due, _, first) = turns.iter().copied().fold(probe, Ord::min);
-        let due = due.max(self.lane.ready_at(FIRST_PAUSE * 10, LONGEST_PAUSE));
+        let due = due.max(self.lane.ready_at(FIRST_FAILURE_PAUSE, LONGEST_PAUSE));
         if now < due {
             return due;
         }
@@ -580,6 +591,8 @@ impl StoreClaims {
         }
     }
 
+    /// Handles the response to the write of `draft`, which has included the first `settled` settlements. Finishes the
+    /// calls that have won by it, and plans the write that confirms their rows.
     fn on_written(
         &mut self,
         ctx: &mut Context,
@@ -699,10 +712,10 @@ impl StoreClaims {
         for (caller, call) in queue.calls.iter_mut() {
             call.delay = call.delay.map(Delay::ended);
             let row = bucket.rows.get(&call.key).copied();
+            // `None` without a row, and `Some(None)` for a confirmed one.
             let unconfirmed_by = row.map(|row| row.caller);
             let result = match unconfirmed_by {
                 _ if call.has_won(now, *caller, row.as_ref()) => Some(Ok(true)),
-                // The row is confirmed.
                 Some(None) => Some(Ok(false)),
                 // The rival can still fail and remove its row.
                 Some(Some(rival)) if rival != *caller => {
@@ -765,7 +778,7 @@ impl StoreClaims {
 /// Returns whether the unconfirmed row of `rival` counts as a win, because nobody will remove it.
 /// Also records in `call` since when the node of that rival has been missing.
 fn is_abandoned(ctx: &Context, now: Time, call: &mut StoreClaimCall, rival: u64) -> bool {
-    let member = ctx.members.with_short_id(rival as u32);
+    let member = ctx.members.with_short_id(node_of(rival));
     let earlier = call.rival.filter(|(earlier, _)| *earlier == rival);
     let is_healthy = member.is_some_and(|member| member.is_healthy());
     let missing_since = earlier.filter(|_| !is_healthy).map_or(now, |(_, since)| since);

@@ -11,6 +11,7 @@ use std::ops::Range;
 use super::shelf::Shelf;
 use super::store::ReadTime;
 use crate::context::Context;
+use crate::coordination::node_of;
 use crate::coordination::tasks::encoding::holder_of;
 use crate::coordination::tasks::lock_rules::is_promised;
 use crate::coordination::tasks::summary::Summary;
@@ -42,7 +43,7 @@ impl Contention {
         let mut is_overdue = false;
         for (key, row) in &shelf.rows {
             let lease = row.content(time.earliest).held.min(ctx.lease());
-            let is_own = holder_of(&row.value).is_some_and(|call| call as u32 == ctx.short_id());
+            let is_own = holder_of(&row.value).is_some_and(|call| node_of(call) == ctx.short_id());
             if lease.is_zero() || is_own {
                 continue;
             }

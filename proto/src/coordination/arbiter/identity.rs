@@ -112,7 +112,7 @@ impl StoreIdentity {
         self.own = self.own.map(|(id, _)| (id, began));
     }
 
-    /// Returns whether a node that is not a member may become one. `has_asked` says whether this node has
+    /// Returns whether a node that is not a member may become one. `has_asked` is whether this node has
     /// begun the exchange. A rejected node is remembered as an outsider.
     pub(crate) fn admits(
         &mut self,
@@ -150,7 +150,7 @@ impl StoreIdentity {
         false
     }
 
-    /// Handles the announcement of a tenure that this node does not follow. It reads the record at `read_at`,
+    /// Stores the announcement of a tenure that the store has not confirmed. This node reads the record at `read_at`,
     /// unless a member confirms the tenure first.
     pub(super) fn doubt(&mut self, now: Time, announcement: LeaderAnnouncement, read_at: Time) {
         let confirmed_at = self.confirmed_at();

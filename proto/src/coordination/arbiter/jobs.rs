@@ -8,6 +8,7 @@ use super::rules::{Contender, Write};
 use super::store::Snapshot;
 use crate::context::Context;
 use crate::coordination::store_policy::StorePolicy;
+use crate::coordination::times::CLOCK_RATE_DIVISOR;
 use crate::coordination::work::assignment::{TERM_STEP, TOKENS_PER_TERM};
 use crate::limits::TERMS_PER_MILLI;
 use crate::time::Time;
@@ -121,7 +122,8 @@ impl JobPolicy {
     ) -> Option<JobTerms> {
         let elapsed = write.sent.since(self.clock_read);
         // The rates of the clocks can differ.
-        let clock_micros = (self.clock + elapsed * 499 / 500).as_micros() as u64;
+        let least_elapsed = elapsed * (CLOCK_RATE_DIVISOR - 1) / CLOCK_RATE_DIVISOR;
+        let clock_micros = (self.clock + least_elapsed).as_micros() as u64;
         // The offset puts the token of a lock, which follows the store's clock, above all tokens of
         // permits.
         let floor = (write.entry.term + TERM_STEP).saturating_mul(TOKENS_PER_TERM);

@@ -23,6 +23,7 @@ pub(super) struct Listing {
     /// When it has last had its turn.
     pub(super) read_at: Time,
     pub(super) inventory: Inventory,
+    /// The records that have moved to rows, which are listed after all other records.
     pub(super) moved: Vec<u8>,
     has_all_tasks: bool,
     /// The progress among the rows of the present kind.
@@ -31,6 +32,7 @@ pub(super) struct Listing {
 }
 
 impl Listing {
+    /// Returns the request for the next page of rows.
     pub(super) fn next_page(&self) -> Page {
         Page {
             after: self.position.clone().unwrap_or_else(|| (name_of(0), [0; 16])),

@@ -18,7 +18,7 @@ pub(super) struct HoldDoubt {
 }
 
 impl HoldDoubt {
-    /// `has_existed` says whether this node knew of the record before the read.
+    /// `has_existed` is whether this node knew of the record before the read.
     pub(super) fn of(
         leader: Option<&Record>,
         has_existed: bool,

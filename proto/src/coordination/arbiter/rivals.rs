@@ -19,6 +19,8 @@ use crate::time::Time;
 /// Time for which a later cluster holds the record before the earlier one loses its precedence, if each has one
 /// host. A later cluster on several hosts ends it immediately, and one host never ends that of several.
 const PRECEDENCE: Duration = Duration::from_secs(600);
+/// Number of leases for which the mark of another cluster is reported.
+const REPORTED_LEASES: u32 = 5;
 
 /// The last write of another cluster that this node has read.
 struct ForeignWrite {
@@ -32,6 +34,7 @@ struct ForeignWrite {
     is_recent: bool,
 }
 
+/// What this node knows about clusters with other keys that use the same record.
 #[derive(Default)]
 pub(super) struct Rivals {
     /// Ids of the keys of this node.
@@ -60,6 +63,7 @@ impl Rivals {
         record.earlier.as_ref().is_some_and(|earlier| self.shares_key(&earlier.keys))
     }
 
+    /// Handles a read of the record `leader`: notes whose cluster has written it, and any mark of another cluster.
     pub(super) fn on_read(
         &mut self,
         now: Time,
@@ -149,7 +153,7 @@ impl Rivals {
     }
 
     pub(super) fn expire(&mut self, now: Time, lease: Duration) {
-        self.mark.take_if(|(_, at)| now > *at + lease * 5);
+        self.mark.take_if(|(_, at)| now > *at + lease * REPORTED_LEASES);
     }
 
     /// Returns the mark that the holder repeats, for one lease. Its standbys thereby see the mark,

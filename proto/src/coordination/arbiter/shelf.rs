@@ -13,6 +13,7 @@ use super::recovery::{RecordRecovery, token_above_lost};
 use super::store::{LONGEST_TIMEOUT, ReadTime};
 use crate::api::error::Result;
 use crate::context::Context;
+use crate::coordination::node_of;
 use crate::coordination::register::{Content, LINGER};
 use crate::coordination::tasks::encoding::{holder_of, is_vacant, token_of};
 use crate::coordination::tasks::entry::LockEntry;
@@ -34,7 +35,7 @@ const FULL_BYTES: usize = 55_000;
 /// Size of the rows of tasks that a record takes even if locks have filled it.
 const TASK_RESERVE_BYTES: usize = 8000;
 /// Maximum size of a record's rows, which leaves its registers space to grow. It is below 100 kB in base64.
-const MOST_BYTES: usize = 74_000;
+const MAX_BYTES: usize = 74_000;
 /// Time for which the expired lock of a living holder is kept, so that the holder goes first after an outage.
 pub(super) const LONGEST_OUTAGE: Duration = Duration::from_secs(3600);
 
@@ -79,6 +80,33 @@ pub(super) fn name_of(index: u8) -> Arc<str> {
 }
 
 impl ShelfRow {
+    /// Returns the row for a change from `old` to `new`, with its times converted to the store's clock. `expired_at`
+    /// is the end of the old hold if that has expired. `is_holder` is whether the change grants or renews a hold.
+    fn after_change(
+        old: &Content,
+        new: Content,
+        expired_at: Option<u64>,
+        is_holder: bool,
+        time: ReadTime,
+    ) -> Self {
+        // A new span counts from the latest time that the clock can have. An unchanged one keeps
+        // its end, or each write would prolong it by the uncertainty of the clock.
+        let until = |span: Duration, before: Duration| match span {
+            Duration::ZERO => 0,
+            _ if span == before => (time.earliest + span).as_millis() as u64,
+            _ => time.end_millis(span),
+        };
+        // A grant or renewal always starts a new span, even if its length equals what remains.
+        let held_until = match expired_at {
+            // The age of an expired lease decides about its reprieve, so the write of a waiter must keep it.
+            Some(end) if new.held.is_zero() && Summary::of(&new.value).has_lease => end,
+            _ => until(new.held, if is_holder { Duration::ZERO } else { old.held }),
+        };
+        let kept_until = until(new.kept, old.kept).max(held_until);
+        Self { held_until, kept_until, value: new.value }
+    }
+
+    /// Returns the register with the times that remain at this reading of the store's clock.
     pub(super) fn content(&self, clock: Duration) -> Content {
         let left = |until: u64| Duration::from_millis(until).saturating_sub(clock);
         let value = Arc::clone(&self.value);
@@ -171,7 +199,7 @@ impl Shelf {
             least_token: self.token.saturating_add(1).max(time.reported.as_micros() as u64),
             recovery: self.recovery.left(time),
             holder_delay: holder_delay(expired_for),
-            is_forsaken: expired_for > LONGEST_OUTAGE,
+            is_long_expired: expired_for > LONGEST_OUTAGE,
             own_delay: Duration::ZERO,
             store: Some(store),
         };
@@ -190,7 +218,7 @@ impl Shelf {
         let starts_job = operation.is_for_job() && !is_queued;
         let lacks_capacity =
             is_new && !starts_job && !others.fits(&new.value, size, FULL_BYTES, TASK_RESERVE_BYTES);
-        if row_bytes > MOST_BYTES || lacks_capacity {
+        if row_bytes > MAX_BYTES || lacks_capacity {
             return ShelfOutcome::Unchanged(Err(full()));
         }
         let is_holder = matches!(verdict, Verdict::Held { .. });
@@ -205,29 +233,17 @@ impl Shelf {
                 return ShelfOutcome::Delayed(delay);
             }
         }
-        // A new span counts from the latest time that the clock can have. An unchanged one keeps
-        // its end, or each write would prolong it by the uncertainty of the clock.
-        let until = |span: Duration, before: Duration| match span {
-            Duration::ZERO => 0,
-            _ if span == before => (time.earliest + span).as_millis() as u64,
-            _ => time.end_millis(span),
-        };
-        // A grant or renewal always starts a new span, even if its length equals what remains.
-        let held_until = match expired_at {
-            // The age of an expired lease decides about its reprieve, so the write of a waiter must keep it.
-            Some(end) if new.held.is_zero() && Summary::of(&new.value).has_lease => end,
-            _ => until(new.held, if is_holder { Duration::ZERO } else { content.held }),
-        };
-        let kept_until = until(new.kept, content.kept).max(held_until);
-        self.token = self.token.max(token_of(&new.value).unwrap_or(0));
-        self.rows.insert(key, ShelfRow { held_until, kept_until, value: new.value });
+        let row = ShelfRow::after_change(content, new, expired_at, is_holder, time);
+        self.token = self.token.max(token_of(&row.value).unwrap_or(0));
+        self.rows.insert(key, row);
         ShelfOutcome::Changed(verdict)
     }
 
     pub(super) fn fits(&self) -> bool {
-        self.rows.values().map(|row| ROW_BYTES + row.value.len()).sum::<usize>() <= MOST_BYTES
+        self.rows.values().map(|row| ROW_BYTES + row.value.len()).sum::<usize>() <= MAX_BYTES
     }
 
+    /// Returns the size of all other rows, by their kind.
     fn usage_without(&self, key: ClaimKey) -> Usage {
         let mut usage = Usage::default();
         for (_, row) in self.rows.iter().filter(|(other, _)| **other != key) {
@@ -241,11 +257,12 @@ impl Shelf {
         let now_millis = time.earliest.as_millis() as u64;
         let held = self.rows.values().filter(|row| row.held_until > now_millis);
         let mut nodes = PagedSet::new();
-        nodes.insert(caller as u32);
-        nodes.extend(held.filter_map(|row| holder_of(&row.value)).map(|holder| holder as u32));
+        nodes.insert(node_of(caller));
+        nodes.extend(held.filter_map(|row| holder_of(&row.value)).map(node_of));
         nodes.len()
     }
 
+    /// Returns the text of the record. Each row has its key, its two times as u64, and its value with a u16 length.
     pub(super) fn encode(&self) -> String {
         let mut bytes = Vec::new();
         for (key, row) in &self.rows {

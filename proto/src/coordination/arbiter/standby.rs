@@ -26,11 +26,13 @@ const DORMANT_STEP: Duration = Duration::from_millis(15);
 
 /// Interval at which a candidate reads the store of its machine while it knows no holder.
 const MACHINE_POLL: Duration = Duration::from_millis(100);
+/// Minimum number of turns per lease in which members ask the store about an announcement.
+const MIN_CONFIRMATION_TURNS: u32 = 100;
 /// Time for which a worker on exclusive keys waits for the will of a leader that has exited.
 const WILL_PATIENCE: Duration = Duration::from_millis(200);
 
-/// Leaves the record to its holder after a restart of the store, for as long as that can continue its tenure. A successor
-/// would state no terms for a lease, which stops the jobs in the store.
+/// The time for which this node leaves the record to its holder after a restart of the store, so that the holder can
+/// continue its tenure. A successor would state no terms for a lease, which stops the jobs in the store.
 #[derive(Default)]
 pub(super) struct HolderPrecedence {
     until: Option<Time>,
@@ -123,6 +125,7 @@ impl Arbiter {
         };
         let next_read = next_read.min(self.identity.next_read());
         let next_take = next_take.max(self.rivals.defers_until(lease));
+        // Further reads look for the changes that no announcement reports.
         let poll = match self.read_at {
             _ if self.has_lost_contact => now,
             // Neither an announcement nor a suspicion reports the end of a holder that is no member.
@@ -208,7 +211,7 @@ impl Arbiter {
             _ if latest.scope == SUCCEEDS && awaits_visitor => (at + lease / 2, None),
             // The release names no successor to wait for. Only its writer lets the others go first.
             _ if latest.scope == SUCCEEDS && latest.leader == 0 && !is_own_release => (at, None),
-            // The store of a machine shows an exit at once, but only the will frees the exclusive keys too.
+            // The store of a machine shows an exit immediately, but only the will frees the exclusive keys too.
             Some(exit)
                 if exit.will.note.is_empty() && self.machine.is_some() && self.shares_keys =>
             {
@@ -225,6 +228,7 @@ impl Arbiter {
         (first + step * rank, pause.unwrap_or_default())
     }
 
+    /// Begins to take the record, and inherits its handover note and its terms for jobs. The write follows in `hold`.
     fn take(&mut self, ctx: &mut Context, now: Time) {
         if self.record.is_none() {
             let lease = self.announcements.lease();
@@ -272,7 +276,7 @@ fn takes_at(contender: &Contender<String>, ctx: &Context, now: Time, read_at: Ti
 pub(super) fn confirmation_delay(ctx: &Context, is_standby: bool) -> Duration {
     let own = ctx.short_id();
     let others = || ctx.members.healthy_others().map(|(_, member)| member.short_id);
-    let turn = ctx.lease() / (others().count() as u32).max(100);
+    let turn = ctx.lease() / (others().count() as u32).max(MIN_CONFIRMATION_TURNS);
     match is_standby {
         true => Duration::ZERO,
         false => turn * (1 + others().filter(|other| *other < own).count() as u32),

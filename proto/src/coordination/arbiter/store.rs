@@ -23,6 +23,8 @@ const LONGEST_READ_PROBE: Duration = Duration::from_secs(5);
 const LONGEST_WRITE_PROBE: Duration = Duration::from_secs(15);
 /// Number of failures in a row that a new connection would have ended.
 const LASTING_FAILURES: u32 = 4;
+/// Maximum exponent of a backoff, which keeps the shift from overflowing.
+const MAX_DOUBLINGS: u32 = 16;
 /// Maximum time by which a node's wall clock corrects that of an API server. A wrong clock prolongs
 /// holds by at most this time.
 const CLOCK_CORRECTION: Duration = Duration::from_secs(30);
@@ -233,6 +235,7 @@ pub(super) struct Lane {
     failure: Option<(Arc<str>, bool)>,
     /// Number of failures since the last success.
     pub(super) failures: u32,
+    /// Number of times that the timeout is doubled. Slow requests raise it, and quick ones lower it.
     timeouts: u32,
     /// When the last request ended.
     pub(super) ended: Time,
@@ -294,8 +297,9 @@ impl Lane {
         self.failed_at + self.pause(FIRST_PROBE, longest)
     }
 
+    /// Returns the backoff: `first`, doubled for each further failure, up to `longest`.
     fn pause(&self, first: Duration, longest: Duration) -> Duration {
-        first.saturating_mul(1 << self.failures.saturating_sub(1).min(16)).min(longest)
+        first.saturating_mul(1 << self.failures.saturating_sub(1).min(MAX_DOUBLINGS)).min(longest)
     }
 
     /// Returns whether an earlier write can still take effect on a record that was just read with this version.
@@ -307,9 +311,12 @@ impl Lane {
     /// Returns the timeout of the next request. The first one leaves time to renew a lease on a new
     /// connection. It doubles with each timeout, so that a slow store is still usable.
     pub(super) fn timeout(&self, lease: Duration) -> Duration {
-        (lease * 3 / 10).saturating_mul(1 << self.timeouts.min(16)).min(lease.max(LONGEST_TIMEOUT))
+        (lease * 3 / 10)
+            .saturating_mul(1 << self.timeouts.min(MAX_DOUBLINGS))
+            .min(lease.max(LONGEST_TIMEOUT))
     }
 
+    /// Queues a request for the driver, and remembers the versions that its writes expect.
     pub(super) fn start(&mut self, ctx: &mut Context, now: Time, access: Access) {
         debug_assert!(self.is_idle(), "a lane has one request in flight");
         let (token, timeout) = (ctx.next_token(), self.timeout(ctx.lease()));
@@ -356,6 +363,7 @@ impl Lane {
         Some(began)
     }
 
+    /// Records that the last request has failed, which lengthens the backoff.
     pub(super) fn fail(&mut self, reason: &str, is_write: bool) {
         self.failure = Some((reason.into(), is_write));
         self.failed_at = self.ended;

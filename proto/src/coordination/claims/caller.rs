@@ -1,6 +1,6 @@
 //! The calls of this node's application: they collect votes, and report the outcome to the keepers.
 //!
-//! 1. The caller asks all keepers. A keeper answers when its vote is on disk.
+//! 1. The caller asks all keepers. A keeper responds when its vote is on disk.
 //! 2. With enough votes, the caller has won. It reports that, and the keepers record the name as
 //!    taken. A caller that gets this response from any keeper has lost.
 //! 3. A caller that finds a vote for a caller with a lower random number returns its votes when it
@@ -44,7 +44,7 @@ use crate::{hash, limits};
 
 /// Maximum number of calls that send messages at the same time. More would overflow the socket
 /// buffers of the keepers.
-const ACTIVE: usize = 64;
+const MAX_ACTIVE: usize = 64;
 /// Longest retransmission interval while other callers are about to return their votes to this one.
 /// They pause only briefly before they ask again.
 const QUICK_RESEND: Duration = Duration::from_millis(20);
@@ -53,14 +53,14 @@ const QUICK_RESEND: Duration = Duration::from_millis(20);
 const FIRST_PATIENCE: Duration = Duration::from_millis(50);
 /// A loser reports a claim as taken only if at least this time remains of it. Otherwise keepers
 /// could renew each other's records without end.
-const WORTH_REPEATING: Duration = Duration::from_secs(5);
+const MIN_REPORTED_TIME: Duration = Duration::from_secs(5);
 /// Maximum number of keepers whose responses a call stores.
-const ANSWERS: usize = 2 * limits::LIGHTHOUSES;
+const MAX_ANSWERS: usize = 2 * limits::LIGHTHOUSES;
 
 /// The response of a keeper.
 #[derive(Clone, Copy)]
 struct TimedAnswer {
-    /// Time of the request. The vote may have been given that early, so its validity counts from then.
+    /// Time of the request. The vote may have been given that early, so its lifetime counts from then.
     sent: Time,
     answer: ClaimAnswer,
 }
@@ -84,7 +84,7 @@ struct ClaimCall {
     stage: Stage,
     timeout: Duration,
     deadline: Time,
-    /// False while the call is queued behind the [`ACTIVE`] ones.
+    /// False while the call is queued behind the [`MAX_ACTIVE`] ones.
     is_active: bool,
     attempt: u32,
     /// Start of the attempt, or `None` between two attempts.
@@ -132,6 +132,7 @@ impl VoteTally {
 }
 
 impl ClaimCalls {
+    /// Queues a new call, and arms its deadline.
     pub(super) fn enqueue(
         &mut self,
         io: &mut ClaimIo<'_>,
@@ -201,7 +202,7 @@ impl ClaimCalls {
     /// Starts the next queued call if there is capacity. Returns whether there was one.
     pub(super) fn start_queued(&mut self, io: &mut ClaimIo<'_>, table: &ClaimTable) -> bool {
         debug_assert_eq!(self.active + self.queued.len(), self.calls.len());
-        if self.active >= ACTIVE {
+        if self.active >= MAX_ACTIVE {
             return false;
         }
         let Some(caller) = self.queued.pop_front() else { return false };
@@ -270,6 +271,7 @@ impl ClaimCalls {
         self.calls.insert(caller, call);
     }
 
+    /// Handles a keeper's response to the request that was sent at `sent`, and ends the call if it is decided.
     pub(super) fn on_vote(
         &mut self,
         io: &mut ClaimIo<'_>,
@@ -314,8 +316,9 @@ impl ClaimCalls {
         self.calls.insert(bid.caller, call);
     }
 
+    /// Ends a call whose name is taken for the time `remaining`.
     fn lose(&mut self, io: &mut ClaimIo<'_>, caller: u64, call: &ClaimCall, remaining: Duration) {
-        let taken = if remaining >= WORTH_REPEATING { remaining } else { Duration::ZERO };
+        let taken = if remaining >= MIN_REPORTED_TIME { remaining } else { Duration::ZERO };
         self.finish(io, caller, call, Ok(false), taken);
     }
 
@@ -421,7 +424,7 @@ impl ClaimCall {
             }
             let Some(member) = io.ctx.members.existing(id) else { continue };
             // A keeper gets a new short id at each restart, so a long call must forget the earlier ones.
-            if self.answers.len() >= ANSWERS && !self.answers.contains_key(&member.short_id) {
+            if self.answers.len() >= MAX_ANSWERS && !self.answers.contains_key(&member.short_id) {
                 self.answers.retain(|_, answer| answer.is_some_and(|last| is_recent(last.sent)));
             }
             self.answers.get_or_insert_with(member.short_id, || None);
@@ -429,6 +432,7 @@ impl ClaimCall {
         }
     }
 
+    /// Returns the present keepers, each with its response unless that has expired.
     fn tally(&self, io: &ClaimIo<'_>) -> VoteTally {
         let answer = |id: MemberId| {
             let answer = *self.answers.get(&io.ctx.members.get(id)?.short_id)?;
@@ -468,11 +472,11 @@ impl ClaimCall {
         });
         let Withheld { abandoned, stranded } = self.orphans.update(io.ctx, io.now, answers);
         // A voter without a disk withholds its vote for good too.
-        let for_good = abandoned + tally.count(ClaimAnswer::NoDisk);
-        if for_good >= tally.veto {
+        let withheld_forever = abandoned + tally.count(ClaimAnswer::NoDisk);
+        if withheld_forever >= tally.veto {
             return Some(Ok(false));
         }
-        let rival = stranded.first().filter(|_| for_good + stranded.len() >= tally.veto)?;
+        let rival = stranded.first().filter(|_| withheld_forever + stranded.len() >= tally.veto)?;
         Some(Err(self.stranded(io, member_of(io.ctx, *rival)?)))
     }
 
@@ -508,6 +512,7 @@ impl ClaimCall {
     }
 }
 
+/// Returns a keeper's state as words that follow its name in an error message.
 fn describe(io: &ClaimIo<'_>, answer: Option<ClaimAnswer>, is_healthy: bool) -> String {
     let text = match answer {
         Some(ClaimAnswer::Granted) => "voted for this call",

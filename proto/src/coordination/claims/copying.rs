@@ -38,6 +38,7 @@ struct Pull {
     progress: Time,
     /// Token of the exchange that fetches the next page.
     stream: Option<u64>,
+    /// Whether a stream has failed, so that further pages of claims come in datagrams.
     avoids_streams: bool,
     /// The last page without its rows, while the registers are fetched.
     last_page: Option<KeeperPage>,
@@ -48,6 +49,7 @@ pub(super) struct CompleteCopy {
     pub(super) short_id: u32,
     /// Digest of the source's voters.
     pub(super) voters: u64,
+    /// Whether the source has no complete memory of its votes.
     pub(super) blank: bool,
     /// Whether the source has formed a blank majority with this node.
     pub(super) founder: bool,
@@ -142,6 +144,7 @@ impl Pulls {
         }
     }
 
+    /// Requests the next page from a source in a datagram.
     fn request_datagram(&self, io: &mut ClaimIo<'_>, source: u32) {
         let Some(&Pull { voters, round, nonce, start, .. }) = self.0.get(&source) else {
             return;
@@ -151,6 +154,7 @@ impl Pulls {
         }
     }
 
+    /// Handles a page in a datagram, unless it responds to an earlier request.
     pub(super) fn on_datagram_page(
         &mut self,
         io: &mut ClaimIo<'_>,

@@ -43,6 +43,7 @@ impl Keeper {
         self.catch_up = CatchUp::default();
     }
 
+    /// Removes expired rows, offers the others to other keepers, and continues the copies that this one needs.
     pub(super) fn tick(&mut self, io: &mut ClaimIo<'_>) {
         self.kept.table.sweep(io.now);
         self.offers.send_offers(io, &self.kept);
@@ -224,6 +225,7 @@ impl Keeper {
         self.after_page(io, end);
     }
 
+    /// Passes the end of a copy, if a page has ended one, to the check whether this keeper may vote.
     fn after_page(&mut self, io: &mut ClaimIo<'_>, end: Option<CopyEnd>) {
         match end {
             Some(CopyEnd::Complete(copy)) => {
@@ -253,6 +255,7 @@ impl Keeper {
         }
     }
 
+    /// Returns the page of rows from `start` on for another keeper, and notes that it was sent.
     fn page(
         &mut self,
         io: &ClaimIo<'_>,

@@ -80,7 +80,7 @@ impl Voters {
         absent.map(|name| format!("{name} was not found"))
     }
 
-    /// Returns whether so many voters have left that the others are no majority.
+    /// Returns whether the voters that have not left are too few for a majority.
     pub(super) fn have_left(&self, ctx: &Context) -> bool {
         let left = self.records(ctx).filter(|voter| voter.status == Status::Left).count();
         !self.names.is_empty() && self.names.len() - left < self.majority()

@@ -33,14 +33,18 @@ use crate::wire::registers::{Body, Proposal, RegisterMessage, Vote};
 
 /// Maximum number of registers with a round, apart from urgent ones. More would overflow the socket buffers
 /// of the keepers.
-const ACTIVE: usize = 64;
+const MAX_ACTIVE: usize = 64;
 /// Bounds of the window in which a request is retried after a conflict. It doubles each time.
 const FIRST_WINDOW: Duration = Duration::from_millis(1);
 const LONGEST_WINDOW: Duration = Duration::from_millis(500);
 /// Time after which a round begins anew. The keepers still have its promises.
 const ROUND_TIME: Duration = LINGER.saturating_sub(VOTE_VALID);
 /// Number of conflicts after which a reader completes the write that it keeps finding in progress.
-const PATIENT_READS: u32 = 3;
+const CONFLICTS_BEFORE_FORCING: u32 = 3;
+/// Maximum number of keepers whose votes a round stores.
+const MAX_VOTES: usize = 2 * limits::LIGHTHOUSES;
+/// Maximum exponent of the retry window, which keeps the shift from overflowing.
+const MAX_DOUBLINGS: u32 = 16;
 
 /// The response of a keeper, and the time of its request.
 struct TimedVote {
@@ -55,6 +59,7 @@ struct LastWrite {
     processes: u64,
 }
 
+/// One round of prepares or accepts for a register.
 struct RegisterRound {
     number: u32,
     ballot: Ballot,
@@ -71,6 +76,7 @@ struct RegisterRound {
 }
 
 impl RegisterRound {
+    /// Returns a keeper's vote, unless it is missing or has expired.
     fn vote_of(&self, now: Time, keeper: &Member) -> Option<&Vote> {
         let TimedVote { sent, vote } = self.votes.get(&keeper.short_id)?;
         (now.since(*sent) < VOTE_VALID).then_some(vote)
@@ -95,6 +101,7 @@ struct RegisterQueue {
     conflicts: u32,
     /// Whether the first request needs promises even if the register is held.
     is_forced: bool,
+    /// Whether the first request has its turn, and counts toward [`MAX_ACTIVE`].
     is_active: bool,
 }
 
@@ -104,15 +111,18 @@ pub(super) struct Proposer {
     /// The registers that wait until fewer are active.
     waiting: VecDeque<ClaimKey>,
     active: usize,
+    /// The last change by this node of each register.
     written: PagedMap<ClaimKey, LastWrite>,
     releases: Releases,
     /// The highest counter that this node has used or seen.
     counter: u64,
+    /// The number of the last round.
     rounds: u32,
     pub(super) responses: VecDeque<Response>,
 }
 
 impl Proposer {
+    /// Queues a request. An urgent one starts immediately, ahead of the request in progress.
     pub(super) fn enqueue(&mut self, io: &mut ClaimIo<'_>, key: ClaimKey, request: Request) {
         let queue = self.queues.get_or_default(key);
         if request.operation.is_urgent() {
@@ -139,6 +149,7 @@ impl Proposer {
         request.has_written
     }
 
+    /// Returns why the request for a register has no result yet, with the state of each keeper.
     pub(super) fn explain(
         &self,
         ctx: &Context,
@@ -172,7 +183,7 @@ impl Proposer {
     /// Gives the next waiting register its turn if there is capacity. Returns whether there was one.
     pub(super) fn start_waiting(&mut self, io: &mut ClaimIo<'_>) -> bool {
         debug_assert!(self.active <= self.queues.len());
-        if self.active >= ACTIVE {
+        if self.active >= MAX_ACTIVE {
             return false;
         }
         let Some(key) = self.waiting.pop_front() else { return false };
@@ -230,6 +241,7 @@ impl Proposer {
         self.queues.get(&key)?.requests.front()
     }
 
+    /// Begins a round of prepares with a new ballot.
     fn prepare(&mut self, io: &mut ClaimIo<'_>, key: ClaimKey) {
         let Some(queue) = self.queues.get(&key).invariant("a turn has a queue") else {
             return;
@@ -241,6 +253,7 @@ impl Proposer {
         self.begin_round(io, key, NewRound { ballot, proposal, verdict: None });
     }
 
+    /// Replaces the round of a register, and sends its request to the keepers.
     fn begin_round(
         &mut self,
         io: &mut ClaimIo<'_>,
@@ -348,6 +361,7 @@ impl Proposer {
         }
     }
 
+    /// Stores a vote if it belongs to the open round, and ends that round if the votes suffice.
     fn add_vote(
         &mut self,
         io: &mut ClaimIo<'_>,
@@ -364,7 +378,7 @@ impl Proposer {
         // Responses can arrive out of order, so only that to the latest request counts. A request
         // time in the future would keep the vote valid for too long. The limit bounds the map,
         // because keepers can change during a round.
-        if !is_newer || sent > io.now || round.votes.len() >= 2 * limits::LIGHTHOUSES {
+        if !is_newer || sent > io.now || round.votes.len() >= MAX_VOTES {
             return;
         }
         if let Vote::State(RegisterState { promised, .. }) | Vote::Rejected(promised) = &vote {
@@ -380,6 +394,7 @@ impl Proposer {
     fn count_votes(&mut self, io: &mut ClaimIo<'_>, key: ClaimKey, is_late: bool) -> bool {
         let round = self.queues.get(&key).and_then(|queue| queue.round.as_ref());
         let Some(round) = round.filter(|_| io.obstacle().is_none()) else { return false };
+        // `veto` keepers leave no quorum if they withhold their votes.
         let (quorum, veto) = (io.voters.majority(), io.voters.veto());
         let keepers: Vec<_> = io.voters.records(io.ctx).collect();
         let votes: Vec<&Vote> =
@@ -465,6 +480,7 @@ impl Proposer {
         true
     }
 
+    /// Completes the first request, after a quorum has accepted its change.
     fn on_accepted(&mut self, ctx: &mut Context, key: ClaimKey) {
         let round = self.queues.get_mut(&key).and_then(|queue| queue.round.take());
         let Some(RegisterRound {
@@ -483,6 +499,7 @@ impl Proposer {
         self.complete(ctx, key, began, Ok(verdict));
     }
 
+    /// Stores an accepted change, so that the next one can skip its prepares.
     fn remember_write(
         &mut self,
         at: Time,
@@ -514,13 +531,14 @@ impl Proposer {
         // A holder retries sooner than the callers that disturb it.
         let is_urgent = queue.requests.front().is_some_and(|request| request.operation.is_urgent());
         let doublings = if is_urgent { queue.conflicts / 4 } else { queue.conflicts };
-        let window = window.saturating_mul(1 << doublings.min(16)).min(LONGEST_WINDOW);
+        let window = window.saturating_mul(1 << doublings.min(MAX_DOUBLINGS)).min(LONGEST_WINDOW);
         queue.conflicts += 1;
-        queue.is_forced |= must_force || queue.conflicts >= PATIENT_READS;
+        queue.is_forced |= must_force || queue.conflicts >= CONFLICTS_BEFORE_FORCING;
         let pause = io.ctx.random_delay(window);
         io.ctx.timers.arm(io.now + pause, CoordinationTimer::Register(key));
     }
 
+    /// Reports the result of the first request, and ends its turn. `basis` is the time from which a hold counts.
     fn complete(&mut self, ctx: &mut Context, key: ClaimKey, basis: Time, result: Result<Verdict>) {
         let request = self.queues.get_mut(&key).and_then(|queue| queue.requests.pop_front());
         debug_assert!(request.is_some(), "a round has a request");

@@ -155,8 +155,8 @@ impl OutcomeReport {
         // The vote of a failed call would take the name, so it must also be removed where it may have
         // been copied: at the voters of a list that is being rolled out.
         if self.outcome == AttemptEnd::Failed {
-            let heirs = healthy(io.ctx, |member| member.is_lighthouse).into_iter();
-            all.extend(heirs.filter_map(|short_id| io.ctx.members.by_short_id(short_id)));
+            let all_voters = healthy(io.ctx, |member| member.is_lighthouse).into_iter();
+            all.extend(all_voters.filter_map(|short_id| io.ctx.members.by_short_id(short_id)));
         }
         all.sort_unstable();
         all.dedup();
@@ -164,6 +164,7 @@ impl OutcomeReport {
         all.filter(|member| !self.acknowledged.contains(&member.short_id)).collect()
     }
 
+    /// Returns whether each member that needs the report has acknowledged it.
     fn is_complete(&self, io: &ClaimIo<'_>) -> bool {
         // A voter that is not in the table can return with the vote on its disk.
         let lacks_voter = io.voters.members(io.ctx).count() < io.voters.names.len();

@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use crate::context::Context;
+use crate::coordination::node_of;
 use crate::limits;
 use crate::membership::members::Member;
 use crate::support::sorted::SortedMap;
@@ -35,7 +36,7 @@ impl Rival {
 
 /// Returns the member that has made a bid.
 pub(super) fn member_of(ctx: &Context, bid: Bid) -> Option<&Member> {
-    ctx.members.with_short_id(bid.caller as u32)
+    ctx.members.with_short_id(node_of(bid.caller))
 }
 
 /// A keeper's vote for a caller that is not running.

@@ -30,7 +30,7 @@ pub enum Memory {
     Lost,
     /// Its disk has no sign that it has ever voted.
     New,
-    /// It has all of its votes, and has copied the claims of the list of voters with this digest.
+    /// It has all of its votes, and has copied the claims of the voter list with this digest.
     Complete(u64),
 }
 

@@ -30,7 +30,7 @@ use crate::output::Notice;
 const MAX_VERSION_JUMP: u32 = 1 << 16;
 
 impl Participant {
-    /// Handles the list of another member: changes to it if it is later, and answers with the
+    /// Handles the list of another member: changes to it if it is later, and responds with the
     /// present one if it is earlier.
     pub(super) fn on_list_update(
         &mut self,

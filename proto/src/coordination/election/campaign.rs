@@ -63,15 +63,15 @@ pub(super) struct Campaign {
     resend: Retransmit,
     round_began: Time,
     /// Time of the last response to Prepare in the open round; `round_began` if there is none.
-    answered: Time,
+    last_response_at: Time,
     renew_at: Time,
     /// Voters, as bits, that granted the lease in the open round and have stored its term on
     /// disk.
-    durable: u16,
+    durable_grants: u16,
     /// Number of failed rounds since the last success.
     failures: u32,
     /// The generation of this process that has begun a round with the last ballot counter.
-    exhausted: Option<Owner>,
+    out_of_ballots: Option<Owner>,
     succession: Succession,
     pub(super) leadership: Leadership,
 }
@@ -87,11 +87,11 @@ impl Campaign {
             may_move_up: false,
             resend: Retransmit::every(RESEND),
             round_began: now,
-            answered: now,
+            last_response_at: now,
             renew_at: Time::NEVER,
-            durable: 0,
+            durable_grants: 0,
             failures: 0,
-            exhausted: None,
+            out_of_ballots: None,
             succession: Succession::default(),
             leadership: Leadership::new(lease),
         }
@@ -105,7 +105,7 @@ impl Campaign {
         self.leadership.list_proposer.end_term();
         self.pre_voted = false;
         self.lease_free = false;
-        self.durable = 0;
+        self.durable_grants = 0;
         self.failures = 0;
         self.resend.stop();
         self.renew_at = Time::NEVER;
@@ -123,7 +123,7 @@ impl Campaign {
         self.leadership.transfer.end_release(io.ctx, true);
     }
 
-    /// Returns the time of the next thing to do.
+    /// Returns when [`tick`](Self::tick) is next due.
     pub(super) fn next(&self, now: Time, timing: &Timing) -> Time {
         let as_leader = self.leadership.transfer.next().min(self.leadership.list_proposer.next());
         let Some(candidate) = &self.candidate else {
@@ -175,7 +175,9 @@ impl Campaign {
             if self.resend.is_due(io.now) {
                 self.send_round(io);
             }
-        } else if io.may_lead() && self.exhausted.is_some_and(|owner| owner == own_owner(io.ctx)) {
+        } else if io.may_lead()
+            && self.out_of_ballots.is_some_and(|owner| owner == own_owner(io.ctx))
+        {
             // Under a new generation, the counter starts at 0 again. Voters ignore the earlier generation, so
             // the change waits while the round is open: a voter that misses it would keep its high promise.
             // A node that leaves must keep its generation, or the members would report it twice.
@@ -204,10 +206,12 @@ impl Campaign {
     }
 
     /// Ends the open round if it is past its deadline, or if it was rejected and gets no more
-    /// answers.
+    /// responses.
     fn end_overdue_round(&mut self, now: Time, lease: Duration) -> Next {
         let Some(candidate) = &mut self.candidate else { return Next::Wait };
-        if candidate.is_refused() && now.since(self.answered) >= lease / ABANDON_AFTER_DIVISOR {
+        if candidate.is_refused()
+            && now.since(self.last_response_at) >= lease / ABANDON_AFTER_DIVISOR
+        {
             candidate.abandon(now)
         } else {
             candidate.expire(now)
@@ -291,7 +295,7 @@ impl Campaign {
     fn begin_round(&mut self, io: &mut ElectionIo<'_>, pre_vote: bool) {
         let me = own_owner(io.ctx);
         // A further round would repeat the last ballot.
-        if self.exhausted == Some(me) {
+        if self.out_of_ballots == Some(me) {
             return;
         }
         let voters = u8::try_from(io.voters.len()).unwrap_or(u8::MAX);
@@ -305,22 +309,22 @@ impl Campaign {
             candidate.pre_vote(io.now, &io.voters.timing);
         } else {
             let prepare = candidate.prepare(io.now, &io.voters.timing);
-            self.exhausted = (prepare.ballot.counter == LAST_COUNTER).then_some(me);
+            self.out_of_ballots = (prepare.ballot.counter == LAST_COUNTER).then_some(me);
             // A fresher lease outlasts a longer pause, but delays the failover after a crash.
             let was_paused = !io.ctx.paused_since(io.now, io.now - PAUSE_MEMORY).is_zero();
             let renewals = if was_paused { RENEWALS_AFTER_PAUSE } else { RENEWALS };
             self.renew_at = io.now + io.voters.timing.lease / renewals;
         }
-        self.durable = 0;
+        self.durable_grants = 0;
         self.lease_free = false;
         self.pre_voted = false;
         self.is_pre_vote = pre_vote;
         self.round_began = io.now;
-        self.answered = io.now;
+        self.last_response_at = io.now;
         self.send_round(io);
     }
 
-    /// Sends the present message of the open round to every voter that has not answered it.
+    /// Sends the present message of the open round to every voter that has not responded to it.
     fn send_round(&mut self, io: &mut ElectionIo<'_>) {
         let Some(candidate) = self.candidate.as_ref().invariant("a round has a candidate") else {
             return;
@@ -346,7 +350,7 @@ impl Campaign {
             candidate.round(io.now).is_some_and(|(prepare, _)| prepare.ballot == promise.ballot);
         // A repeated response of the same voter does not count.
         if is_current && candidate.unanswered() & bit(index) != 0 {
-            self.answered = io.now;
+            self.last_response_at = io.now;
         }
         // A handover note counts only if the voters that elect this node report it in the same round.
         if is_current && !promise.pre_vote {
@@ -377,7 +381,7 @@ impl Campaign {
         let is_current =
             candidate.round(io.now).is_some_and(|(prepare, _)| prepare.ballot == accepted.ballot);
         if durable && is_current {
-            self.durable |= bit(index);
+            self.durable_grants |= bit(index);
         }
         let next =
             candidate.on_accepted(io.now, index, accepted, &io.voters.timing, Flaws::default());
@@ -446,7 +450,7 @@ impl Campaign {
             return;
         }
         let lease_free = mem::take(&mut self.lease_free);
-        let unanswered = self.answered == self.round_began;
+        let unanswered = self.last_response_at == self.round_began;
         self.failures = if held.is_some() { 0 } else { self.failures.saturating_add(1) };
         let doublings = self.failures.saturating_sub(1).min(MAX_DOUBLINGS);
         self.next_round = match held {
@@ -489,7 +493,7 @@ impl Campaign {
         let Some((term, until)) = lease else { return };
         self.failures = 0;
         // A term outlasts a restart of all voters only if a majority has it on disk.
-        let is_durable = self.durable.count_ones() as usize >= quorum;
+        let is_durable = self.durable_grants.count_ones() as usize >= quorum;
         let quality = if is_durable { TermQuality::Durable } else { TermQuality::ClockFloor };
         self.leadership.extend_tenure(io, term, until, quality);
     }

@@ -67,7 +67,7 @@ impl Participant {
         io.rearm();
     }
 
-    /// Handles a change of this node's validity, settings or candidacy: its leadership may end, or
+    /// Handles a change of this node's quorum, settings or candidacy: its leadership may end, or
     /// it may campaign from now on.
     pub(crate) fn on_candidacy_changed(&mut self, io: &mut ElectionIo<'_>) {
         self.campaign.check_leadership(io);

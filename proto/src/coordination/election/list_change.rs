@@ -56,7 +56,7 @@ mod tests {
     }
 
     #[test]
-    fn one_lighthouse_can_be_added_or_removed() {
+    fn one_voter_can_be_added_or_removed() {
         let old = list(&["a=h:1", "b=h:2", "c=h:3"]);
         let more = list(&["a=h:1", "b=h:2", "c=h:3", "d=h:4"]);
         assert_eq!(compare(&old, &more), Ok(ListChange::Added(&more[3])));

@@ -57,11 +57,11 @@ pub(super) struct ListProposer {
     /// Number of the query to the voters. Each term has its own, so that old responses do not
     /// count.
     query: u32,
-    /// Voters, as bits, that answered the query.
+    /// Voters, as bits, that responded to the query.
     answered: u16,
     /// Those of them that have a disk.
     durable: u16,
-    /// Voters, as bits, that have answered an Accept. They use the present list, even if they
+    /// Voters, as bits, that have responded to an Accept. They use the present list, even if they
     /// reject the ballot and therefore ignore the query.
     voting: u16,
     /// The list that an earlier leader proposed in the highest term.

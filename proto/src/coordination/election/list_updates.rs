@@ -64,7 +64,7 @@ impl ListUpdates {
     }
 
     /// Sends the version of the list, and the list itself if it was changed at run time. A member
-    /// with a later version answers with its own list.
+    /// with a later version responds with its own list.
     pub(super) fn send_version(
         &mut self,
         ctx: &mut Context,

@@ -229,7 +229,7 @@ mod tests {
     use super::*;
     use crate::coordination::election::rules::Owner;
 
-    /// Returns the highest term after these answers. A response is the index of a voter and its
+    /// Returns the highest term after these responses. A response is the index of a voter and its
     /// term, or `None` if it has no file.
     fn recovered(voters: usize, answers: &[(usize, Option<u64>)]) -> Option<HighestTerm> {
         let mut recovery = TermRecovery::new(voters);
@@ -274,7 +274,7 @@ mod tests {
     }
 
     #[test]
-    fn after_a_change_the_own_term_counts_and_a_new_lighthouse_needs_more_answers() {
+    fn after_a_change_the_own_term_counts_and_a_new_voter_needs_more_answers() {
         let recovered = |voters, own, answers: &[(usize, u64)]| {
             let mut recovery = TermRecovery::after_change(voters, own);
             for (index, term) in answers {

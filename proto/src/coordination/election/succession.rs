@@ -105,7 +105,7 @@ mod tests {
 
     const NOW: Time = Time(1_000_000);
 
-    /// Returns whether a candidate uses the note of term 5 after these answers: the highest term of each
+    /// Returns whether a candidate uses the note of term 5 after these responses: the highest term of each
     /// voter, and whether it has the note.
     fn inherits(answers: &[(u64, bool)]) -> bool {
         let mut succession = Succession::default();

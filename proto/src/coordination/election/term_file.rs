@@ -35,7 +35,7 @@ pub(super) fn checked_lines<'a>(text: &'a str, title: &str) -> Result<Lines<'a>,
 pub struct TermFile {
     /// Digest of the configuration of the election.
     pub configuration: u64,
-    /// Time for which a voter with that configuration does not answer after it lost its state.
+    /// Time for which a voter with that configuration does not respond after it lost its state.
     pub silence: Duration,
     /// The highest term and its owner.
     pub floor: HighestTerm,

@@ -103,7 +103,7 @@ fn context(settings: Settings, me: &LocalNode) -> Context {
 }
 
 #[test]
-fn a_node_leads_after_the_silence_of_the_lighthouses() {
+fn a_node_leads_after_the_silence_of_the_voters() {
     let mut node = Node::new();
     let silence = node.election.voters.timing.silence;
     assert_eq!(node.run(silence - Duration::from_millis(1), VALID), (false, false));

@@ -66,7 +66,7 @@ pub(crate) struct Voter {
     /// The state of the rules.
     pub(crate) acceptor: Acceptor,
     pub(super) jobs: JobRecords,
-    /// Limits the Prepare messages that it answers.
+    /// Limits the Prepare messages to which it responds.
     prepares: TokenBucket,
     /// The last time at which this process was seen running.
     last_active: Time,
@@ -163,19 +163,31 @@ impl Voter {
                 Some(file.floor)
             }
         };
-        // Unless its file rules that out, this voter may have elected a leader with a longer lease, or one
-        // of 0.6.0 without `job_leases`. The permits of that leader can outlast its lease.
+        self.expect_permits_of_other_configuration(now, voters, stored);
+        self.has_disk = highest.is_some();
+        self.acceptor = Acceptor::new(now, &timing, highest);
+    }
+
+    /// Makes the next leaders wait for earlier permits, unless the file `term` shows that the configuration is
+    /// unchanged. This voter may have elected a leader with a longer lease, or one of 0.6.0 without `job_leases`,
+    /// whose permits can outlast its lease.
+    fn expect_permits_of_other_configuration(
+        &mut self,
+        now: Time,
+        voters: &VoterList,
+        stored: StoredTerm,
+    ) {
         let is_unchanged = matches!(stored, StoredTerm::Found(file)
             if file.configuration == voters.configuration && file.silence <= self.timing.silence);
         if !is_unchanged {
             let silence = match stored {
                 StoredTerm::Found(file) => file.silence,
-                StoredTerm::NoDisk | StoredTerm::Missing | StoredTerm::Unused => timing.silence,
+                StoredTerm::NoDisk | StoredTerm::Missing | StoredTerm::Unused => {
+                    self.timing.silence
+                }
             };
             self.expect_permits(now + silence + hold_of(silence));
         }
-        self.has_disk = highest.is_some();
-        self.acceptor = Acceptor::new(now, &timing, highest);
     }
 
     /// Makes the next leaders wait for permits that a leader with another configuration may have given.
@@ -221,7 +233,7 @@ impl Voter {
         self.reserved = None;
     }
 
-    /// Returns the time of the next thing to do.
+    /// Returns when this voter's timer is next due.
     pub(super) fn next(&self, now: Time) -> Time {
         // An idle process must not look like a paused one.
         let check = self.last_active + self.timing.lease / 4;
@@ -504,8 +516,8 @@ impl Voter {
         }
         // A voter that lost its file may know less than it once granted. One without a disk
         // knows what it granted since its start; earlier terms are covered by the wall clock alone.
-        let lost = self.recovery.as_ref().is_some_and(|recovery| recovery.own().is_none());
-        let highest = (!lost).then(|| self.acceptor.highest_term());
+        let has_lost_term = self.recovery.as_ref().is_some_and(|recovery| recovery.own().is_none());
+        let highest = (!has_lost_term).then(|| self.acceptor.highest_term());
         let floor = highest.filter(|highest| self.has_disk || highest.term > 0);
         let place = self.index;
         let attached = self.has_list_doubled.then_some(LIST_HAS_DOUBLED);

@@ -116,7 +116,7 @@ pub(crate) struct JobLeaseRequests {
     renewed: Time,
     responses: VoterTimes,
     reachable_until: Time,
-    /// Whether a majority has ever responded. `reachable_until` starts again with each list of voters.
+    /// Whether a majority has ever responded. `reachable_until` starts again with each voter list.
     had_contact: bool,
     /// When this node sent the oldest request that still waits for a majority.
     unanswered_since: Option<Time>,

@@ -21,7 +21,7 @@ const STAY_MESSAGE: &str = "most voters have left: this voter stays until the ot
     their runs and locks, within work_timeout_millis";
 
 impl Coordination {
-    /// Calls the component with the present list of lighthouses.
+    /// Calls the component with the present voter list.
     pub(crate) fn with_claims<R>(
         &mut self,
         ctx: &mut Context,

@@ -59,32 +59,39 @@ impl Coordination {
     }
 
     /// Returns whom to ping for beacons in this probe interval, and whether to ask the next member in turn as well.
-    /// `is_calm` is whether the lower layers are at rest.
+    /// `is_at_rest` is whether the lower layers are at rest.
     pub(crate) fn beacon_sources(
         &mut self,
         membership: &mut Membership,
         now: Time,
-        is_calm: bool,
+        is_at_rest: bool,
     ) -> (Vec<MemberId>, bool) {
-        let is_old =
+        let has_old_data =
             self.quorum.has_old_beacon(&membership.ctx, now) || self.misses_announcement(now);
         if !self.uses_hubs(membership) {
             // The pings of a voter cost less than those of all members with old beacons.
             let spreads = self.quorum.is_lighthouse()
                 && self.quorum.has_default_beacons(&membership.ctx)
                 && membership.ctx.members.healthy() > SMALL_CLUSTER;
-            return (Vec::new(), (is_old || spreads) && is_calm && self.allows_rest(membership));
+            return (
+                Vec::new(),
+                (has_old_data || spreads) && is_at_rest && self.allows_rest(membership),
+            );
         }
-        self.hub.failures = if is_old { self.hub.failures.saturating_add(1) } else { 0 };
+        self.hub.failures = if has_old_data { self.hub.failures.saturating_add(1) } else { 0 };
         let hub = self.find_hub(membership);
         // A member pings its hub only while it rests. Otherwise gossip brings it the beacons.
         let sources = if self.has_hub(membership) {
-            if is_old && is_calm && self.allows_rest(membership) { vec![hub] } else { Vec::new() }
+            if has_old_data && is_at_rest && self.allows_rest(membership) {
+                vec![hub]
+            } else {
+                Vec::new()
+            }
         } else if self.quorum.is_lighthouse() {
-            self.quorum.lighthouses_with_newer_beacons(&membership.ctx, now)
+            self.quorum.voters_with_newer_beacons(&membership.ctx, now)
         } else {
             // A hub or the leader pings one random voter, in its own datacenter if there is one.
-            let mut voters = self.quorum.alive_lighthouses(&membership.ctx);
+            let mut voters = self.quorum.alive_voters(&membership.ctx);
             membership.ctx.shuffle(&mut voters);
             let nearest = voters.into_iter().min_by_key(|id| membership.far_of(*id).is_some());
             nearest.into_iter().collect()
@@ -123,8 +130,8 @@ impl Coordination {
         packet: &mut PacketWriter<'_>,
     ) {
         if !membership.has_left() && (outgoing.member.is_some() || outgoing.is_response) {
-            let tells_all = outgoing.is_response && self.uses_hubs(membership);
-            self.quorum.write_beacons(&membership.ctx, now, outgoing, tells_all, packet);
+            let sends_all = outgoing.is_response && self.uses_hubs(membership);
+            self.quorum.write_beacons(&membership.ctx, now, outgoing, sends_all, packet);
         }
     }
 

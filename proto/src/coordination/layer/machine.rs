@@ -67,7 +67,7 @@ impl Coordination {
         }
     }
 
-    /// Explains why a node without lighthouses has no store, and how to configure one of the two.
+    /// Explains why a node without voters has no store, and how to configure one of the two.
     pub(crate) fn lacks_lighthouses(&self, ctx: &Context) -> String {
         if let Some(why) = self.why_ruled_out() {
             return why.to_owned();

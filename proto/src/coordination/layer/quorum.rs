@@ -12,8 +12,8 @@ use crate::membership::Membership;
 use crate::membership::members::MemberId;
 use crate::time::Time;
 
-/// Expected number of members that probe the lighthouses after a cut, at most.
-const CUT_PROBERS: u64 = 256;
+/// Expected number of members that probe the voters after a possible partition, at most.
+const PARTITION_PROBERS: u64 = 256;
 
 impl Coordination {
     pub(crate) fn start_quorum(&mut self, membership: &mut Membership, now: Time) {
@@ -28,15 +28,15 @@ impl Coordination {
         self.on_quorum_change(membership, now, change);
     }
 
-    /// Applies a new list of lighthouses.
+    /// Applies a new voter list.
     pub(super) fn set_voters(
         &mut self,
         membership: &mut Membership,
         now: Time,
         entries: &[LighthouseEntry],
     ) {
-        if let Some(is_lighthouse) = self.quorum.set_lighthouses(&membership.ctx, entries) {
-            membership.update_self(now, |me| me.is_lighthouse = is_lighthouse);
+        if let Some(is_voter) = self.quorum.set_voters(&membership.ctx, entries) {
+            membership.update_self(now, |me| me.is_lighthouse = is_voter);
         }
         self.quorum.schedule_update(&mut membership.ctx, now);
     }
@@ -48,7 +48,7 @@ impl Coordination {
             QuorumChange::None => false,
             // The election of one datacenter depends on which voters are reachable, not on the state of the
             // whole cluster.
-            QuorumChange::Lighthouses => self.independent_election().is_some(),
+            QuorumChange::Voters => self.independent_election().is_some(),
             QuorumChange::State => true,
         };
         if concerns_election {
@@ -65,7 +65,7 @@ impl Coordination {
         self.on_quorum_change(membership, now, change);
     }
 
-    /// Handles a probe tick. At the start of a beacon interval, returns the silent lighthouses to probe.
+    /// Handles a probe tick. At the start of a beacon interval, returns the silent voters to probe.
     pub(crate) fn quorum_tick(
         &mut self,
         membership: &mut Membership,
@@ -78,10 +78,10 @@ impl Coordination {
             return Vec::new();
         };
         self.on_quorum_change(membership, now, change);
-        self.quorum.silent_lighthouses(&mut membership.ctx, now)
+        self.quorum.silent_voters(&mut membership.ctx, now)
     }
 
-    /// Returns the lighthouses to probe after another member was silent. The network may be cut, and the few
+    /// Returns the voters to probe after another member was silent. The network may be cut, and the few
     /// probes of a cluster at rest would reach them late.
     pub(crate) fn lighthouses_to_confirm(
         &mut self,
@@ -89,11 +89,11 @@ impl Coordination {
         silent: MemberId,
     ) -> Vec<MemberId> {
         let members = membership.near() as u64;
-        if members > CUT_PROBERS && membership.ctx.below(members) >= CUT_PROBERS {
+        if members > PARTITION_PROBERS && membership.ctx.below(members) >= PARTITION_PROBERS {
             return Vec::new();
         }
-        let mut lighthouses = self.quorum.alive_lighthouses(&membership.ctx);
-        lighthouses.retain(|id| *id != silent && membership.monitors(*id));
-        lighthouses
+        let mut voters = self.quorum.alive_voters(&membership.ctx);
+        voters.retain(|id| *id != silent && membership.monitors(*id));
+        voters
     }
 }

@@ -1,6 +1,6 @@
-//! Beacons: the gossiped heartbeats of the lighthouses.
+//! Beacons: the gossiped heartbeats of the voters.
 //!
-//! Each lighthouse counts its beacons, and every member passes on the newest beacon of each.
+//! Each voter counts its beacons, and every member passes on the newest beacon of each.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -15,7 +15,7 @@ use crate::membership::members::{MemberId, SELF};
 use crate::time::{Time, from_millis, short_millis};
 use crate::wire::{PacketWriter, Status};
 
-/// Minimum time between two beacons of a lighthouse.
+/// Minimum time between two beacons of a voter.
 pub(crate) const MIN_INTERVAL: Duration = Duration::from_secs(1);
 /// Minimum number of probe intervals between two beacons, because beacons travel on PINGs.
 const MIN_PROBE_INTERVALS: u32 = 2;
@@ -30,11 +30,11 @@ const OLD_INTERVALS: u32 = 2;
 /// Unit of the age in a beacon record.
 const AGE_UNIT: Duration = Duration::from_millis(10);
 /// Beacon intervals, plus the propagation time, without a beacon after which members probe a
-/// lighthouse in each interval.
+/// voter in each interval.
 const SILENT_INTERVALS: u32 = 3;
-/// Expected number of members on each side that probe a silent lighthouse. Each of them passes on
+/// Expected number of members on each side that probe a silent voter. Each of them passes on
 /// the beacon that it receives with the response.
-const SEARCHERS: u64 = 32;
+const SILENT_VOTER_PROBERS: u64 = 32;
 /// Delay of the probe tick from which on the process counts as paused. The age of a beacon is then
 /// unknown, because its datagram may have waited in the socket.
 const MAX_TICK_DELAY: Duration = Duration::from_millis(500);
@@ -42,14 +42,15 @@ const MAX_TICK_DELAY: Duration = Duration::from_millis(500);
 /// A received beacon.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Beacon {
-    pub(crate) lighthouse: u32,
+    /// Short id of the voter that has sent it first.
+    pub(crate) voter: u32,
     pub(crate) sequence: u32,
     /// Age in units of [`AGE_UNIT`].
     pub(crate) age: u32,
     pub(crate) interval: Option<Duration>,
 }
 
-/// The newest beacon of one lighthouse.
+/// The newest beacon of one voter.
 #[derive(Clone, Copy, Debug, Default)]
 pub(super) struct BeaconState {
     /// Short id of the instance that sent the beacon, or 0 if none was received. Each instance
@@ -57,7 +58,7 @@ pub(super) struct BeaconState {
     pub(super) short_id: u32,
     /// The highest sequence number received. A beacon that is not higher is a copy.
     sequence: u32,
-    /// Time at which the lighthouse counted the beacon, derived from the age in the record. `None`
+    /// Time at which the voter counted the beacon, derived from the age in the record. `None`
     /// if no beacon of this instance has arrived, or only after a process pause.
     counted: Option<Time>,
     /// Whether `counted` belongs to `sequence`. After a process pause, it is that of an earlier beacon.
@@ -86,7 +87,7 @@ impl BeaconState {
     }
 }
 
-/// Time between two beacons of a lighthouse.
+/// Time between two beacons of a voter.
 pub(crate) fn beacon_interval(settings: &Settings) -> Duration {
     MIN_INTERVAL.max(probe_interval(settings) * MIN_PROBE_INTERVALS)
 }
@@ -127,9 +128,9 @@ impl Quorum {
     }
 
     /// Handles a probe tick; the next one follows after `next_tick`. At the start of a beacon
-    /// interval, counts a beacon if the local node is a lighthouse, and updates the quorum. Returns
+    /// interval, counts a beacon if the local node is a voter, and updates the quorum. Returns
     /// `None` within an interval; otherwise the caller also probes the
-    /// [`silent_lighthouses`](Self::silent_lighthouses).
+    /// [`silent_voters`](Self::silent_voters).
     pub(crate) fn on_probe_tick(
         &mut self,
         ctx: &mut Context,
@@ -158,7 +159,7 @@ impl Quorum {
         if leaving {
             return None;
         }
-        if self.is_lighthouse {
+        if self.is_voter {
             self.sequence = self.sequence.saturating_add(1);
             self.counted = now;
         }
@@ -173,13 +174,13 @@ impl Quorum {
         self.enabled && self.len() > 0 && beacon_interval(&ctx.settings) == MIN_INTERVAL
     }
 
-    /// Returns whether the beacon of an included lighthouse is so old that this node must ask for a newer one.
+    /// Returns whether the beacon of an included voter is so old that this node must ask for a newer one.
     pub(crate) fn has_old_beacon(&self, ctx: &Context, now: Time) -> bool {
         self.included().any(|beacon| beacon.is_older(now, beacon.span(ctx, OLD_INTERVALS)))
     }
 
-    /// Returns the included lighthouses that must have counted a beacon since the one that this node has.
-    pub(crate) fn lighthouses_with_newer_beacons(&self, ctx: &Context, now: Time) -> Vec<MemberId> {
+    /// Returns the included voters that must have counted a beacon since the one that this node has.
+    pub(crate) fn voters_with_newer_beacons(&self, ctx: &Context, now: Time) -> Vec<MemberId> {
         let outdated = self
             .included()
             .filter(|beacon| beacon.is_older(now, beacon.interval.unwrap_or(MIN_INTERVAL)));
@@ -188,17 +189,17 @@ impl Quorum {
 
     /// Returns the beacons of the voters that count towards the quorum.
     fn included(&self) -> impl Iterator<Item = &BeaconState> {
-        self.validity.seen.iter().filter_map(|name| self.lighthouses.get(name))
+        self.validity.seen.iter().filter_map(|name| self.voters.get(name))
     }
 
-    /// Returns the other lighthouses that are ALIVE.
-    pub(crate) fn alive_lighthouses(&self, ctx: &Context) -> Vec<MemberId> {
-        let ids = self.lighthouses.keys().filter_map(|name| ctx.members.by_name(name));
+    /// Returns the other voters that are ALIVE.
+    pub(crate) fn alive_voters(&self, ctx: &Context) -> Vec<MemberId> {
+        let ids = self.voters.keys().filter_map(|name| ctx.members.by_name(name));
         let is_alive = |id| ctx.members.status_of(id) == Some(Status::Alive);
         ids.filter(|id| self.enabled && *id != SELF && is_alive(*id)).collect()
     }
 
-    /// Adds the members that declare themselves lighthouses, and removes those that left.
+    /// Adds the members that declare themselves voters, and removes those that left.
     fn learn_from_members(&mut self, ctx: &mut Context) {
         let declared = ctx.members.lighthouses();
         let (left, present): (Vec<_>, Vec<_>) = declared
@@ -212,22 +213,22 @@ impl Quorum {
         }
     }
 
-    /// Selects lighthouses without a recent beacon for this node to probe. They include DEAD ones,
+    /// Selects voters without a recent beacon for this node to probe. They include DEAD ones,
     /// because the response to a probe carries a beacon. In a large cluster, each member selects a
-    /// lighthouse only with a certain probability.
-    pub(crate) fn silent_lighthouses(&self, ctx: &mut Context, now: Time) -> Vec<MemberId> {
-        let silent = self.lighthouses.iter().filter(|(_, beacon)| beacon.is_silent(ctx, now));
+    /// voter only with a certain probability.
+    pub(crate) fn silent_voters(&self, ctx: &mut Context, now: Time) -> Vec<MemberId> {
+        let silent = self.voters.iter().filter(|(_, beacon)| beacon.is_silent(ctx, now));
         let mut ids: Vec<_> = silent
             .filter_map(|(name, _)| ctx.members.by_name(name))
             .filter(|id| *id != SELF)
             .filter(|id| ctx.members.get(*id).is_some_and(|member| member.status != Status::Left))
             .collect();
         let members = ctx.members.healthy() as u64;
-        ids.retain(|_| ctx.below(members) < SEARCHERS);
+        ids.retain(|_| ctx.below(members) < SILENT_VOTER_PROBERS);
         ids
     }
 
-    /// Writes beacons into a datagram to `to`. A lighthouse always writes its own beacon, so that
+    /// Writes beacons into a datagram to `to`. A voter always writes its own beacon, so that
     /// each of its responses carries one. With `all`, the number of copies has no limit. A node that leaves must not
     /// call this.
     pub(crate) fn write_beacons(
@@ -241,35 +242,35 @@ impl Quorum {
         if !self.enabled {
             return;
         }
-        if self.is_lighthouse {
-            let (lighthouse, sequence) = (ctx.short_id(), self.sequence);
+        if self.is_voter {
+            let (voter, sequence) = (ctx.short_id(), self.sequence);
             let age = encode_age(now.since(self.counted));
             let interval = self.sends_interval.then_some(self.interval);
-            packet.push(&record(lighthouse, sequence, age, interval));
+            packet.push(&record(voter, sequence, age, interval));
         }
         self.write_question(ctx, to, packet);
         // A copy to a DEAD member does not count, because nobody may receive it.
         let copies = u16::from(member.is_some());
         // A beacon that is not timed would go out with the age of an earlier one.
         let is_due = |beacon: &BeaconState| beacon.copies_left > 0 || (all && beacon.is_timed);
-        for beacon in self.lighthouses.values_mut().filter(|beacon| is_due(beacon)) {
-            let BeaconState { short_id: lighthouse, sequence, interval, .. } = *beacon;
+        for beacon in self.voters.values_mut().filter(|beacon| is_due(beacon)) {
+            let BeaconState { short_id: voter, sequence, interval, .. } = *beacon;
             let max_age = beacon.span(ctx, PASS_ON_INTERVALS);
             let age = beacon.counted.map(|at| now.since(at)).filter(|age| *age <= max_age);
-            let copy = age.map(|age| record(lighthouse, sequence, encode_age(age), interval));
+            let copy = age.map(|age| record(voter, sequence, encode_age(age), interval));
             if copy.is_some_and(|copy| packet.push(&copy)) {
                 beacon.copies_left = beacon.copies_left.saturating_sub(copies);
             }
         }
     }
 
-    /// Handles a beacon from its lighthouse, or from a member that passed it on.
+    /// Handles a beacon from its voter, or from a member that passed it on.
     pub(crate) fn on_beacon(
         &mut self,
         ctx: &mut Context,
         now: Time,
         leaving: bool,
-        Beacon { lighthouse: short_id, sequence, age, interval }: Beacon,
+        Beacon { voter: short_id, sequence, age, interval }: Beacon,
     ) -> QuorumChange {
         if !self.enabled {
             return QuorumChange::None;
@@ -288,7 +289,7 @@ impl Quorum {
             self.learn(ctx, &name);
         }
         let was_paused = self.was_paused(ctx, now);
-        let Some(beacon) = self.lighthouses.get_mut(&name) else { return QuorumChange::None };
+        let Some(beacon) = self.voters.get_mut(&name) else { return QuorumChange::None };
         if beacon.short_id != short_id {
             *beacon = BeaconState::default();
         } else if sequence <= beacon.sequence {

@@ -1,7 +1,7 @@
-//! Quorum: whether enough lighthouses are alive for this side of a partition to act.
+//! Quorum: whether enough voters are alive for this side of a partition to act.
 //!
-//! A lighthouse is a voter. It is included while its gossiped heartbeats (beacons) arrive. The
-//! status in the table of members is not enough, because an isolated node lists the others as ALIVE
+//! A voter is *included* in the quorum while its gossiped heartbeats (beacons) arrive. The
+//! status in the member table is not enough, because an isolated node lists the others as ALIVE
 //! for several seconds.
 
 mod beacon;
@@ -25,12 +25,12 @@ use crate::wire::Status;
 pub(crate) use beacon::{Beacon, MIN_INTERVAL, beacon_interval};
 use beacon::{BeaconState, ticks_per_beacon};
 
-/// Beacon intervals for which a lighthouse is included after its newest beacon. The propagation
+/// Beacon intervals for which a voter is included after its newest beacon. The propagation
 /// time is added.
 const FRESH_INTERVALS: u32 = 5;
-/// Beacon intervals for which an INVALID node must include enough lighthouses before it is VALID
+/// Beacon intervals for which an INVALID node must include enough voters before it is VALID
 /// again. An unstable link therefore does not make the state flap.
-const HOLD_INTERVALS: u32 = 2;
+const RECOVERY_INTERVALS: u32 = 2;
 
 /// What an update of the quorum changed. The engine passes it on immediately.
 #[must_use]
@@ -38,19 +38,19 @@ const HOLD_INTERVALS: u32 = 2;
 pub(crate) enum QuorumChange {
     /// Nothing.
     None,
-    /// The included or the missing lighthouses. The state is the same.
-    Lighthouses,
+    /// The included or the missing voters. The state is the same.
+    Voters,
     /// The state. The election depends on it.
     State,
 }
 
-/// The lighthouses, their newest beacons, and the resulting [`Validity`].
+/// The voters, their newest beacons, and the resulting [`Validity`].
 pub(crate) struct Quorum {
     /// False if the setting `fallback` is true. The node then neither sends nor counts beacons.
     enabled: bool,
     basis: ValidityBasis,
-    /// Whether the local node is a lighthouse.
-    is_lighthouse: bool,
+    /// Whether the local node is a voter.
+    is_voter: bool,
     /// Sequence number of the local node's newest beacon.
     sequence: u32,
     /// Time of the local node's newest beacon.
@@ -59,32 +59,32 @@ pub(crate) struct Quorum {
     interval: Duration,
     /// Whether its beacons carry the interval. This never ends, because receivers keep the last one.
     sends_interval: bool,
-    /// Time of the next check of lighthouses that are faster than this node, if there are any.
+    /// Time of the next check of voters that are faster than this node, if there are any.
     next_watch: Option<Time>,
     /// Start of the current beacon interval.
     interval_start: Time,
     /// Probe ticks until the next beacon interval starts.
     ticks_left: u32,
-    /// The lighthouses by name, at most [`limits::LIGHTHOUSES`].
-    lighthouses: SortedMap<Arc<str>, BeaconState>,
+    /// The voters by name, at most [`limits::LIGHTHOUSES`].
+    voters: SortedMap<Arc<str>, BeaconState>,
     rule: ValidityRule,
     validity: Arc<Validity>,
-    /// While the state is INVALID: the time from which enough lighthouses were included.
+    /// While the state is INVALID: the time from which enough voters were included.
     enough_since: Option<Time>,
-    /// Time at which too few lighthouses are included if no further beacon arrives.
+    /// Time at which too few voters are included if no further beacon arrives.
     enough_until: Time,
     logged_learning: bool,
     logged_limit: bool,
 }
 
-/// The result of one check of all lighthouses.
+/// The result of one check of all voters.
 #[derive(Default)]
-struct Count {
+struct VoterCount {
     included: Vec<Arc<str>>,
     missing: Vec<Arc<str>>,
-    /// The time at which each included lighthouse expires, latest first.
+    /// The time at which each included voter expires, latest first.
     expiries: Vec<Time>,
-    /// Whether the probe ticks of this node are too rare for an included lighthouse.
+    /// Whether the probe ticks of this node are too rare for an included voter.
     needs_watch: bool,
 }
 
@@ -93,18 +93,18 @@ impl Quorum {
     pub(crate) fn new(settings: &Settings, own_name: &Arc<str>) -> Self {
         let entries = settings.lighthouse_entries();
         let is_listed = entries.iter().any(|entry| entry.name == **own_name);
-        let is_lighthouse = settings.is_lighthouse || is_listed;
+        let is_voter = settings.is_lighthouse || is_listed;
         let basis = if entries.is_empty() { ValidityBasis::Learned } else { ValidityBasis::Listed };
         let names = entries.into_iter().map(|entry| Arc::from(entry.name));
-        let mut lighthouses: SortedMap<_, _> =
+        let mut voters: SortedMap<_, _> =
             names.map(|name| (name, BeaconState::default())).collect();
-        if is_lighthouse && basis == ValidityBasis::Learned {
-            lighthouses.insert(Arc::clone(own_name), BeaconState::default());
+        if is_voter && basis == ValidityBasis::Learned {
+            voters.insert(Arc::clone(own_name), BeaconState::default());
         }
         Self {
             enabled: !settings.fallback,
             basis,
-            is_lighthouse,
+            is_voter,
             sequence: 1,
             counted: Time::ZERO,
             interval: beacon_interval(settings),
@@ -112,7 +112,7 @@ impl Quorum {
             next_watch: None,
             interval_start: Time::ZERO,
             ticks_left: 1,
-            lighthouses,
+            voters,
             rule: settings.rule(),
             validity: Arc::new(Validity::fallback()),
             enough_since: None,
@@ -144,7 +144,7 @@ impl Quorum {
         self.update(ctx, now, false)
     }
 
-    /// Lets the arbiter stand in for the lighthouses.
+    /// Makes the quorum follow the arbiter instead of beacons.
     pub(crate) fn use_arbiter(&mut self) {
         (self.enabled, self.basis) = (false, ValidityBasis::Listed);
         self.validity = Arc::new(Validity::of_arbiter(ValidityState::Forming));
@@ -162,21 +162,21 @@ impl Quorum {
         has_changed
     }
 
-    /// Whether the local node is a lighthouse.
+    /// Whether the local node is a voter.
     pub(crate) const fn is_lighthouse(&self) -> bool {
-        self.is_lighthouse
+        self.is_voter
     }
 
-    /// Number of lighthouses, included or not.
+    /// Number of voters, included or not.
     pub(crate) fn len(&self) -> usize {
-        self.lighthouses.len()
+        self.voters.len()
     }
 
     pub(crate) const fn validity(&self) -> &Arc<Validity> {
         &self.validity
     }
 
-    /// Whether the state is VALID by the configured list. Learned lighthouses hold no elections.
+    /// Whether the state is VALID by the configured list. Learned voters hold no elections.
     pub(crate) fn is_valid(&self) -> bool {
         self.validity.state == ValidityState::Valid && self.basis == ValidityBasis::Listed
     }
@@ -191,8 +191,8 @@ impl Quorum {
         }
     }
 
-    /// Whether a side can rely on its state VALID. It cannot if the lighthouses are learned and the
-    /// rule is a share of them: parts that started separately know only their own lighthouses, so
+    /// Whether a side can rely on its state VALID. It cannot if the voters are learned and the
+    /// rule is a share of them: parts that started separately know only their own voters, so
     /// each of them has a majority.
     fn is_reliable(&self) -> bool {
         self.basis == ValidityBasis::Listed || matches!(self.rule, ValidityRule::Number(_))
@@ -206,21 +206,22 @@ impl Quorum {
         }
     }
 
+    /// Returns the number of voters that make a quorum.
     fn needed(&self) -> usize {
         self.rule.needed(self.len())
     }
 
     /// Schedules an [`update`](Self::update) immediately. Called when a member changes, because it may
-    /// be a lighthouse.
+    /// be a voter.
     pub(crate) fn schedule_update(&self, ctx: &mut Context, now: Time) {
-        if self.enabled && !self.lighthouses.is_empty() {
+        if self.enabled && !self.voters.is_empty() {
             ctx.timers.arm(now, Timer::Validity);
         }
     }
 
-    /// Counts the included lighthouses, updates the state, and arms the timer for the next time at
+    /// Counts the included voters, updates the state, and arms the timer for the next time at
     /// which the state can change without a beacon. `leaving`: the local node is leaving the
-    /// cluster and includes no lighthouse any more.
+    /// cluster and includes no voter any more.
     pub(crate) fn update(&mut self, ctx: &mut Context, now: Time, leaving: bool) -> QuorumChange {
         if !self.enabled {
             return QuorumChange::None;
@@ -228,18 +229,19 @@ impl Quorum {
         let count = self.count(ctx, now, leaving);
         let needed = self.needed();
         let is_enough = count.included.len() >= needed;
-        let hold_end = if is_enough {
+        // An INVALID node becomes VALID only after it has had enough voters for a while.
+        let recovers_at = if is_enough {
             let since = *self.enough_since.get_or_insert(now);
-            since + self.shortest_interval(ctx) * HOLD_INTERVALS
+            since + self.shortest_interval(ctx) * RECOVERY_INTERVALS
         } else {
             self.enough_since = None;
             Time::NEVER
         };
-        let state = if self.lighthouses.is_empty() {
+        let state = if self.voters.is_empty() {
             ValidityState::Fallback
         } else if !is_enough {
             self.state_without_quorum()
-        } else if self.validity.state == ValidityState::Invalid && now < hold_end {
+        } else if self.validity.state == ValidityState::Invalid && now < recovers_at {
             ValidityState::Invalid
         } else {
             ValidityState::Valid
@@ -248,8 +250,8 @@ impl Quorum {
         let last_needed = needed.checked_sub(1).and_then(|index| count.expiries.get(index));
         self.enough_until = last_needed.copied().unwrap_or(Time::ZERO);
         let next_expiry = count.expiries.last().copied().unwrap_or(Time::NEVER);
-        let is_held = state == ValidityState::Invalid && is_enough;
-        let next = if is_held { next_expiry.min(hold_end) } else { next_expiry };
+        let is_recovering = state == ValidityState::Invalid && is_enough;
+        let next = if is_recovering { next_expiry.min(recovers_at) } else { next_expiry };
         let next = next.min(self.plan_watch(now, count.needs_watch));
         if next == Time::NEVER {
             ctx.timers.disarm(Timer::Validity);
@@ -264,10 +266,10 @@ impl Quorum {
         change
     }
 
-    /// Checks which lighthouses are healthy members with a fresh beacon. The local node always is.
-    fn count(&self, ctx: &Context, now: Time, leaving: bool) -> Count {
-        let mut count = Count::default();
-        for (name, beacon) in self.lighthouses.iter() {
+    /// Checks which voters are healthy members with a fresh beacon. The local node always is.
+    fn count(&self, ctx: &Context, now: Time, leaving: bool) -> VoterCount {
+        let mut count = VoterCount::default();
+        for (name, beacon) in self.voters.iter() {
             let id = ctx.members.by_name(name);
             let expiry = match id.and_then(|id| ctx.members.get(id)) {
                 _ if leaving => None,
@@ -290,8 +292,13 @@ impl Quorum {
         count
     }
 
-    /// Stores the new validity, and returns what has changed.
-    fn set_validity(&mut self, state: ValidityState, count: Count, needed: usize) -> QuorumChange {
+    /// Stores the new state of the quorum, and returns what has changed.
+    fn set_validity(
+        &mut self,
+        state: ValidityState,
+        count: VoterCount,
+        needed: usize,
+    ) -> QuorumChange {
         let validity = match state {
             ValidityState::Fallback => Validity::fallback(),
             ValidityState::Forming | ValidityState::Valid | ValidityState::Invalid => Validity {
@@ -307,7 +314,7 @@ impl Quorum {
         }
         let is_new_state = validity.state != self.validity.state;
         self.validity = Arc::new(validity);
-        if is_new_state { QuorumChange::State } else { QuorumChange::Lighthouses }
+        if is_new_state { QuorumChange::State } else { QuorumChange::Voters }
     }
 
     fn log_state(&self, ctx: &mut Context) {
@@ -332,29 +339,29 @@ impl Quorum {
         ctx.log(level, text);
     }
 
-    /// Replaces the list of lighthouses. Beacons of lighthouses on both lists stay valid. Returns
-    /// whether the local node is a lighthouse, if that changed. The caller schedules an update.
-    pub(crate) fn set_lighthouses(
+    /// Replaces the voter list. Beacons of voters on both lists stay valid. Returns
+    /// whether the local node is a voter, if that changed. The caller schedules an update.
+    pub(crate) fn set_voters(
         &mut self,
         ctx: &Context,
         entries: &[LighthouseEntry],
     ) -> Option<bool> {
-        let mut old = std::mem::take(&mut self.lighthouses);
+        let mut old = std::mem::take(&mut self.voters);
         let names = entries.iter().map(|entry| Arc::<str>::from(entry.name.as_str()));
-        self.lighthouses = names
+        self.voters = names
             .map(|name| {
                 let beacon = old.remove(&name).unwrap_or_default();
                 (name, beacon)
             })
             .collect();
-        let is_lighthouse = self.lighthouses.contains_key(&ctx.name());
-        let changed = self.is_lighthouse != is_lighthouse;
-        self.is_lighthouse = is_lighthouse;
-        changed.then_some(is_lighthouse)
+        let is_voter = self.voters.contains_key(&ctx.name());
+        let changed = self.is_voter != is_voter;
+        self.is_voter = is_voter;
+        changed.then_some(is_voter)
     }
 }
 
-/// Returns why a lighthouse is not included.
+/// Returns why a voter is not included.
 fn why_missing(ctx: &Context, name: &str) -> String {
     let member = ctx.members.with_name(name);
     match member.map(|member| member.status) {
@@ -365,30 +372,30 @@ fn why_missing(ctx: &Context, name: &str) -> String {
     }
 }
 
-/// Without a configured list, the lighthouses are learned from the members' records.
+/// Without a configured list, the voters are learned from the members' records.
 impl Quorum {
-    /// Adds lighthouses that an earlier instance of this node had learned. The caller updates the
+    /// Adds voters that an earlier instance of this node had learned. The caller updates the
     /// quorum.
     pub(crate) fn restore_learned(&mut self, ctx: &mut Context, names: &[Arc<str>]) {
-        // The local node can have been a lighthouse in an earlier instance only.
-        let not_me = (!self.is_lighthouse).then(|| ctx.name());
+        // The local node can have been a voter in an earlier instance only.
+        let not_me = (!self.is_voter).then(|| ctx.name());
         for name in names.iter().filter(|name| Some(*name) != not_me.as_ref()) {
             self.learn(ctx, name);
         }
     }
 
-    /// The learned lighthouses. Empty if a list is configured.
+    /// The learned voters. Empty if a list is configured.
     pub(crate) fn learned(&self) -> Vec<Arc<str>> {
         match self.basis {
-            ValidityBasis::Learned if self.enabled => self.lighthouses.keys().cloned().collect(),
+            ValidityBasis::Learned if self.enabled => self.voters.keys().cloned().collect(),
             ValidityBasis::Learned | ValidityBasis::Listed => Vec::new(),
         }
     }
 
-    /// Adds a lighthouse, which then counts until it leaves or is removed. Does nothing if a list
+    /// Adds a voter, which then counts until it leaves or is removed. Does nothing if a list
     /// is configured.
     fn learn(&mut self, ctx: &mut Context, name: &Arc<str>) {
-        if self.basis == ValidityBasis::Listed || self.lighthouses.contains_key(name) {
+        if self.basis == ValidityBasis::Listed || self.voters.contains_key(name) {
             return;
         }
         if self.len() >= limits::LIGHTHOUSES {
@@ -400,20 +407,20 @@ impl Quorum {
             }
             return;
         }
-        self.lighthouses.insert(Arc::clone(name), BeaconState::default());
+        self.voters.insert(Arc::clone(name), BeaconState::default());
         self.log_learning(ctx);
     }
 
-    /// Removes a learned lighthouse.
+    /// Removes a learned voter.
     pub(crate) fn unlearn(&mut self, name: &str) {
         if self.basis == ValidityBasis::Learned {
-            self.lighthouses.remove(name);
+            self.voters.remove(name);
         }
     }
 
-    /// Explains the consequences of learned lighthouses, once, when the first one is known.
+    /// Explains the consequences of learned voters, once, when the first one is known.
     fn log_learning(&mut self, ctx: &mut Context) {
-        let is_learning = self.basis == ValidityBasis::Learned && !self.lighthouses.is_empty();
+        let is_learning = self.basis == ValidityBasis::Learned && !self.voters.is_empty();
         if !is_learning || self.logged_learning {
             return;
         }

@@ -1,4 +1,4 @@
-//! Beacons of lighthouses whose `heartbeat_millis` differs from that of this node.
+//! Beacons of voters whose `heartbeat_millis` differs from that of this node.
 //!
 //! A beacon carries its interval, unless that is the shortest one and no member has asked for it.
 //! Without it, a node assumes its own.
@@ -13,29 +13,26 @@ use crate::membership::members::MemberId;
 use crate::time::Time;
 use crate::wire::{BEACON_INTERVAL_UNIT, PacketWriter, Record};
 
-/// Interval at which a node checks the lighthouses that are faster than its own probes.
+/// Interval at which a node checks the voters that are faster than its own probes.
 const WATCH_INTERVAL: Duration = Duration::from_millis(250);
-/// Number of probes with which a node asks one instance of a lighthouse for its interval.
+/// Number of probes with which a node asks one instance of a voter for its interval.
 const QUESTIONS: u8 = 8;
-/// Sequence number of a beacon that asks its receiver, a lighthouse, to send its interval from now
+/// Sequence number of a beacon that asks its receiver, a voter, to send its interval from now
 /// on. Real beacons are numbered from 1.
 pub(super) const QUESTION: u32 = 0;
 
 /// Returns a beacon record, with the interval if there is one.
-pub(super) fn record(
-    lighthouse: u32,
-    sequence: u32,
-    age: u32,
-    interval: Option<Duration>,
-) -> Record {
-    let Some(interval) = interval else { return Record::Beacon { lighthouse, sequence, age } };
+pub(super) fn record(voter: u32, sequence: u32, age: u32, interval: Option<Duration>) -> Record {
+    let Some(interval) = interval else {
+        return Record::Beacon { lighthouse: voter, sequence, age };
+    };
     let units = interval.as_millis().div_ceil(BEACON_INTERVAL_UNIT.as_millis());
     let interval = u32::try_from(units).unwrap_or(u32::MAX);
-    Record::TimedBeacon { lighthouse, sequence, age, interval }
+    Record::TimedBeacon { lighthouse: voter, sequence, age, interval }
 }
 
 impl BeaconState {
-    /// Returns the length of this number of the lighthouse's beacon intervals, plus the time that
+    /// Returns the length of this number of the voter's beacon intervals, plus the time that
     /// its beacon takes to reach all members.
     pub(super) fn span(&self, ctx: &Context, intervals: u32) -> Duration {
         match self.interval {
@@ -45,24 +42,24 @@ impl BeaconState {
         }
     }
 
-    /// Whether the lighthouse may count its beacons faster than this node assumes.
+    /// Whether the voter may count its beacons faster than this node assumes.
     fn has_unknown_interval(&self, ctx: &Context) -> bool {
         self.interval.is_none() && beacon_interval(&ctx.settings) > MIN_INTERVAL
     }
 
-    /// Whether the probe ticks of this node are too rare for this lighthouse.
+    /// Whether the probe ticks of this node are too rare for this voter.
     pub(super) fn needs_watch(&self, ctx: &Context) -> bool {
         let is_faster =
             self.interval.is_some_and(|interval| interval < beacon_interval(&ctx.settings));
-        // A lighthouse behind a broken link never responds, so the questions must end.
+        // A voter behind a broken link never responds, so the questions must end.
         is_faster || (self.has_unknown_interval(ctx) && self.questions < QUESTIONS)
     }
 }
 
 impl Quorum {
-    /// Returns the shortest beacon interval of this node and the lighthouses.
+    /// Returns the shortest beacon interval of this node and the voters.
     pub(super) fn shortest_interval(&self, ctx: &Context) -> Duration {
-        let stated = self.lighthouses.values().filter_map(|beacon| beacon.interval);
+        let stated = self.voters.values().filter_map(|beacon| beacon.interval);
         stated.fold(beacon_interval(&ctx.settings), Duration::min)
     }
 
@@ -73,7 +70,7 @@ impl Quorum {
         self.next_watch.unwrap_or(Time::NEVER)
     }
 
-    /// Selects the included lighthouses that this node must probe between its probe ticks: to ask
+    /// Selects the included voters that this node must probe between its probe ticks: to ask
     /// for their interval, or because their beacon would expire before the next tick. The caller
     /// then updates the quorum.
     pub(crate) fn watched_lighthouses(&mut self, ctx: &Context, now: Time) -> Vec<MemberId> {
@@ -81,7 +78,7 @@ impl Quorum {
             return Vec::new();
         }
         let mut ids = Vec::new();
-        for (name, beacon) in self.lighthouses.iter_mut() {
+        for (name, beacon) in self.voters.iter_mut() {
             if !beacon.needs_watch(ctx) || !self.validity.seen.contains(name) {
                 continue;
             }
@@ -94,7 +91,7 @@ impl Quorum {
         ids
     }
 
-    /// Asks the receiver of a datagram for its interval, if it is a lighthouse that may be faster
+    /// Asks the receiver of a datagram for its interval, if it is a voter that may be faster
     /// than this node assumes.
     pub(super) fn write_question(
         &self,
@@ -102,14 +99,14 @@ impl Quorum {
         to: SocketAddr,
         packet: &mut PacketWriter<'_>,
     ) {
-        // No lighthouse is faster than the shortest interval.
+        // No voter is faster than the shortest interval.
         if beacon_interval(&ctx.settings) == MIN_INTERVAL {
             return;
         }
         let Some(member) = ctx.members.by_address(to).and_then(|id| ctx.members.get(id)) else {
             return;
         };
-        let beacon = self.lighthouses.get(&member.identity.name);
+        let beacon = self.voters.get(&member.identity.name);
         if beacon.is_some_and(|beacon| {
             beacon.short_id == member.short_id && beacon.has_unknown_interval(ctx)
         }) {

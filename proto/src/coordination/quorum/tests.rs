@@ -1,4 +1,4 @@
-//! The quorum alone, without a cluster: `me`, `a` and `b` are the configured lighthouses.
+//! The quorum alone, without a cluster: `me`, `a` and `b` are the configured voters.
 
 use std::time::Duration;
 
@@ -18,8 +18,8 @@ fn at(seconds: u64) -> Time {
     Time::ZERO + Duration::from_secs(seconds)
 }
 
-const fn fresh(lighthouse: u32, sequence: u32) -> Beacon {
-    Beacon { lighthouse, sequence, age: 0, interval: None }
+const fn fresh(voter: u32, sequence: u32) -> Beacon {
+    Beacon { voter, sequence, age: 0, interval: None }
 }
 
 struct Fixture {
@@ -65,7 +65,7 @@ fn a_majority_with_fresh_beacons_is_valid() {
     assert_eq!(fixture.update(at(1)), ValidityState::Forming, "members without beacons");
     assert_eq!(fixture.beacon(at(1), A, 1), QuorumChange::State);
     assert!(fixture.quorum.is_valid());
-    assert_eq!(fixture.beacon(at(1), B, 1), QuorumChange::Lighthouses);
+    assert_eq!(fixture.beacon(at(1), B, 1), QuorumChange::Voters);
     let until = fixture.quorum.valid_until();
     assert!(until > at(6), "5 beacon intervals and the propagation time");
     assert_eq!(fixture.update(until - Duration::from_millis(1)), ValidityState::Valid);
@@ -90,13 +90,13 @@ fn an_invalid_node_is_valid_again_after_two_beacon_intervals() {
     let mut fixture = Fixture::listed();
     let _ = fixture.beacon(at(1), A, 1);
     assert_eq!(fixture.update(at(20)), ValidityState::Invalid);
-    assert_eq!(fixture.beacon(at(20), A, 2), QuorumChange::Lighthouses);
+    assert_eq!(fixture.beacon(at(20), A, 2), QuorumChange::Voters);
     assert_eq!(fixture.update(at(21)), ValidityState::Invalid);
     assert_eq!(fixture.update(at(22)), ValidityState::Valid);
 }
 
 #[test]
-fn a_dead_lighthouse_is_not_included() {
+fn a_dead_voter_is_not_included() {
     let mut fixture = Fixture::listed();
     let _ = fixture.beacon(at(1), A, 1);
     fixture.ctx.members.update(A, |member| member.status = Status::Dead);
@@ -125,17 +125,17 @@ fn a_node_that_leaves_is_invalid_without_a_warning() {
 }
 
 #[test]
-fn only_silent_lighthouses_are_probed() {
+fn only_silent_voters_are_probed() {
     let mut fixture = Fixture::listed();
     let _ = fixture.beacon(at(10), A, 1);
-    assert_eq!(fixture.quorum.silent_lighthouses(&mut fixture.ctx, at(10)), [B]);
+    assert_eq!(fixture.quorum.silent_voters(&mut fixture.ctx, at(10)), [B]);
     fixture.ctx.members.update(B, |member| member.status = Status::Left);
-    assert!(fixture.quorum.silent_lighthouses(&mut fixture.ctx, at(10)).is_empty());
-    assert_eq!(fixture.quorum.silent_lighthouses(&mut fixture.ctx, at(20)), [A]);
+    assert!(fixture.quorum.silent_voters(&mut fixture.ctx, at(10)).is_empty());
+    assert_eq!(fixture.quorum.silent_voters(&mut fixture.ctx, at(20)), [A]);
 }
 
 #[test]
-fn learned_lighthouses_are_valid_only_with_a_number_as_rule() {
+fn learned_voters_are_valid_only_with_a_number_as_rule() {
     for (rule, expires) in [("majority", false), ("2", true)] {
         let mut fixture = Fixture::new(Config::new().validity_rule(rule));
         fixture.ctx.members.update(A, |member| member.is_lighthouse = true);
@@ -150,14 +150,14 @@ fn learned_lighthouses_are_valid_only_with_a_number_as_rule() {
 }
 
 #[test]
-fn a_new_list_keeps_the_beacons_of_common_lighthouses() {
+fn a_new_list_keeps_the_beacons_of_common_voters() {
     let mut fixture = Fixture::listed();
     let _ = fixture.beacon(at(1), A, 1);
     let mut entries = fixture.ctx.settings.lighthouse_entries();
     entries.retain(|entry| entry.name == "a");
-    assert_eq!(fixture.quorum.set_lighthouses(&fixture.ctx, &entries), Some(false));
+    assert_eq!(fixture.quorum.set_voters(&fixture.ctx, &entries), Some(false));
     assert_eq!(fixture.update(at(1)), ValidityState::Valid);
-    assert_eq!(fixture.quorum.set_lighthouses(&fixture.ctx, &entries), None);
+    assert_eq!(fixture.quorum.set_voters(&fixture.ctx, &entries), None);
 }
 
 #[test]

@@ -6,6 +6,7 @@ use std::time::Duration;
 use super::undecided::Undecided;
 use crate::api::task::{RunOutcome, RunRecord, TaskRecord};
 use crate::context::Context;
+use crate::coordination::node_of;
 
 /// Limits of the names in an entry, which must fit into the smallest datagram.
 pub(crate) const MEMBER_BYTES: usize = 47;
@@ -188,7 +189,7 @@ impl TaskEntry {
             self.unconfirmed = (attempt.number == 1).then_some(self.holder);
             self.confirm(
                 attempt.scheduled,
-                ctx.members.name_of(self.holder as u32),
+                ctx.members.name_of(node_of(self.holder)),
                 Arc::default(),
             );
         }

@@ -16,6 +16,7 @@ use super::lock_rules::QueueChange;
 use super::operation::{Action, Operation, member_of};
 use super::registers::Request;
 use crate::context::Context;
+use crate::coordination::node_of;
 use crate::membership::members::Member;
 use crate::support::paged::PagedMap;
 use crate::timers::CoordinationTimer;
@@ -68,7 +69,8 @@ impl Errands {
 /// Sends a message to the node of a call, if that is another member.
 pub(super) fn send_to_caller(ctx: &mut Context, caller: u64, message: &RegisterMessage) {
     let from = ctx.short_id();
-    if let Some(to) = member_of(ctx, caller).map(Member::address).filter(|_| caller as u32 != from)
+    if let Some(to) =
+        member_of(ctx, caller).map(Member::address).filter(|_| node_of(caller) != from)
     {
         ctx.send_piece(to, &Message::Register { from }, message.encode());
     }

@@ -15,10 +15,11 @@ use super::entry::{
     LOCK_NAME_BYTES, LockEntry, LockState, MEMBER_BYTES, TURN, WAITERS, Waiter, cut,
 };
 use super::operation::{
-    Applied, Found, Grant, Start, Step, StoreState, Verdict, has_exited, is_living, member_of,
+    Applied, Found, Grant, Start, Step, StoreState, Verdict, has_exited, is_node_healthy, member_of,
 };
 use crate::api::task::{LockOptions, LockRecord};
 use crate::context::Context;
+use crate::coordination::node_of;
 use crate::coordination::register::{Content, LINGER};
 use crate::wire::ClaimKey;
 
@@ -50,12 +51,12 @@ pub(crate) enum QueueChange {
 
 /// The register of a lock while an operation changes it.
 #[derive(Clone, PartialEq, Eq)]
-struct Draft {
+struct LockDraft {
     entry: LockEntry,
     held: Duration,
 }
 
-impl Draft {
+impl LockDraft {
     fn content(&self) -> Content {
         Content { value: self.entry.encode(), held: self.held, kept: self.held + LINGER }
     }
@@ -79,7 +80,7 @@ impl Draft {
             (entry.state, self.held) = (LockState::Free, Duration::ZERO);
         } else {
             entry.holder = entry.waiters.remove(0).caller;
-            entry.member = cut(ctx.members.name_of(entry.holder as u32), MEMBER_BYTES);
+            entry.member = cut(ctx.members.name_of(node_of(entry.holder)), MEMBER_BYTES);
             (entry.state, self.held) = (LockState::Promised, TURN);
         }
     }
@@ -112,9 +113,9 @@ impl Draft {
         // Jobs have no turns, so a promise excludes nobody. After `offer_to_waiters`, the hold time
         // applies only to the node that has released the job.
         let is_offered = state == LockState::Promised
-            || (state == LockState::Released && holder as u32 != ctx.short_id());
+            || (state == LockState::Released && node_of(holder) != ctx.short_id());
         // Other locks, and tasks, wait for their lease even after a proved exit: a child process can still do their work.
-        is_offered || ctx.exited.contains(&(holder as u32))
+        is_offered || ctx.exited.contains(&node_of(holder))
     }
 
     /// Corrects the hold time by what this node knows about the holder's process.
@@ -132,13 +133,14 @@ impl Draft {
         }
     }
 
+    /// Returns the holder's name from the member table, or else from the entry.
     fn holder_name(&self, ctx: &Context) -> Arc<str> {
         let member = member_of(ctx, self.entry.holder);
         let without_host = || self.entry.member.split('@').next().unwrap_or_default().into();
         member.map_or_else(without_host, |member| Arc::clone(&member.identity.name))
     }
 
-    /// Returns `None` if nobody holds the lock.
+    /// Returns the hold as an operator sees it, or `None` if nobody holds the lock.
     fn record(&self, ctx: &Context, key: ClaimKey) -> Option<LockRecord> {
         let entry = &self.entry;
         (!self.held.is_zero() && entry.state != LockState::Promised).then(|| LockRecord {
@@ -159,6 +161,7 @@ impl Draft {
 }
 
 impl LockRequest {
+    /// Applies one step of this caller to the entry of the lock.
     pub(super) fn apply(
         &self,
         ctx: &Context,
@@ -166,7 +169,7 @@ impl LockRequest {
         step: &Step,
         entry: LockEntry,
     ) -> Applied {
-        let before = Draft { entry, held: found.content.held };
+        let before = LockDraft { entry, held: found.content.held };
         let mut lock = before.clone();
         // The store has lost the grant, so the holder writes it again during the recovery.
         if let Some(start) = step.start().filter(|start| found.has_lost(start, lock.entry.token)) {
@@ -191,7 +194,8 @@ impl LockRequest {
             Step::Verify(_, until) => {
                 // The store may have lost an extension, or its clock may have jumped.
                 let left = until.since(found.basis);
-                if !found.recovery.is_zero() || lock.held + self.lease / 5 < left {
+                let ends_too_early = lock.held + self.lease / 5 < left;
+                if !found.recovery.is_zero() || ends_too_early {
                     lock.held = left;
                 }
                 verdict = Verdict::Verified;
@@ -212,7 +216,7 @@ impl LockRequest {
 
     /// Grants the lock if it is free or kept for the caller. Otherwise a waiting caller enters the
     /// queue.
-    fn acquire(&self, ctx: &Context, found: Found<'_>, lock: &mut Draft) -> Verdict {
+    fn acquire(&self, ctx: &Context, found: Found<'_>, lock: &mut LockDraft) -> Verdict {
         if !lock.is_held_by(self.caller) {
             if self.is_job && lock.is_open_to_job(ctx) {
                 lock.held = Duration::ZERO;
@@ -252,7 +256,12 @@ impl LockRequest {
             self.enter(&mut lock.entry, found.token_after(token), wall_millis);
             return self.hold(lock, self.options.at_least);
         }
-        let holder = lock.holder_name(ctx);
+        self.verdict_if_held(ctx, found, lock)
+    }
+
+    /// Returns the verdict for a caller that has found another holder: its place in the queue if it waits.
+    fn verdict_if_held(&self, ctx: &Context, found: Found<'_>, lock: &LockDraft) -> Verdict {
+        let (holder, token) = (lock.holder_name(ctx), lock.entry.token);
         if !self.waits {
             return Verdict::Over(Some(holder));
         }
@@ -260,8 +269,9 @@ impl LockRequest {
         let ahead = ahead.count();
         // Only a living holder announces the next turn, and not for a job or a crowded lock. Other
         // waiters must poll often, unless that would burden the API server of Kubernetes.
-        let is_told = !self.is_job && !lock.is_crowded() && is_living(ctx, lock.entry.holder);
-        let polls_slowly = is_told || found.policy().is_kubernetes;
+        let is_notified =
+            !self.is_job && !lock.is_crowded() && is_node_healthy(ctx, lock.entry.holder);
+        let polls_slowly = is_notified || found.policy().is_kubernetes;
         Verdict::Queued { holder, token, ahead: ahead as u32, polls_slowly }
     }
 
@@ -294,7 +304,8 @@ impl LockRequest {
         };
     }
 
-    fn hold(&self, lock: &mut Draft, minimum: Duration) -> Verdict {
+    /// Starts a new hold time for the caller, who is the entry's holder. A lease lasts at least `minimum`.
+    fn hold(&self, lock: &mut LockDraft, minimum: Duration) -> Verdict {
         lock.entry.state = self.state();
         lock.held = self.options.at_most.unwrap_or(self.lease.max(minimum));
         Verdict::Held { grant: Grant { token: lock.entry.token, attempt: 1 }, held: lock.held }
@@ -302,8 +313,9 @@ impl LockRequest {
 }
 
 impl QueueChange {
+    /// Applies the change to the entry of the lock.
     pub(super) fn apply(self, ctx: &Context, found: Found<'_>, entry: LockEntry) -> Applied {
-        let before = Draft { entry, held: found.content.held };
+        let before = LockDraft { entry, held: found.content.held };
         let mut lock = before.clone();
         let LockEntry { holder, token, state, .. } = lock.entry;
         let verdict = match self {
@@ -340,7 +352,7 @@ pub(super) fn revoke(
     token: Option<u64>,
     entry: LockEntry,
 ) -> Applied {
-    let mut lock = Draft { entry, held: found.content.held };
+    let mut lock = LockDraft { entry, held: found.content.held };
     lock.review_holder(ctx, found);
     let record = lock.record(ctx, key);
     let Some(mut record) = record.filter(|record| token.is_none_or(|token| token == record.token))
@@ -357,7 +369,7 @@ pub(super) fn revoke(
     }
     // A living holder shortens the hold itself, once it has told its work to stop. Any other has a lease in which
     // to read the register.
-    if !is_living(ctx, lock.entry.holder) {
+    if !is_node_healthy(ctx, lock.entry.holder) {
         lock.held = lock.held.min(lock.entry.lease.max(ctx.lease()));
     }
     lock.entry.state = LockState::Revoked;
@@ -367,7 +379,8 @@ pub(super) fn revoke(
 
 /// Returns what a register records about its lock, or `None` if it is free or not that of a lock.
 pub(crate) fn lock_record(ctx: &Context, key: ClaimKey, content: &Content) -> Option<LockRecord> {
-    Draft { entry: LockEntry::decode(&content.value).ok()?, held: content.held }.record(ctx, key)
+    LockDraft { entry: LockEntry::decode(&content.value).ok()?, held: content.held }
+        .record(ctx, key)
 }
 
 /// Returns whether a value is that of a lock which is kept for a waiter.
@@ -378,7 +391,7 @@ pub(crate) fn is_promised(value: &[u8]) -> bool {
 /// Returns whether a value is that of a lock whose holder is due a reprieve when its lease has expired.
 pub(crate) fn awaits_holder(ctx: &Context, store: &StoreState, value: &[u8]) -> bool {
     leaseholder(value).is_some_and(|holder| {
-        is_living(ctx, holder) || (store.policy.lacks_peers && store.follows_outage)
+        is_node_healthy(ctx, holder) || (store.policy.lacks_peers && store.follows_outage)
     })
 }
 

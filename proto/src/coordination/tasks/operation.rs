@@ -28,6 +28,7 @@ use crate::api::error::{Error, Result};
 use crate::api::task::{LockRecord, RunOutcome};
 use crate::context::Context;
 use crate::coordination::map_record::{MapIntent, MapReading, MapRequest, StoredMap};
+use crate::coordination::node_of;
 use crate::coordination::register::Content;
 use crate::coordination::store_policy::StorePolicy;
 use crate::limits;
@@ -112,6 +113,7 @@ pub(crate) struct Operation {
 #[derive(Default)]
 pub(crate) struct StoreState {
     pub(crate) policy: StorePolicy,
+    /// Whether this node may grant holds now. Otherwise its requests wait.
     pub(crate) may_decide: bool,
     /// Whether the record `leader` has existed.
     pub(crate) knows_leader: bool,
@@ -209,7 +211,7 @@ pub(crate) struct Found<'a> {
     /// has lost.
     pub(crate) holder_delay: Duration,
     /// Whether the hold has expired too long ago for an outage to be the cause.
-    pub(crate) is_forsaken: bool,
+    pub(crate) is_long_expired: bool,
     /// Time for which the operation itself has waited for the register. [`Operation::apply`] sets it.
     pub(crate) own_delay: Duration,
     /// `None` if keepers hold the register.
@@ -225,7 +227,7 @@ impl<'a> Found<'a> {
             least_token,
             recovery: Duration::ZERO,
             holder_delay: Duration::ZERO,
-            is_forsaken: false,
+            is_long_expired: false,
             own_delay: Duration::ZERO,
             store: None,
         }
@@ -235,6 +237,7 @@ impl<'a> Found<'a> {
         self.store.map(|store| store.policy).unwrap_or_default()
     }
 
+    /// Returns the token for a new grant, which exceeds the previous `token`.
     pub(crate) fn token_after(self, token: u64) -> u64 {
         token.saturating_add(1).max(self.least_token)
     }
@@ -252,7 +255,7 @@ impl<'a> Found<'a> {
 
     /// Returns whether an outage of the store, and not a crash, may have let the lease expire.
     pub(super) fn follows_outage(self, ctx: &Context) -> bool {
-        !self.is_forsaken
+        !self.is_long_expired
             && (self.store.is_some_and(|store| store.follows_outage) || self.was_interrupted(ctx))
     }
 
@@ -272,8 +275,8 @@ impl<'a> Found<'a> {
         // must the restart of a database that had scaled to zero.
         let is_cut_short = !self.recovery.is_zero() && !self.content.held.is_zero();
         let may_be_login = *is_overdue && self.own_delay <= lease && !is_cut_short;
-        let may_live = is_living(ctx, holder)
-            || (self.policy().lacks_peers && !self.is_forsaken && !may_be_login);
+        let may_live = is_node_healthy(ctx, holder)
+            || (self.policy().lacks_peers && !self.is_long_expired && !may_be_login);
         if *is_overdue && has_exited(ctx, holder) {
             Duration::ZERO
         } else if earns_reprieve && may_live {
@@ -347,7 +350,7 @@ impl Operation {
         matches!(self.action, Action::Lock(LockRequest { is_job: true, .. }, _))
     }
 
-    /// Includes maps, which are as few and as lasting as tasks.
+    /// Returns whether the register is that of a task. Includes maps, which are as few and as lasting as tasks.
     pub(crate) const fn is_for_task(&self) -> bool {
         matches!(self.action, Action::Task(..) | Action::Remove | Action::Map(..))
     }
@@ -370,6 +373,7 @@ impl Operation {
         self.apply_rules(ctx, found)
     }
 
+    /// Decodes the register, and applies the rules of its kind: lock, task or map.
     fn apply_rules(&self, ctx: &Context, found: Found<'_>) -> Result<Applied> {
         let found = Found { own_delay: found.basis.since(self.submitted), ..found };
         let unreadable = |_| {
@@ -398,12 +402,14 @@ impl Operation {
     }
 }
 
+/// Returns the member that has made a call, or `None` if it is not in the member table.
 pub(super) fn member_of(ctx: &Context, caller: u64) -> Option<&Member> {
-    ctx.members.with_short_id(caller as u32)
+    ctx.members.with_short_id(node_of(caller))
 }
 
-pub(super) fn is_living(ctx: &Context, caller: u64) -> bool {
-    ctx.is_healthy(caller as u32)
+/// Returns whether the node of a caller is a healthy member.
+pub(super) fn is_node_healthy(ctx: &Context, caller: u64) -> bool {
+    ctx.is_healthy(node_of(caller))
 }
 
 /// Returns whether the node of a caller is known to be dead or to have left. Returns false for an

@@ -31,6 +31,7 @@ impl Repairs {
         self.open.contains_key(&id)
     }
 
+    /// Submits the first step of an operator's request, and arms its timeout.
     pub(super) fn begin(
         &mut self,
         io: &mut TaskIo<'_>,
@@ -50,6 +51,7 @@ impl Repairs {
         Ok(())
     }
 
+    /// Handles the result of a step: submits the second step of a release, or reports the result to the operator.
     pub(super) fn on_result(&mut self, io: &mut TaskIo<'_>, id: RunId, result: Result<Verdict>) {
         let Some(repair) = self.open.get_mut(&id) else { return };
         let finding = match result {
@@ -74,6 +76,7 @@ impl Repairs {
         io.ctx.timers.disarm(CoordinationTimer::Run(id));
     }
 
+    /// Fails a request at its deadline. Does nothing for the id of another kind of call.
     pub(super) fn time_out(&mut self, io: &mut TaskIo<'_>, id: RunId) {
         let Some(Repair { ticket, key, .. }) = self.open.remove(&id) else { return };
         let why = io.registers.explain(io.ctx, io.now, key);

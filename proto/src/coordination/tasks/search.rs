@@ -49,6 +49,7 @@ pub(super) enum SearchGoal {
     Retry,
 }
 
+/// The deadline of a call that is not the holder yet, and the state from which its polling interval follows.
 pub(super) struct Search {
     pub(super) goal: SearchGoal,
     began: Time,
@@ -100,6 +101,7 @@ impl Search {
         }
     }
 
+    /// Returns the search for an occurrence whose grace period ends at `deadline`.
     pub(super) fn for_task(now: Time, deadline: Time, options: &TaskOptions) -> Self {
         let mut search = Self::until(now, deadline);
         // Otherwise each restart of the database would cost a task with a short grace period an occurrence.
@@ -113,6 +115,7 @@ impl Search {
         search
     }
 
+    /// Returns the search for a lock. `wait` is the maximum wait for other holders, or `None` for `try_lock`.
     pub(super) fn for_lock(now: Time, timeout: Duration, wait: Option<Duration>) -> Self {
         let after = |time: Duration| now + time.min(limits::WAIT);
         Self {
@@ -155,6 +158,7 @@ impl Search {
         self.deadline.since(now) < (self.duration() / 2).min(LONGEST_POLL)
     }
 
+    /// Returns whether the occurrence has been blocked for long enough to make later ones wait for it.
     pub(super) fn demands_turn(&self, now: Time) -> bool {
         self.goal == SearchGoal::First && self.demands_at.is_some_and(|at| now >= at)
     }
@@ -176,6 +180,7 @@ impl Search {
         }
     }
 
+    /// Stores why the last attempt has failed. From then on, a waiting lock has the deadline of its wait.
     fn note_obstacle(&mut self, obstacle: Error) {
         self.obstacle = Some(obstacle);
         self.deadline = self.waits_until.unwrap_or(self.deadline);

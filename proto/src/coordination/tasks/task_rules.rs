@@ -10,7 +10,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use super::entry::{Attempt, TURN, TaskEntry};
-use super::operation::{Applied, Found, Grant, Step, Verdict, is_living};
+use super::operation::{Applied, Found, Grant, Step, Verdict, is_node_healthy};
 use crate::api::task::{Overlap, RunOutcome, RunRecord, TaskOptions, TaskRecord};
 use crate::context::Context;
 use crate::coordination::register::{Content, LINGER};
@@ -40,6 +40,7 @@ pub(crate) struct TaskRequest {
 }
 
 impl TaskRequest {
+    /// Applies one step of this caller to the entry of the task.
     pub(super) fn apply(
         &self,
         ctx: &Context,
@@ -96,7 +97,7 @@ impl TaskRequest {
     ) -> (Option<Duration>, Verdict) {
         // A healthy holder may still be logging in to the store to record its success. An early
         // retry would repeat that run.
-        if self.options.retries > 0 && found.store.is_some() && is_living(ctx, entry.holder) {
+        if self.options.retries > 0 && found.store.is_some() && is_node_healthy(ctx, entry.holder) {
             found.holder_delay = found.holder_delay.max(RETRY_REPRIEVE);
         }
         // The caller's own reservation is undone first: it withdraws, or has missed the response.

@@ -24,8 +24,8 @@ pub enum WillAction {
     /// Connect to the first of these local sockets that another process listens on, and report its
     /// index to [`Engine::handle_witness`](crate::Engine::handle_witness).
     Connect(Vec<String>),
-    /// Write this frame. If the socket has no room, write [`DROP_NOTE`](crate::coordination::will::DROP_NOTE)
-    /// instead, and the latest frame when there is room again.
+    /// Write this frame. If the socket is full, write [`DROP_NOTE`](crate::coordination::will::DROP_NOTE)
+    /// instead, and the latest frame when it is writable again.
     Write(Vec<u8>),
     /// Write [`REVOKE`](crate::coordination::will::REVOKE), then close the connection.
     Revoke,

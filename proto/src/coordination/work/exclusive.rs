@@ -94,7 +94,7 @@ impl Exclusive {
         self.event(now, id, added.into(), removed.into())
     }
 
-    /// Takes all keys from the application. Returns the event that says so, or `None` if it has none.
+    /// Takes all keys from the application. Returns the event that reports that, or `None` if it has none.
     pub(super) fn release(&mut self, now: Time, id: u64) -> Option<GroupEvent> {
         let change = self.permit.worker.release(id);
         self.apply(now, &change, id)
@@ -161,7 +161,7 @@ impl Exclusive {
         self.grant_of(now, self.keys.get(place)?.1).map(|grant| grant.version)
     }
 
-    /// Returns the request for the leader of `term`. `is_paused` says that the application has failed.
+    /// Returns the request for the leader of `term`. `is_paused` is whether the application has failed.
     pub(super) fn ask(
         &mut self,
         ctx: &mut Context,
@@ -174,7 +174,7 @@ impl Exclusive {
         self.permit.ask(ctx, now, term, offer)
     }
 
-    /// Handles a response of the leader. `is_paused` says that the application has failed.
+    /// Handles a response of the leader. `is_paused` is whether the application has failed.
     pub(super) fn on_answer(
         &mut self,
         ctx: &mut Context,

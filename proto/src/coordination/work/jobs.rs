@@ -33,6 +33,8 @@ use crate::wire::job_leases::JobLeaseRow;
 
 /// First character of the name under which the leader knows a job.
 const MARK: char = '#';
+/// The only slot of a job.
+const JOB_SLOT: u16 = 0;
 
 /// Returns the name of the job, or `None` if this is the name of a group.
 pub(crate) fn job_of(name: &str) -> Option<&str> {
@@ -80,6 +82,7 @@ impl Job {
         self.lock.until().min(self.cleared_until.max(nominated_until))
     }
 
+    /// Returns whether the leader has chosen this node to request the lease or lock.
     fn is_nominated(&self) -> bool {
         !self.permit.worker.keys().is_empty()
     }
@@ -164,9 +167,9 @@ impl Job {
         let mut ask = self.permit.ask(ctx, now, term, Offer { weight, ..Offer::default() })?;
         // The leader must learn of running work, whether or not it has nominated this node.
         if self.tenure.is_some() {
-            ask.keys = KeySet::of_slots([0]);
+            ask.keys = KeySet::of_slots([JOB_SLOT]);
         } else if self.stopping.is_some() {
-            ask.stopping = KeySet::of_slots([0]);
+            ask.stopping = KeySet::of_slots([JOB_SLOT]);
         }
         Some(ask)
     }
@@ -256,12 +259,12 @@ impl Job {
         }
         let before = self.until();
         self.cleared_until = view.clearance.until();
-        let is_alone = view.policy.lacks_peers || now >= self.answered_at + io.ctx.lease();
+        let lacks_leader = view.policy.lacks_peers || now >= self.answered_at + io.ctx.lease();
         let is_cleared = now < self.cleared_until && view.terms.is_some();
         // Running work keeps its lock, and a candidate that no leader serves needs no nomination.
         let is_wanted = match self.is_working() {
             true => self.lock.held.is_some(),
-            false => self.is_nominated() || (is_alone && is_cleared),
+            false => self.is_nominated() || (lacks_leader && is_cleared),
         };
         self.lock.update(tasks, io, job_of(&self.name).unwrap_or_default(), is_wanted);
         if self.is_working() {
@@ -269,7 +272,7 @@ impl Job {
         } else {
             self.begin_under_lock(tasks, io, out, view);
         }
-        self.lock.interest().max(if is_alone { Interest::Waiting } else { Interest::None })
+        self.lock.interest().max(if lacks_leader { Interest::Waiting } else { Interest::None })
     }
 
     /// Begins a tenure if this node has the lock and a token for it. Without a token, it gives the lock up
@@ -436,11 +439,11 @@ impl Jobs {
     ) -> Interest {
         self.dropped_locks.drain(..).for_each(|id| tasks.remove(io, id));
         let mut interest = Interest::None;
-        let regular = io.now + io.ctx.lease() / 10;
+        let next_check = io.now + io.ctx.lease() / 10;
         for job in self.jobs.values_mut() {
             interest = interest.max(job.update_lock(tasks, io, out, view));
             let end = if job.tenure.is_some() { job.until() } else { Time::NEVER };
-            io.ctx.timers.arm_by(end.min(regular), CoordinationTimer::JobLeases);
+            io.ctx.timers.arm_by(end.min(next_check), CoordinationTimer::JobLeases);
         }
         interest
     }

@@ -57,7 +57,7 @@ impl PermitRenewal {
         stop_time_after(self.length)
     }
 
-    /// Returns when the leader has certainly forgotten this worker, if it asks no more.
+    /// Returns when the leader has certainly forgotten this worker, if it sends no further request.
     pub(super) fn forgotten(&self) -> Time {
         self.worker.asked() + self.length + self.grace()
     }

@@ -10,6 +10,8 @@ use crate::wire::report::{Assigning, Permit, Share};
 
 /// Number of members that a reason names.
 const NAMED_MEMBERS: usize = 3;
+/// The only slot of a job.
+const JOB_SLOT: usize = 0;
 
 /// What the survey has from the leader about one group or job.
 #[derive(Clone, Copy)]
@@ -20,7 +22,7 @@ pub(super) enum LeaderFacts<'a> {
 }
 
 /// A list of keys, and the members that have it.
-pub(super) struct Lister<'a> {
+pub(super) struct KeyListUsers<'a> {
     pub(super) digest: u64,
     pub(super) hashes: &'a [u64],
     pub(super) members: Vec<(&'a Arc<str>, &'a Share)>,
@@ -29,7 +31,7 @@ pub(super) struct Lister<'a> {
 /// Everything that can keep the keys of a group from a worker.
 pub(super) struct GroupFacts<'a> {
     leader: LeaderFacts<'a>,
-    listers: Vec<Lister<'a>>,
+    key_lists: Vec<KeyListUsers<'a>>,
     /// Members of the group that did not respond.
     unanswered: Vec<&'a Arc<str>>,
     /// Whether any member shares the keys exclusively.
@@ -39,33 +41,34 @@ pub(super) struct GroupFacts<'a> {
 }
 
 impl<'a> GroupFacts<'a> {
+    /// Collects the facts, and checks whether the members share the keys in both ways.
     pub(super) fn new(
         leader: LeaderFacts<'a>,
-        listers: Vec<Lister<'a>>,
+        key_lists: Vec<KeyListUsers<'a>>,
         unanswered: Vec<&'a Arc<str>>,
     ) -> Self {
-        let members = || listers.iter().flat_map(|lister| &lister.members);
-        let calling = |is_exclusive| {
+        let members = || key_lists.iter().flat_map(|list| &list.members);
+        let names_sharing = |is_exclusive| {
             let members = members().filter(|(_, share)| share.is_exclusive == is_exclusive);
-            members.map(|(name, _)| &***name).collect::<Vec<&str>>()
+            members.map(|(name, _)| name.as_ref()).collect::<Vec<&str>>()
         };
-        let (shared, exclusive) = (calling(false), calling(true));
+        let (shared, exclusive) = (names_sharing(false), names_sharing(true));
         let mixed = (!shared.is_empty() && !exclusive.is_empty()).then(|| {
-            let (shared, exclusive) = (listed(&shared), listed(&exclusive));
+            let (shared, exclusive) = (join_first(&shared), join_first(&exclusive));
             let text = format!(
                 "the group uses `share` on {shared} and `share_exclusively` on {exclusive}"
             );
             idle(IdleReason::Mixed, text)
         });
         let is_exclusive = !exclusive.is_empty();
-        Self { leader, listers, unanswered, is_exclusive, mixed }
+        Self { leader, key_lists, unanswered, is_exclusive, mixed }
     }
 
     /// Returns the members that list the key with this hash.
     fn members_with(&self, hash: u64) -> impl Iterator<Item = &(&'a Arc<str>, &'a Share)> {
-        let listers =
-            self.listers.iter().filter(move |lister| lister.hashes.binary_search(&hash).is_ok());
-        listers.flat_map(|lister| &lister.members)
+        let key_lists =
+            self.key_lists.iter().filter(move |list| list.hashes.binary_search(&hash).is_ok());
+        key_lists.flat_map(|list| &list.members)
     }
 
     /// Returns the first member that lists a key.
@@ -76,7 +79,7 @@ impl<'a> GroupFacts<'a> {
     /// Returns why no member has reported the key with this hash as its own.
     pub(super) fn explain(&self, hash: u64) -> Idle {
         let slot = (hash % u64::from(SLOTS)) as usize;
-        let is_unanswered = |name: &str| self.unanswered.iter().any(|other| ***other == *name);
+        let is_unanswered = |name: &str| self.unanswered.iter().any(|other| other.as_ref() == name);
         if let Some(reason) = blocked(self.leader, slot, &is_unanswered) {
             return reason;
         }
@@ -90,13 +93,15 @@ impl<'a> GroupFacts<'a> {
         }
         if !self.unanswered.is_empty() && !self.is_exclusive {
             // The leader has no permits for `share`, so any member that did not respond may have the key.
-            let names: Vec<&str> = self.unanswered.iter().map(|name| &***name).collect();
+            let names: Vec<&str> = self.unanswered.iter().map(|name| name.as_ref()).collect();
             return unknown(&names);
         }
         if ready().next().is_none() {
-            return unable(self.members_with(hash).map(|(name, share)| (&***name, share.state)));
+            return unable(
+                self.members_with(hash).map(|(name, share)| (name.as_ref(), share.state)),
+            );
         }
-        let count = self.listers.len();
+        let count = self.key_lists.len();
         let lists = are_too_many_lists(count).then(|| {
             idle(
                 IdleReason::Lists,
@@ -108,7 +113,7 @@ impl<'a> GroupFacts<'a> {
 
     /// Returns the reason if the slot of a key is with a worker that does not list the key.
     fn misplaced(&self, hash: u64, slot: usize) -> Option<Idle> {
-        let count = self.listers.len();
+        let count = self.key_lists.len();
         if count <= 1 {
             return None;
         }
@@ -126,14 +131,15 @@ impl<'a> GroupFacts<'a> {
 pub(super) fn explain_job(leader: LeaderFacts<'_>, unanswered: &PagedSet<Arc<str>>) -> Idle {
     // An expired permit is how the leader reports an orphaned job.
     let has_expired = |permit: &&Permit| permit.silent_millis > 0 && permit.remaining_millis == 0;
-    if let Some(Permit { member, silent_millis, .. }) = permits(leader, 0).find(has_expired) {
+    if let Some(Permit { member, silent_millis, .. }) = permits(leader, JOB_SLOT).find(has_expired)
+    {
         let text = format!(
             "its last worker {member} was lost {} s ago, and no other member wants it",
             silent_millis / 1000
         );
         return idle(IdleReason::Silent, text);
     }
-    let reason = blocked(leader, 0, &|name| unanswered.contains(name));
+    let reason = blocked(leader, JOB_SLOT, &|name| unanswered.contains(name));
     reason.or_else(|| unassigned(leader)).unwrap_or_else(moving)
 }
 
@@ -199,12 +205,13 @@ fn unable<'a>(members: impl Iterator<Item = (&'a str, WorkerState)>) -> Idle {
         WorkerState::Paused | WorkerState::Ready => format!("{name} pauses after a failure"),
     };
     let members: Vec<_> = members.map(describe).collect();
-    let members = listed(&members.iter().map(String::as_str).collect::<Vec<_>>());
+    let members = join_first(&members.iter().map(String::as_str).collect::<Vec<_>>());
     idle(IdleReason::Unable, format!("no process that lists it can work: {members}"))
 }
 
+/// Returns the reason if members that may have the work did not respond.
 fn unknown(members: &[&str]) -> Idle {
-    idle(IdleReason::Unknown, format!("{} did not answer and may work on it", listed(members)))
+    idle(IdleReason::Unknown, format!("{} did not answer and may work on it", join_first(members)))
 }
 
 fn moving() -> Idle {
@@ -216,7 +223,7 @@ fn idle(reason: IdleReason, message: impl Into<Arc<str>>) -> Idle {
 }
 
 /// Joins the first [`NAMED_MEMBERS`] items, and counts the others.
-fn listed(items: &[&str]) -> String {
+fn join_first(items: &[&str]) -> String {
     match items.split_at_checked(NAMED_MEMBERS) {
         Some((named, others @ [_, ..])) => {
             format!("{} and {} more", named.join(", "), others.len())

@@ -98,7 +98,7 @@ impl Survey {
     /// [`on_answer`](Self::on_answer) with the same token.
     ///
     /// An exchange takes at most a third of the timeout, and the first round begins none after half of
-    /// it. Members that do not answer therefore leave time for the second round.
+    /// it. Members that do not respond therefore leave time for the second round.
     pub(crate) fn next_request(&mut self, now: Time, token: u64) -> Option<SurveyRequest> {
         if self.asked.len() >= limits::WORK_SURVEY_STREAMS {
             return None;
@@ -137,7 +137,7 @@ impl Survey {
     /// Handles the payload of a response, or `None` if there is none.
     ///
     /// # Errors
-    /// The response is malformed, or there is no room for it. The member counts as unanswered.
+    /// The response is malformed, or exceeds the size limit. The member counts as unanswered.
     pub(crate) fn on_answer(
         &mut self,
         token: u64,

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use super::reasons::{GroupFacts, LeaderFacts, Lister, explain_job};
+use super::reasons::{GroupFacts, KeyListUsers, LeaderFacts, explain_job};
 use super::{SurveyedMember, WorkQuery};
 use crate::api::work::{GroupWork, Holder, JobWork, KeyWork, WorkReport, Worker};
 use crate::coordination::work::key_hash;
@@ -31,7 +31,7 @@ struct JobTally {
 pub(super) struct WorkTally {
     peers: Vec<SurveyedMember>,
     announced_leader: Option<Arc<str>>,
-    /// The member that has answered as the leader.
+    /// The member that has responded as the leader.
     leader: Option<Arc<str>>,
     /// The members that did not respond.
     silent: PagedSet<Arc<str>>,
@@ -67,6 +67,7 @@ impl WorkTally {
         self.silent.insert(member);
     }
 
+    /// Stores one fact from a member's response. `name` is that of the group or job.
     pub(super) fn add(&mut self, member: &Arc<str>, name: Arc<str>, fact: Fact) {
         let member = Arc::clone(member);
         match fact {
@@ -104,7 +105,7 @@ impl WorkTally {
     fn unanswered(&self, only: Option<&str>) -> Vec<Arc<str>> {
         let may_work = |peer: &&SurveyedMember| {
             let mut groups =
-                peer.roles.names().filter(|name| only.is_none_or(|only| *only == ***name));
+                peer.roles.names().filter(|name| only.is_none_or(|only| only == name.as_ref()));
             groups.any(|name| {
                 self.groups.contains_key(name)
                     || peer.roles.get(name).is_some_and(Role::shares_keys)
@@ -139,21 +140,21 @@ impl WorkTally {
     }
 
     /// Returns the members of a group by their lists, in the order of the peers.
-    fn listers<'a>(&'a self, group: &'a GroupTally) -> Vec<Lister<'a>> {
-        let mut listers: Vec<Lister<'a>> = Vec::new();
+    fn key_lists<'a>(&'a self, group: &'a GroupTally) -> Vec<KeyListUsers<'a>> {
+        let mut key_lists: Vec<KeyListUsers<'a>> = Vec::new();
         for (name, share) in
             self.peers.iter().filter_map(|peer| Some((&peer.name, group.shares.get(&peer.name)?)))
         {
-            match listers.iter_mut().find(|lister| lister.digest == share.digest) {
-                Some(lister) => lister.members.push((name, share)),
-                None => listers.push(Lister {
+            match key_lists.iter_mut().find(|list| list.digest == share.digest) {
+                Some(list) => list.members.push((name, share)),
+                None => key_lists.push(KeyListUsers {
                     digest: share.digest,
                     hashes: self.lists.get(&share.digest).map_or(&[], Vec::as_slice),
                     members: vec![(name, share)],
                 }),
             }
         }
-        listers
+        key_lists
     }
 
     /// Returns the report on one group, with at most `limit` keys. These still lack their names, so it also
@@ -164,8 +165,8 @@ impl WorkTally {
         group: &GroupTally,
         limit: usize,
     ) -> (GroupWork, Vec<(u64, Arc<str>)>) {
-        let listers = self.listers(group);
-        let mut all: Vec<u64> = listers.iter().flat_map(|lister| lister.hashes).copied().collect();
+        let key_lists = self.key_lists(group);
+        let mut all: Vec<u64> = key_lists.iter().flat_map(|list| list.hashes).copied().collect();
         all.sort_unstable();
         all.dedup();
         let mut held = Vec::new();
@@ -173,7 +174,7 @@ impl WorkTally {
             held.extend(share.held.iter().map(|(hash, hold)| (*hash, member, *hold)));
         }
         held.sort_by_key(|(hash, ..)| *hash);
-        // Keys without a holder, with several, and with one.
+        // Keys without a holder, with several, and with one: see `part_of`.
         let mut parts = [Vec::new(), Vec::new(), Vec::new()];
         let mut rest = &held[..];
         for hash in &all {
@@ -184,13 +185,14 @@ impl WorkTally {
         }
         let is_member = |peer: &&SurveyedMember| peer.roles.get(name).is_some();
         let unanswered = self.silent_peers().filter(is_member).map(|peer| &peer.name).collect();
-        let facts = GroupFacts::new(self.leader(&group.assigning), listers, unanswered);
+        let facts = GroupFacts::new(self.leader(&group.assigning), key_lists, unanswered);
         let key = |(hash, holders): &(u64, &[(u64, &_, Held)])| {
             let idle = holders.is_empty().then(|| facts.explain(*hash));
             let holders = holders.iter().map(|(_, member, held)| holder(member, *held)).collect();
             (KeyWork { key: Arc::default(), holders, idle }, (*hash, facts.member_with(*hash)))
         };
         let (keys, hashes) = parts.iter().flatten().take(limit).map(key).unzip();
+        let [idle_keys, duplicate_keys, _] = &parts;
         let worker = |(member, share): (&Arc<str>, &Share)| Worker {
             name: Arc::clone(member),
             is_exclusive: share.is_exclusive,
@@ -202,8 +204,8 @@ impl WorkTally {
             name: Arc::clone(name),
             is_exclusive: group.shares.values().any(|share| share.is_exclusive),
             key_count: all.len() as u64,
-            idle_count: parts[0].len() as u64,
-            duplicate_count: parts[1].len() as u64,
+            idle_count: idle_keys.len() as u64,
+            duplicate_count: duplicate_keys.len() as u64,
             workers: group.shares.iter().map(worker).collect(),
             keys,
         };

@@ -7,6 +7,7 @@ use super::table::{Exchange, NewRow, RowAccess, RowOutcome, RowRequest, RowRespo
 use crate::coordination::arbiter::bucket::{Bucket, BucketRow, index_of, name_of};
 use crate::coordination::arbiter::store::ReadTime;
 use crate::coordination::register::{Content, LINGER};
+use crate::coordination::times::CLOCK_RATE_DIVISOR;
 use crate::support::paged::{PagedMap, PagedSet};
 use crate::time::Time;
 use crate::wire::ClaimKey;
@@ -31,8 +32,8 @@ impl ClockSample {
     /// Returns the bounds of the store's clock now, with a margin for clock rates, unless they are too far apart.
     pub(in crate::coordination::arbiter) fn estimate(self, now: Time) -> Option<ReadTime> {
         let (least, most) = (now.since(self.received), now.since(self.sent));
-        let earliest = self.clock + (least - least / 500);
-        let latest = self.clock + most + most / 500;
+        let earliest = self.clock + (least - least / CLOCK_RATE_DIVISOR);
+        let latest = self.clock + most + most / CLOCK_RATE_DIVISOR;
         let time = ReadTime { reported: earliest, earliest, latest };
         (latest <= earliest + CLOCK_UNCERTAINTY).then_some(time)
     }

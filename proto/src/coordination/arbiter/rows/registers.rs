@@ -26,11 +26,13 @@ use crate::coordination::arbiter::LEADER;
 use crate::coordination::arbiter::recovery::HoldDoubt;
 use crate::coordination::arbiter::shelf::{LONGEST_OUTAGE, holder_delay, index_of, name_of};
 use crate::coordination::arbiter::store::{Access, Lane, ReadTime, StoreResponse};
+use crate::coordination::node_of;
 use crate::coordination::register::LINGER;
 use crate::coordination::tasks::encoding::holder_of;
 use crate::coordination::tasks::entry::{LockEntry, LockState};
 use crate::coordination::tasks::operation::{Found, StoreState, Verdict};
 use crate::coordination::tasks::registers::{Request, Response};
+use crate::coordination::times::CLOCK_RATE_DIVISOR;
 use crate::support::invariant::Invariant;
 use crate::support::paged::{PagedMap, PagedSet};
 use crate::time::Time;
@@ -40,36 +42,39 @@ use crate::wire::ClaimKey;
 const FIRST_PAUSE: Duration = Duration::from_millis(100);
 const LONGEST_PAUSE: Duration = Duration::from_millis(500);
 /// Time for which a renewal waits for the others that are due at the same instant.
-const GATHERING: Duration = Duration::from_millis(1);
-/// Longest time for which a request waits for the next calls of such callers. It is at most an eighth of a round trip.
+const RENEWAL_BATCH_DELAY: Duration = Duration::from_millis(1);
+/// Longest time for which a request waits for the next calls of callers that have just released a lock. It is at most
+/// an eighth of a round trip.
 const LONGEST_FOLLOW_UP: Duration = Duration::from_millis(4);
 /// Maximum number of names in a request that seek new work, because renewals wait behind them.
-const NEW_NAMES: usize = 500;
+const MAX_NEW_NAMES: usize = 500;
 /// The row that shows whether writes work again.
 const PROBE: ClaimKey = [0; 16];
 
 /// A row as this node has read or written it.
-struct Known {
+struct KnownRow {
     row: Option<StoredRow>,
     received: Time,
 }
 
-/// Everything that concerns one row.
+/// The open requests for one row, and what this node knows about that row.
 #[derive(Default)]
-struct Name {
+struct RowQueue {
     requests: Vec<Request>,
     /// Number of leading requests that the exchange in flight serves, if there is one.
     sent: Option<usize>,
     /// The results of those requests by caller, and the new row, if that exchange writes.
     draft: Option<RowDraft>,
-    known: Option<Known>,
+    known: Option<KnownRow>,
     /// Whether a failed write may still take effect. Only another write rules that out.
     is_unsettled: bool,
     /// Whether a write has failed although the lock is free, because a nearer node has held it meanwhile.
     is_overtaken: bool,
+    /// Whether its key is in [`RowRegisters::queue`].
     is_queued: bool,
 }
 
+/// The effect of some requests on a row, before the store has confirmed it.
 struct RowDraft {
     results: PagedMap<u64, Result<Verdict>>,
     write: Option<NewRow>,
@@ -77,6 +82,7 @@ struct RowDraft {
     is_guess: bool,
 }
 
+/// The request to the store that is in flight.
 enum RowsInFlight {
     Exchange(Vec<ClaimKey>),
     /// The read of the record `leader`, which shows for how long this header must recover, and whether
@@ -87,7 +93,7 @@ enum RowsInFlight {
 
 /// The last state of the store that this node has received.
 #[derive(Default)]
-struct Sample {
+struct StoreSample {
     received: Time,
     clock: Duration,
     header: Header,
@@ -98,14 +104,14 @@ struct Sample {
 #[derive(Default)]
 pub(crate) struct RowRegisters {
     pub(in crate::coordination::arbiter) lane: Lane,
-    names: PagedMap<ClaimKey, Name>,
+    names: PagedMap<ClaimKey, RowQueue>,
     /// The names that wait for the next exchange, and when that is due.
     ready: PagedSet<ClaimKey>,
     due: Time,
     /// The names without an urgent request, which wait until an exchange has capacity.
     queue: VecDeque<ClaimKey>,
     in_flight: Option<RowsInFlight>,
-    sample: Sample,
+    sample: StoreSample,
     pruned_at: Time,
     /// The duration of the last exchange.
     last_duration: Duration,
@@ -119,15 +125,16 @@ pub(crate) struct RowRegisters {
 
 /// Returns an upper bound for what remains of a time span after `age`, with a margin for clock
 /// rates. It never reaches zero, because only the store's clock can show that the span is over.
-fn aged(span: Duration, age: Duration) -> Duration {
-    span.saturating_sub(age - age / 500).max(span.min(Duration::from_millis(1)))
+fn left_after(span: Duration, age: Duration) -> Duration {
+    span.saturating_sub(age - age / CLOCK_RATE_DIVISOR).max(span.min(Duration::from_millis(1)))
 }
 
-impl Sample {
+impl StoreSample {
     fn clock_at(&self, now: Time) -> Duration {
         self.clock + now.since(self.received)
     }
 
+    /// Returns the lowest token for a new grant: above all known ones, and at least the store's clock in microseconds.
     fn least_token(&self, now: Time) -> u64 {
         self.token.saturating_add(1).max(self.clock_at(now).as_micros() as u64)
     }
@@ -138,7 +145,7 @@ impl Sample {
         ctx: &Context,
         store: &StoreState,
         now: Time,
-        known: Option<&Known>,
+        known: Option<&KnownRow>,
         requests: &mut [Request],
         must_write: bool,
     ) -> RowDraft {
@@ -146,7 +153,8 @@ impl Sample {
         let age = known.map_or(Duration::ZERO, |known| now.since(known.received));
         let stored = row.map(|row| row.content.clone()).filter(|content| !content.kept.is_zero());
         let mut content = stored.unwrap_or_default();
-        (content.held, content.kept) = (aged(content.held, age), aged(content.kept, age));
+        (content.held, content.kept) =
+            (left_after(content.held, age), left_after(content.kept, age));
         let (mut results, mut writes) = (PagedMap::new(), must_write);
         for Request { operation, has_written } in requests {
             // The row of a free lock has only its token. The rules of locks need that as an entry.
@@ -156,9 +164,9 @@ impl Sample {
                 content.value = LockEntry { token, state, ..LockEntry::default() }.encode();
             }
             let found = Found {
-                recovery: aged(self.header.recovery, now.since(self.received)),
+                recovery: left_after(self.header.recovery, now.since(self.received)),
                 holder_delay: row.map_or(Duration::ZERO, |row| holder_delay(row.expired_for)),
-                is_forsaken: row.is_some_and(|row| row.expired_for > LONGEST_OUTAGE),
+                is_long_expired: row.is_some_and(|row| row.expired_for > LONGEST_OUTAGE),
                 store: Some(store),
                 ..Found::new(&content, now, self.least_token(now))
             };
@@ -175,6 +183,51 @@ impl Sample {
     }
 }
 
+impl RowQueue {
+    /// Marks all requests as sent, and returns the access for them: a conditional write if the row is known or can
+    /// be guessed, and otherwise a read.
+    fn prepare_access(
+        &mut self,
+        ctx: &Context,
+        store: &StoreState,
+        now: Time,
+        sample: &StoreSample,
+        key: ClaimKey,
+    ) -> RowAccess {
+        let is_new = |request: &Request| request.operation.is_seeking() && !request.has_written;
+        // The version that was read is likely to be outdated again, but the row to be vacant.
+        let expects_vacancy = mem::take(&mut self.is_overtaken)
+            && self.requests.iter().all(|request| request.operation.is_seeking());
+        let known = self.known.take().filter(|_| !expects_vacancy);
+        // Other requests concern a hold, so their row is not vacant and must be read first.
+        let can_guess = expects_vacancy || known.is_some() || self.requests.iter().all(is_new);
+        self.sent = Some(self.requests.len());
+        self.draft = can_guess.then(|| {
+            sample.apply(ctx, store, now, known.as_ref(), &mut self.requests, self.is_unsettled)
+        });
+        let mut write = self.draft.as_ref().and_then(|draft| draft.write.clone());
+        // A failed write can still succeed on a vacant row with a lower token, so this write
+        // raises the token. Not during a recovery: the header then rejects the failed write,
+        // and a higher token would keep a holder from writing its lost row again.
+        let fences = self.is_unsettled && sample.header.recovery.is_zero();
+        if let Some(row) = write.as_mut().filter(|row| fences && row.content.value.is_empty()) {
+            row.token = row.token.max(sample.token);
+        }
+        let expected = known.and_then(|known| known.row).map(|row| row.version);
+        RowAccess { record: name_of(index_of(key)), key, expected, write }
+    }
+
+    /// Forgets the row unless this node holds it. Another node can change any other row, so that is no better a
+    /// guess than a vacant one.
+    fn forget_row_unless_held(&mut self, ctx: &Context) {
+        self.known.take_if(|known| {
+            let held = known.row.as_ref().filter(|row| !row.content.held.is_zero());
+            let holder = held.and_then(|row| holder_of(&row.content.value));
+            holder.is_none_or(|caller| node_of(caller) != ctx.short_id())
+        });
+    }
+}
+
 impl RowRegisters {
     pub(crate) const fn highest_token(&self) -> u64 {
         self.sample.token
@@ -187,8 +240,9 @@ impl RowRegisters {
         }
     }
 
+    /// Queues a request. A renewal waits briefly, so that it shares an exchange with others.
     pub(crate) fn submit(&mut self, now: Time, key: ClaimKey, request: Request) {
-        let due = if request.operation.is_renewal() { now + GATHERING } else { now };
+        let due = if request.operation.is_renewal() { now + RENEWAL_BATCH_DELAY } else { now };
         if request.operation.is_acquisition() {
             self.follow_ups = self.follow_ups.saturating_sub(1);
         }
@@ -199,6 +253,7 @@ impl RowRegisters {
         }
     }
 
+    /// Adds a row to the next exchange if it has an urgent request, and otherwise to the queue.
     fn make_ready(&mut self, key: ClaimKey, due: Time) {
         self.due = if self.has_waiting_names() { self.due.min(due) } else { due };
         let name = self.names.get_or_default(key);
@@ -216,7 +271,7 @@ impl RowRegisters {
     /// Makes as many of the queued names ready as may be in one request.
     fn admit_queued(&mut self) {
         let mut admitted = 0;
-        while admitted < NEW_NAMES
+        while admitted < MAX_NEW_NAMES
             && let Some(key) = self.queue.pop_front()
         {
             let Some(name) = self.names.get_mut(&key) else { continue };
@@ -287,27 +342,7 @@ impl RowRegisters {
             if name.requests.is_empty() && key != PROBE {
                 continue;
             }
-            let is_new = |request: &Request| request.operation.is_seeking() && !request.has_written;
-            // The version that was read is likely to be outdated again, but the row to be vacant.
-            let expects_vacancy = mem::take(&mut name.is_overtaken)
-                && name.requests.iter().all(|request| request.operation.is_seeking());
-            let known = name.known.take().filter(|_| !expects_vacancy);
-            // Other requests concern a hold, so their row is not vacant and must be read first.
-            let can_guess = expects_vacancy || known.is_some() || name.requests.iter().all(is_new);
-            name.sent = Some(name.requests.len());
-            name.draft = can_guess.then(|| {
-                sample.apply(ctx, store, now, known.as_ref(), &mut name.requests, name.is_unsettled)
-            });
-            let mut write = name.draft.as_ref().and_then(|draft| draft.write.clone());
-            // A failed write can still succeed on a vacant row with a lower token, so this write
-            // raises the token. Not during a recovery: the header then rejects the failed write,
-            // and a higher token would keep a holder from writing its lost row again.
-            let fences = name.is_unsettled && sample.header.recovery.is_zero();
-            if let Some(row) = write.as_mut().filter(|row| fences && row.content.value.is_empty()) {
-                row.token = row.token.max(sample.token);
-            }
-            let expected = known.and_then(|known| known.row).map(|row| row.version);
-            rows.push(RowAccess { record: name_of(index_of(key)), key, expected, write });
+            rows.push(name.prepare_access(ctx, store, now, sample, key));
         }
         if rows.is_empty() {
             return;
@@ -364,6 +399,7 @@ impl RowRegisters {
         }
     }
 
+    /// Handles a successful exchange: stores the store's clock and header, and then the result for each row.
     fn on_exchange(
         &mut self,
         ctx: &mut Context,
@@ -376,11 +412,12 @@ impl RowRegisters {
         let RowResponse { clock, header, mut rows, .. } = response;
         self.last_duration = now.since(began);
         // A near store responds sooner than a timer fires. With a slow one, renewals have no time to spare.
-        let is_distant = (GATHERING * 8..ctx.lease() / 20).contains(&self.last_duration);
+        let is_distant = (RENEWAL_BATCH_DELAY * 8..ctx.lease() / 20).contains(&self.last_duration);
         let pause = (self.last_duration / 8).min(LONGEST_FOLLOW_UP);
-        (self.follow_ups, self.follow_ups_until) = (0, if is_distant { now + pause } else { now });
+        self.follow_ups = 0;
+        self.follow_ups_until = if is_distant { now + pause } else { now };
         let token = self.sample.token.max(header.token);
-        self.sample = Sample { received: now, clock, header, token };
+        self.sample = StoreSample { received: now, clock, header, token };
         for key in keys {
             let mut name = self.names.remove(&key).unwrap_or_default();
             self.on_outcome(ctx, store, began, key, &mut name, rows.remove(&key));
@@ -408,6 +445,7 @@ impl RowRegisters {
         }
     }
 
+    /// Writes a header by which the store grants nothing for the time `needed`.
     fn recover(&mut self, ctx: &mut Context, now: Time, header: Header, needed: Duration) {
         let header = Header { token: self.sample.token, ..header };
         let request = RowRequest::Recover(header.recovering(needed, ctx.wall_micros(now)));
@@ -422,7 +460,7 @@ impl RowRegisters {
         store: &StoreState,
         began: Time,
         key: ClaimKey,
-        name: &mut Name,
+        name: &mut RowQueue,
         outcome: Option<RowOutcome>,
     ) {
         let now = self.sample.received;
@@ -434,34 +472,18 @@ impl RowRegisters {
             ) => {
                 let NewRow { token, content, .. } = new;
                 let row = StoredRow { version, token, content, expired_for: Duration::ZERO };
-                name.known = Some(Known { row: Some(row), received: now });
+                name.known = Some(KnownRow { row: Some(row), received: now });
                 name.is_unsettled = false;
                 results
             }
             (Some(RowOutcome::Found(row)), tried) => {
-                self.sample.token = self.sample.token.max(row.as_ref().map_or(0, |row| row.token));
-                if self.sample.header.integrity != Integrity::Intact {
-                    return; // the row may lack writes, so the requests wait for `check_header`
-                }
-                let is_free = row.as_ref().is_some_and(|row| row.content.value.is_empty());
-                let known = &*name.known.insert(Known { row, received: now });
-                let requests = &mut name.requests[..sent];
-                // The guess was wrong, or this was a read. Requests that need no write are complete
-                // now.
-                let draft =
-                    self.sample.apply(ctx, store, now, Some(known), requests, name.is_unsettled);
-                if draft.write.is_some() {
-                    name.is_overtaken = is_free && !name.is_unsettled;
-                    // A wrong guess of a vacant row is no lost conflict, so it causes no notice.
-                    let has_lost = tried.is_some_and(|tried| !tried.is_guess);
-                    if let Some(row) = known.row.as_ref().filter(|_| has_lost) {
-                        let notice =
-                            |request: &Request| request.conflict_notice(now, &row.content.value);
-                        self.responses.extend(requests.iter().filter_map(notice));
-                    }
+                // A wrong guess of a vacant row is no lost conflict, so it causes no notice.
+                let has_lost = tried.is_some_and(|tried| !tried.is_guess);
+                let Some(results) = self.apply_to_found(ctx, store, name, sent, row, has_lost)
+                else {
                     return;
-                }
-                draft.results
+                };
+                results
             }
             (Some(RowOutcome::NotMoved), _) => {
                 return self.returned.extend(name.requests.drain(..).map(|request| (key, request)));
@@ -473,12 +495,37 @@ impl RowRegisters {
             let result = results.remove(&request.operation.caller).invariant("it was applied");
             self.responses.extend(result.map(|result| request.response(began, result)));
         }
-        // Only a row that this node holds is remembered. Another node can change any other, so it
-        // is no better a guess than a vacant one.
-        name.known.take_if(|known| {
-            let held = known.row.as_ref().filter(|row| !row.content.held.is_zero());
-            let holder = held.and_then(|row| holder_of(&row.content.value));
-            holder.is_none_or(|caller| caller as u32 != ctx.short_id())
-        });
+        name.forget_row_unless_held(ctx);
+    }
+
+    /// Applies the first `sent` requests to a row that the store has returned, after a read or a wrong guess. Returns
+    /// their results, or `None` if they need another exchange. `has_lost` is whether their write has lost a conflict.
+    fn apply_to_found(
+        &mut self,
+        ctx: &Context,
+        store: &StoreState,
+        name: &mut RowQueue,
+        sent: usize,
+        row: Option<StoredRow>,
+        has_lost: bool,
+    ) -> Option<PagedMap<u64, Result<Verdict>>> {
+        let now = self.sample.received;
+        self.sample.token = self.sample.token.max(row.as_ref().map_or(0, |row| row.token));
+        if self.sample.header.integrity != Integrity::Intact {
+            return None; // the row may lack writes, so the requests wait for `check_header`
+        }
+        let is_free = row.as_ref().is_some_and(|row| row.content.value.is_empty());
+        let known = &*name.known.insert(KnownRow { row, received: now });
+        let requests = &mut name.requests[..sent];
+        let draft = self.sample.apply(ctx, store, now, Some(known), requests, name.is_unsettled);
+        if draft.write.is_none() {
+            return Some(draft.results);
+        }
+        name.is_overtaken = is_free && !name.is_unsettled;
+        if let Some(row) = known.row.as_ref().filter(|_| has_lost) {
+            let notice = |request: &Request| request.conflict_notice(now, &row.content.value);
+            self.responses.extend(requests.iter().filter_map(notice));
+        }
+        None
     }
 }

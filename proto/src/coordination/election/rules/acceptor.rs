@@ -101,7 +101,7 @@ impl Acceptor {
         self.silent_until = self.silent_until.max(until);
     }
 
-    /// Returns true while the voter answers no message of a candidate.
+    /// Returns true while the voter responds to no message of a candidate.
     #[must_use]
     pub fn is_silent(&self, now: Time) -> bool {
         now < self.silent_until
@@ -126,7 +126,7 @@ impl Acceptor {
     }
 
     /// Replaces a lost highest term with the one that the other voters reported. Call this
-    /// before the voter answers any message.
+    /// before the voter responds to any message.
     pub fn recover(&mut self, highest: HighestTerm) {
         self.highest = highest;
     }
@@ -235,7 +235,7 @@ impl Acceptor {
     /// Clears the record of the ballot's owner, unless it belongs to a later round. Returns whether
     /// there was such a record, or `None` while the voter is silent.
     ///
-    /// The voter also promises the ballot, so that it refuses an older Accept of this owner
+    /// The voter also promises the ballot, so that it rejects an older Accept of this owner
     /// that arrives late.
     pub fn on_release(&mut self, now: Time, ballot: Ballot, flaws: Flaws) -> Option<bool> {
         if self.is_silent(now) {

@@ -77,7 +77,7 @@ struct Round {
 pub struct Candidate {
     owner: Owner,
     /// Number of voters.
-    lighthouses: u8,
+    voter_count: u8,
     /// The highest counter that it used or that others reported. Each renewal raises it, and each successor
     /// inherits it. A newcomer is therefore behind by the age of the cluster, and must catch up in one step.
     counter: u32,
@@ -92,8 +92,8 @@ pub struct Candidate {
 impl Candidate {
     /// Returns a candidate without a lease. There are 1 to 15 voters.
     #[must_use]
-    pub const fn new(owner: Owner, lighthouses: u8) -> Self {
-        Self { owner, lighthouses, counter: 0, term: 0, term_step: 1, round: None, lease: None }
+    pub const fn new(owner: Owner, voter_count: u8) -> Self {
+        Self { owner, voter_count, counter: 0, term: 0, term_step: 1, round: None, lease: None }
     }
 
     /// Makes each new term higher than the earlier ones by at least `step` instead of 1.
@@ -136,10 +136,10 @@ impl Candidate {
         Some((Prepare { ballot: round.ballot, pre_vote: round.pre_vote }, accept))
     }
 
-    /// Returns the voters, as bits, that have not answered the last message of the open round.
+    /// Returns the voters, as bits, that have not responded to the last message of the open round.
     #[must_use]
     pub fn unanswered(&self) -> u16 {
-        let all = (1_u16 << self.lighthouses) - 1;
+        let all = (1_u16 << self.voter_count) - 1;
         self.round.map_or(0, |round| {
             let agreed = if round.proposed.is_some() { round.accepted } else { round.promises };
             all & !agreed & !round.rejections
@@ -244,7 +244,7 @@ impl Candidate {
         } else {
             round.promises.count_ones()
         };
-        if (count as usize) < majority(usize::from(self.lighthouses)) {
+        if (count as usize) < majority(usize::from(self.voter_count)) {
             return Next::Wait;
         }
         if round.pre_vote {
@@ -287,7 +287,7 @@ impl Candidate {
     ) -> Next {
         let active = self.active_lease(now, timing);
         let Some(bit) = self.bit(index) else { return Next::Wait };
-        let quorum = majority(usize::from(self.lighthouses));
+        let quorum = majority(usize::from(self.voter_count));
         let Some(round) = self.round.as_mut() else { return Next::Wait };
         let Some(term) = round.proposed.filter(|_| round.ballot == accepted.ballot) else {
             return Next::Wait;
@@ -330,7 +330,7 @@ impl Candidate {
     /// Abandons the open round if so many voters rejected that a majority is no longer
     /// possible.
     fn abandon_if_lost(&mut self, now: Time) -> Next {
-        let count = usize::from(self.lighthouses);
+        let count = usize::from(self.voter_count);
         let dispensable = count - majority(count);
         match self.round {
             Some(round) if round.rejections.count_ones() as usize > dispensable => {
@@ -367,17 +367,17 @@ impl Candidate {
 
     /// Changes to another voter list. The lease ends, because the voters of the old
     /// list granted it. The counter and the term stay, because they must never be used again.
-    pub fn change_list(&mut self, lighthouses: u8) {
+    pub fn change_list(&mut self, voter_count: u8) {
         self.round = None;
         self.lease = None;
-        self.lighthouses = lighthouses;
+        self.voter_count = voter_count;
     }
 
     /// Stops campaigning and leading. If there was a lease, returns the ballot to release at every
     /// voter.
     ///
     /// The ballot is higher than all that this candidate used: abandoned rounds, and rounds whose
-    /// answers are still on their way, left records as well.
+    /// responses are still on their way, left records as well.
     pub fn step_down(&mut self) -> Option<Ballot> {
         self.round = None;
         self.lease.take()?;
@@ -387,7 +387,7 @@ impl Candidate {
 
     /// Returns the bit of the voter at `index`, or `None` if the list has no such voter.
     fn bit(&self, index: u8) -> Option<u16> {
-        (index < self.lighthouses).then(|| 1 << index)
+        (index < self.voter_count).then(|| 1 << index)
     }
 }
 

@@ -142,7 +142,7 @@ fn a_lease_starts_with_prepare_and_ends_before_its_guard() {
 }
 
 #[test]
-fn no_candidate_changes_a_lighthouse_while_another_node_leads() {
+fn no_candidate_changes_a_voter_while_another_node_leads() {
     let mut all = acceptors(3);
     let mut leader = Candidate::new(owner(1), 3);
     assert_eq!(campaign(&mut leader, &mut all, START), Next::Elected { term: 1 });
@@ -251,7 +251,7 @@ fn a_refused_round_is_abandoned_early_and_the_next_one_succeeds() {
 }
 
 #[test]
-fn a_lighthouse_is_silent_after_its_start_and_after_a_pause() {
+fn a_voter_is_silent_after_its_start_and_after_a_pause() {
     let timing = Timing::of(LEASE);
     let prepare = Prepare { ballot: Ballot { counter: 1, owner: owner(1) }, pre_vote: false };
     let accept = Accept { ballot: prepare.ballot, term: 7 };

@@ -76,6 +76,7 @@ struct FailureRecord {
 }
 
 impl FailureRecord {
+    /// Returns whether the function has recovered, or has not run for so long that its failures are forgotten.
     fn has_expired(&self, now: Time) -> bool {
         match self.phase {
             Phase::Blocked => false,
@@ -87,6 +88,7 @@ impl FailureRecord {
         }
     }
 
+    /// Returns the record as it is sent to a node that reports failures.
     fn describe(&self, now: Time) -> Failure {
         let is_long = |since| now.since(since) >= self.recovery;
         Failure {

@@ -51,6 +51,7 @@ pub(super) struct Evidence {
 }
 
 impl Evidence {
+    /// Extracts the failures and the holders of jobs from a member's response.
     pub(super) fn of_statements(statements: Vec<Statement>) -> Self {
         let works = |permit: &Permit| {
             let is_valid = permit.silent_millis == 0 && permit.remaining_millis > 0;
