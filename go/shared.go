@@ -73,6 +73,7 @@ func applyToShared(options []Option) error {
 }
 
 // LeaveShared makes the cluster of Shared leave, and closes it. It does nothing if there is none.
+// It also discards the settings that Shared remembers.
 //
 //	defer seafoam.LeaveShared(context.Background()) // 5 s at most after the work has stopped
 //

@@ -114,7 +114,8 @@ func (c *Cluster) RunTask(ctx context.Context, name string, scheduled time.Time,
 // A second call for the same job in one process waits like another process.
 //
 // Note: It returns nil when ctx is done or the cluster is closed. The context of the
-// function ends with the tenure.
+// function ends with the tenure. The function runs on its own goroutine, so call
+// runtime.LockOSThread inside it if it needs that.
 //
 // Errors: ErrNotValid, immediately, if this node can never lead; ErrInvalidConfig for an argument
 // that is not accepted.

@@ -29,10 +29,16 @@ export declare class KeyvStore extends EventEmitter {
   set(key: string, value: string, ttl?: number): Promise<void>
   /** Removes an entry. Only one of concurrent callers gets true. */
   delete(key: string): Promise<boolean>
-  /** Removes entries, and returns whether all of them existed. */
+  /**
+   * Removes entries, and returns whether all of them existed. Keyv 6 therefore reports false for all keys if one is
+   * missing.
+   */
   deleteMany(keys: string[]): Promise<boolean>
   /** Removes the entries of the namespace. */
   clear(): Promise<void>
-  /** Yields the keys and the serialized values of a namespace. */
+  /**
+   * Yields the keys and the serialized values of a namespace. For a key above 1024 bytes, it yields the first 200
+   * characters and a hash.
+   */
   iterator(namespace?: string): AsyncGenerator<[string, string], void>
 }

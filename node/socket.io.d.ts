@@ -73,6 +73,9 @@ export interface Emitter {
 /**
  * Returns an emitter for a process without a Socket.IO server. It joins the servers as `createAdapter` does.
  *
+ * Once the cluster has started, queued events are sent even at `process.exit()`. An earlier exit loses them, with a
+ * warning.
+ *
  * @throws {SeafoamError} `invalid_config` for an option that is not accepted.
  */
 export declare function createEmitter(options?: EmitterOptions | Cluster | PromiseLike<Cluster>): Emitter

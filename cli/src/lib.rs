@@ -86,6 +86,7 @@ enum Action {
     Why(incident::Why),
 
     /// Remove dead members from the tables of all members
+    #[command(after_help = manual::FORGET)]
     Forget(incident::Forget),
 
     /// Measure the round-trip time to a member
@@ -165,6 +166,7 @@ enum Action {
     Doctor(Box<doctor::Doctor>),
 
     /// Print the SQL that creates the arbiter's tables in PostgreSQL
+    #[command(after_help = manual::SQL)]
     Sql(sql::Sql),
 
     /// Show or change how PostgreSQL stores claims, tasks and locks

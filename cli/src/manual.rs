@@ -131,6 +131,15 @@ for up to 12 s. Only a counter that still rises is a problem.
 
 Exit codes: 0 no problem, 1 at least one, 2 wrong usage";
 
+pub const FORGET: &str = "\
+Never use this command during a partition. A member on the other side is listed as dead although it \
+runs, and this removes it from all member tables.";
+
+pub const SQL: &str = "\
+The arbiter has two tables. This command prints the one that every cluster needs, and with --rows \
+the other one, so a migration should have both outputs. The second table is needed for the row format \
+of claims, tasks and locks. A new cluster whose roles cannot use it falls back to the slower records.";
+
 /// Options of `seafoam completions`.
 #[derive(Args, Debug)]
 pub struct Completions {

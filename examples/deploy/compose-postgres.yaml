@@ -11,7 +11,7 @@ services:
     environment:
       SEAFOAM_CLUSTER_NAME: shop # "seafoam" if the cluster has run without a name before
       SEAFOAM_ARBITER: postgres://postgres:${POSTGRES_PASSWORD:?is missing}@db/postgres
-      SEAFOAM_KEYS: ${SEAFOAM_KEYS:?is missing, see docs/reference/deployment.md}
+      SEAFOAM_KEYS: ${SEAFOAM_KEYS:?is missing, create it with openssl rand -base64 32}
     depends_on: [db] # so that the replicas stop first, and can release the lead
     stop_grace_period: 30s
   db:

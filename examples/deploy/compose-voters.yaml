@@ -3,7 +3,7 @@
 
 x-cluster: &cluster
   SEAFOAM_LISTEN_IP: 0.0.0.0
-  SEAFOAM_KEYS: ${SEAFOAM_KEYS:?is missing, see docs/reference/deployment.md}
+  SEAFOAM_KEYS: ${SEAFOAM_KEYS:?is missing, create it with openssl rand -base64 32}
   SEAFOAM_LIGHTHOUSES: a=a:9999,b=b:9999,c=c:9999
 
 x-voter: &voter

@@ -9,5 +9,5 @@ services:
     environment:
       SEAFOAM_LISTEN_IP: 0.0.0.0
       SEAFOAM_INITIAL_HOSTS: shop # the addresses of all three
-      SEAFOAM_KEYS: ${SEAFOAM_KEYS:?is missing, see docs/reference/deployment.md}
+      SEAFOAM_KEYS: ${SEAFOAM_KEYS:?is missing, create it with openssl rand -base64 32}
     stop_grace_period: 30s

@@ -24,7 +24,8 @@ metadata:
 spec:
   serviceName: shop-members
   replicas: 3
-  podManagementPolicy: Parallel # at the first start, no voter votes before all three run
+  # at the first start, no voter votes before all three run; it also lets an update replace a pod with a bad image
+  podManagementPolicy: Parallel
   selector:
     matchLabels:
       app: shop
@@ -73,6 +74,8 @@ spec:
             - { name: SEAFOAM_ADMIN_ADDRESS, value: "0.0.0.0:7373" } # with IPv6: "[::]:7373"
             - { name: SEAFOAM_ADMIN_TOKEN_FILE, value: /run/seafoam/token }
           startupProbe: # the other probes begin when the application has started, within 5 minutes
+            # without it, an update continues before the maps are loaded, and the liveness probe
+            # kills an application that needs over 30 s to start
             tcpSocket: { port: http }
             periodSeconds: 2
             failureThreshold: 150
@@ -89,7 +92,7 @@ spec:
           secret:
             secretName: shop-keys
             defaultMode: 0400 # fsGroup adds read access for its group
-  volumeClaimTemplates:
+  volumeClaimTemplates: # without a persistent state_dir, claims, tasks, locks and maps fail
     - metadata:
         name: state
       spec:

@@ -24,7 +24,8 @@ metadata:
 spec:
   serviceName: shop-voters
   replicas: 3
-  podManagementPolicy: Parallel # at the first start, no voter votes before all three run
+  # at the first start, no voter votes before all three run; it also lets an update replace a pod with a bad image
+  podManagementPolicy: Parallel
   selector:
     matchLabels:
       app: shop-voters

@@ -1,4 +1,7 @@
 //! Completion queues: one wait for any number of asynchronous calls.
+//!
+//! Go and Java read one queue for their waiting calls. Java has a second one for the ends of holds, whose thread
+//! never allocates, so that neither other calls nor a full heap delay an interrupt.
 
 use std::collections::BTreeMap;
 use std::ffi::c_int;

@@ -780,7 +780,7 @@ export declare class Cluster {
   /**
    * Installs a callback for one type of event. It is called on this thread for the events that
    * follow. The first callback for broadcasts or messages also receives those that arrived earlier,
-   * within the limits that `docs/reference/api.md` describes.
+   * within the limits that `docs/reference/calls.md#clusterevents` describes.
    *
    * If the callback throws or its promise rejects, the error is logged and the callback stays
    * installed. Callbacks do not keep the process alive, but `ref()` does.

@@ -76,9 +76,11 @@ impl Agent {
         service::stopping();
         // Further signals change nothing: a supervisor or npm's script can repeat one, and the programs that give up
         // a role must still run.
+        // The endpoint is gone when the program for `closed` runs.
         stop(&cluster, &mut reactions).await;
         let code = outcome?;
-        cluster.check_delivery()?; // the endpoint accepts broadcasts before the cluster is found
+        // The endpoint accepts broadcasts before the cluster is found. The agent fails if they were never sent.
+        cluster.check_delivery()?;
         Ok(code)
     }
 

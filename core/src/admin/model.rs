@@ -95,10 +95,12 @@ pub struct Members {
     /// The direction that works, by the member at the other end of a one-way link.
     pub links: BTreeMap<String, String>,
     pub groups: BTreeMap<String, Vec<String>>,
+    /// The groups whose events a member's application does not read, by the name of the member.
     pub stuck_groups: BTreeMap<String, Vec<String>>,
     pub problems: Vec<Problem>,
     pub health: Judgement,
-    /// Whether members have yet to describe their failing jobs.
+    /// Whether members have yet to describe their failing jobs. Until then, the node reports a warning, and its
+    /// metrics omit their failures.
     pub is_health_pending: bool,
 }
 

@@ -883,7 +883,7 @@ live_setters! {
     set_multicast_announce_interval_seconds multicast_announce_interval_seconds: u32, "Changes the interval between multicast announcements, in seconds.";
     set_ping_history_frontload_millis ping_history_frontload_millis: u32, "Changes the round-trip time that is assumed before there are measurements, in milliseconds.";
     set_min_ping_time_millis min_ping_time_millis: u32, "Changes the lower bound of the timeout of a ping, in milliseconds.";
-    set_lighthouses lighthouses: Vec<String>, "Adds one voter to the list of the whole cluster, or removes one. Only the leader can do this (see `docs/reference/operations.md`).";
+    set_lighthouses lighthouses: Vec<String>, "Adds one voter to the list of the whole cluster, or removes one. Only the leader can do this (see `docs/reference/voters.md`).";
     set_leader_eligible leader_eligible: bool, "Changes whether this node may become the leader.";
     set_leader_priority leader_priority: u8, "Changes the priority of this node in elections. Candidates with a higher priority campaign first.";
     set_log_level log_level: crate::LogLevel, "Changes the threshold of the log for the whole process.";

@@ -4,6 +4,9 @@
 //! same lock. Each node therefore also listens on one of a few UDP ports on loopback, and announces
 //! itself to all of them. It does not search the ports on which nodes talk to members: it would join nodes
 //! that have turned multicast off, and disturb other clusters.
+//!
+//! A datagram on loopback has the multicast address, the sender's `listen_ip` and the announcement, separated by
+//! spaces: `224.0.0.0:9998 127.0.0.1 …`.
 
 use std::future::poll_fn;
 use std::io::{self, ErrorKind};

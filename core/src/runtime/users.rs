@@ -3,6 +3,9 @@
 //!
 //! Nodes of different users tell each other only the hash of their cluster name, so that both can
 //! report a split: the caller sends an introduction, and the other node responds with its beginning.
+//!
+//! TCP probes and announcements are not checked. Linux reports a socket's owner in about 5 µs, or without netlink in
+//! up to 5 ms.
 
 use std::io;
 use std::net::SocketAddr;

@@ -25,6 +25,8 @@ const REPORT_AGE: Duration = Duration::from_secs(75);
 
 /// Parts of the errors that only another password, certificate or grant can end. Any other error counts as an outage,
 /// because a pause would prolong one. Poolers and drivers do not pass the server's SQLSTATE on.
+/// Behind a pooler, a node thus pauses only if the pooler's error quotes the rejection. PgBouncer 1.18 does not, and
+/// limits the logins itself.
 const REJECTIONS: [&str; 10] = [
     "(SQLSTATE 28",
     "(SQLSTATE 3D000",

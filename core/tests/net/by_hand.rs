@@ -17,7 +17,7 @@ use crate::net_support::{LONG, address, config, eventually, free_ports};
 /// Longest wait for a datagram, after which the engine's timers run.
 const TICK: Duration = Duration::from_millis(5);
 
-// Kinds of segments (docs/internals/wire.md, "Shared connections").
+// Kinds of segments (core/src/runtime/pair/segment.rs).
 const HELLO: u8 = 1;
 const OPEN: u8 = 2;
 const ACCEPT: u8 = 3;

@@ -151,7 +151,7 @@ fn garbage_over_tcp_is_dropped(node: &Cluster) {
     for mut stream in &idle {
         stream.set_read_timeout(Some(limits::STREAM_TIME + LONG)).unwrap();
         let read = stream.read(&mut [0; 8]).unwrap_or(0);
-        assert!(read <= 1, "{read} bytes"); // a refused one gets a byte, see docs/internals/wire.md
+        assert!(read <= 1, "{read} bytes"); // a rejected one gets a byte, see `reject_as_busy`
     }
     eventually("the idle ones were given up", || {
         node.stats().unwrap().streams_failed >= failed + limits::STREAM_SLOTS_PER_ADDRESS as u64

@@ -33,7 +33,8 @@ class Tenure(Standing):
 class Leadership:
     """The result of `Cluster.leadership`: `async with cluster.leadership() as tenure:`.
 
-    It can be entered again after the block has ended.
+    It can be entered again after the block has ended. If the task that entered the block has
+    already ended, the loss of the lead is only logged.
     """
 
     def __init__(self, cluster: OwnLogger, resign: bool, job: str | None = None) -> None:

@@ -2,6 +2,9 @@
 
 Without those hooks, a worker inherits the GIL from whichever thread holds it, and then hangs. So no
 thread of this package runs in a process that uWSGI will fork in that way.
+
+A master without those hooks logs to standard error and applies no invalidations. Each worker clears
+its caches and gets its own node in `uwsgi.post_fork_hook`, before the application's hooks.
 """
 
 import os

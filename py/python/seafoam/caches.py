@@ -71,6 +71,10 @@ class Invalidator:
         first invalidation of a process blocks until the others are found and have received it.
         Processes that are found later get the message too.
 
+        Inside a loop, the first invalidation waits in the default executor instead, which delays
+        the end of `asyncio.run`. To wait for it, use
+        `await asyncio.to_thread(invalidator.invalidate, key)`.
+
         A call that blocks raises `timeout` if the node has not found its cluster, and `conflict` if
         it waits for its name. The invalidation stays queued, and the next call blocks too.
         """

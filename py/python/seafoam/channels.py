@@ -122,6 +122,8 @@ class ChannelLayer(BaseChannelLayer):  # type: ignore[misc]  # Channels has no t
     async def receive(self, channel: str) -> dict[str, Any]:
         """Wait for the next message of a channel. A cancelled call loses no message.
 
+        `channel` must be a full name, not the prefix of a process, which ends in `!`.
+
         Raises `closed` if the cluster ends meanwhile.
         """
         self.require_valid_channel_name(channel)

@@ -70,7 +70,6 @@ struct Process {
 ///
 /// ```
 /// use std::time::Duration;
-/// use seafoam_proto::{EventKinds, NodeStatus};
 /// use seafoam_sim::{Cluster, Options};
 ///
 /// # fn main() -> seafoam_proto::Result<()> {

@@ -32,6 +32,7 @@ Scenarios that look for errors
   programs    the same with more features: live settings, receipts, floods, encryption, moving nodes
   leaders     the same for the election: never two leaders, no term twice, a leader after healing
   workers     the same for exclusive work: never two workers of a key, and rising numbers
+  functions   the same for `run_as_leader`
   claims      the same for claims: never a second winner, and a decision after healing
   members     the same for groups whose programs fail, hang, come and go: it harms only themselves
   regions     whole datacenters are cut off, also one way, or lost: one valid side, reports on both, a leader

@@ -2,6 +2,8 @@
 //!
 //! Run it with `--record` before the change and without it afterwards. Each seed of each scenario
 //! has one hash of all outputs of its engines.
+//!
+//! Recording fails if some kind of output never occurs, because a change to it would go unnoticed.
 
 use std::collections::BTreeMap;
 use std::fmt::Write as _;

@@ -1,4 +1,4 @@
-//! Restarts of voters and changes of the voter list (`docs/reference/operations.md`), and the
+//! Restarts of voters and changes of the voter list (`docs/reference/voters.md`), and the
 //! mistakes that operators make.
 
 use std::time::Duration;

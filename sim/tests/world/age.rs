@@ -1,4 +1,25 @@
 //! Old clusters: high counters, and many dead members.
+//!
+//! These values grow with time, traffic or restarts, and so limit how long a cluster can run. Only those in the first
+//! four rows outlive a process.
+//!
+//! | value | limit |
+//! | --- | --- |
+//! | ballot counter, 32 bits | It reaches 3.2 × 10⁸ in ten years with the default lease, and 5 × 10⁹ at the highest rate. It then restarts at 0. |
+//! | term | Tokens need terms below 2⁴⁶, which last until 2109, and a clock beyond that is ignored. After a restart of all members, a candidate catches up by one year per response, so a clock that was once decades ahead delays that election. |
+//! | version of the voter list | A node that has missed more than 65,536 changes does not adopt the list. |
+//! | dead members | At `max_members`, a new member replaces the one that has been silent for longest. |
+//! | sequence of the arbiter's record, 32 bits | It stops after one process has led for 136 years with a lease of 5 s, or 13 years at the highest rate. |
+//! | sequence of a voter's beacons, 32 bits | After 68 years or more, the voter no longer counts until it restarts. |
+//! | incarnation, 32 bits | The node takes a new generation. |
+//! | version of a node's tags, groups and candidacy, 32 bits | After ten years at 13 changes per second, members miss further changes until the node restarts. |
+//! | index of broadcasts, 32 bits | It wraps every 50 days at 1,000 per second. The broadcast with the last index is not repaired, so its loss causes `lagged`, and a `leave` within 10 s of it can use its whole timeout. |
+//! | other sequences, ids of runs, versions of reports, times in cookies, 32 bits | They wrap, and are compared for equality, as in RFC 1982, or by small differences. A receiver forgets a sender's sequence numbers after 10 minutes of silence. |
+//! | counter of encrypted packets, 64 bits | A short packet has 24 bits of it. A member that got none of the last 2²¹ packets gets long packets until it responds. |
+//! | stream ids of a connection, 32 bits | No further stream opens on it. A new stream per second uses a seventh of them in ten years. |
+//! | ages in records, 32 bits of milliseconds | They stop at 49 days, and are compared with a day or less. |
+//! | the engine's clock and all other counters, 64 bits | They stay below 10¹⁵ after ten years at a million per second. |
+//! | the file `claims` | It is rewritten at twice its live rows plus 4,096 lines. The other files in `state_dir` are replaced at each write. |
 
 use std::collections::BTreeSet;
 use std::time::Duration;

@@ -433,7 +433,7 @@ fn a_newcomer_that_joins_during_a_leave_loses_nothing_and_gets_at_most_one_lagge
     }
 }
 
-/// `STORIES=300..5000` selects other seeds.
+/// `STORIES=300..5000` selects other seeds. For a single seed, `VERBOSE=1` with `--nocapture` prints its steps.
 #[test]
 #[ignore = "long"]
 fn each_broadcast_arrives_or_is_reported_in_many_seeds() {

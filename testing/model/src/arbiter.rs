@@ -2,6 +2,9 @@
 //! loses the record or its last write. Each step calls the rules that the engine uses.
 //!
 //! A node may read, take and renew at any moment, so the model covers every schedule and every pause.
+//!
+//! `make model ARGS=arbiter` explores five requests by two nodes with two faults, or by three nodes with one, and
+//! six requests by two nodes with one fault. Claims are not modelled.
 
 use std::time::Duration;
 

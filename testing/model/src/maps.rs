@@ -2,6 +2,8 @@
 //!
 //! Any member can be suspected at any time. A packet and its acknowledgement are one step. Their delays appear as
 //! a primary that commits late, and as members that learn of a record late, even of their own. The register loses no write.
+//!
+//! The record changes at most twice, and entries do not expire.
 
 use stateright::{Model, Property};
 

@@ -3,6 +3,8 @@
 //!
 //! It runs the engine's rules for keepers and readings. Each change appends the proposer's number to the
 //! value, so of two results, one must begin with the other.
+//!
+//! The expiry of registers is not modelled.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;

@@ -4,6 +4,18 @@
 //! first connection that is ready, and sends its hello only there. The other member uses a connection
 //! only after that hello. It also names itself before TLS, so that a chooser that has dialed too can save the second
 //! handshake.
+//!
+//! The field `serial` rises with each HELLO that a process sends. A new connection replaces the current one if its
+//! serial is higher than the other member's serial on the current one. Otherwise the chooser responds with serial 0
+//! and closes it. The ids of the chooser's streams are 2, 4, 6 and so on, and those of the other member 3, 5, 7.
+//!
+//! With keys, a member that dials the chooser begins with `SFC3`, and adds its instance id u64 after the cluster tag.
+//! If the chooser has connected to that member within the last second, it responds with the byte 1 instead of TLS,
+//! and closes the connection. The member dials again with `SFC2` unless the chooser's connection arrives within a
+//! second.
+//!
+//! A HELLO with the receiver 0 is meant for any process at the address. It gets no HELLO in return, and no segments
+//! follow. The serial 1 opens a tunnel, and 2 a stream with any sequences except GROUP_OPEN.
 
 use std::future::poll_fn;
 use std::io::{self, IoSlice};

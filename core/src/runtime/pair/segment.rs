@@ -1,4 +1,28 @@
-//! The segments of a shared connection (docs/internals/wire.md, "Shared connections").
+//! The segments of a shared connection.
+//!
+//! The client begins with `SFC2`, key id u16 (0 without keys) and cluster tag u32. With keys, TLS follows
+//! immediately. Then both ends send segments: kind u8, stream u32, value u32, body. The value is the length of the
+//! body, except in CREDIT.
+//!
+//! | kind | segment | body |
+//! | --- | --- | --- |
+//! | 1 | HELLO | instance id u64 of the sender and of the receiver, serial u64; it is the first segment, and has stream 0 |
+//! | 2 | OPEN | the sequence with GROUP_OPEN, at most 65,536 bytes |
+//! | 3 | ACCEPT | the sequence with GROUP_OPENED |
+//! | 4 | DATA | the next bytes of the stream's frames, split anywhere |
+//! | 5 | CREDIT | none; the receiver of this segment may send as many more bytes of DATA as the value says |
+//! | 6 | CLOSE | none; rejects a stream, or ends both of its directions |
+//!
+//! Segments of closed streams are ignored. Another kind, a wrong instance id or DATA beyond the credit closes the
+//! connection.
+//!
+//! **Flow control.** Each direction of a stream begins with a credit of 256 KiB. The window grows to 4 MiB while the
+//! application keeps up, and shrinks when it does not. A node buffers at most 256 MiB for streams whose application's
+//! queue is full. Beyond that it closes the stream, and the sender retransmits.
+//!
+//! **End.** A connection closes a second after its last stream has closed, when its encryption key is removed, and
+//! when either member's address changes. It also closes if a stream stalls or gets no response to OPEN while nothing
+//! has arrived for 2 s. An idle connection has no buffer and no timer; TCP keepalive checks it after 30 s.
 
 use std::io;
 

@@ -2,6 +2,14 @@
 //!
 //! A tunnel does not share the connection of the groups. There, a probe would wait behind the megabytes of a long
 //! message that the kernel and proxies have buffered. As with UDP, a datagram is dropped if it cannot be sent soon.
+//!
+//! Both directions carry frames, each a length u16 and a datagram. The client's first frame is its advertised address
+//! as text instead.
+//!
+//! The receiver of a datagram sends a frame back within 0.5 s to show that the tunnel works; the frame is empty if it
+//! has nothing to send. A tunnel closes if that frame is missing for 2.5 s, after 30 s without use, when the node's
+//! address changes, and at its first use after its key was removed. Datagrams are dropped if their tunnel fails, or
+//! if 128 KiB wait for it.
 
 use std::future::poll_fn;
 use std::io::{self, IoSlice};

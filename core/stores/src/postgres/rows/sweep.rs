@@ -2,6 +2,8 @@
 //!
 //! An index of the expiry would double the cost of each renewal. Instead, each node walks through the primary key,
 //! several times as fast as it adds rows.
+//!
+//! The row of a lock expires 5 s after its release, or an hour after a crash of its holder.
 
 use std::time::Duration;
 

@@ -450,7 +450,10 @@ public final class Group implements AutoCloseable {
     subscribing(subject).get();
   }
 
-  /** See {@link #subscribe}. */
+  /**
+   * See {@link #subscribe}. It never waits in the queue of calls, so a later {@link #unsubscribe}
+   * cannot overtake it.
+   */
   public CompletableFuture<Void> subscribeAsync(String subject) {
     return subscribing(subject).async();
   }
@@ -583,7 +586,10 @@ public final class Group implements AutoCloseable {
     announce(subject, key, Arguments.utf8(text));
   }
 
-  /** See {@link #announce(String, String, byte[])}. */
+  /**
+   * See {@link #announce(String, String, byte[])}. It never waits in the queue of calls, so a later
+   * {@link #withdraw} cannot overtake it.
+   */
   public CompletableFuture<Void> announceAsync(String subject, String key, byte[] value) {
     return announcing(subject, key, value).async();
   }

@@ -17,7 +17,8 @@ import seafoam.SeafoamException;
  * remove the entry in the other processes, without waiting for them. Inside a transaction, they do
  * so again when it ends. Values are never sent. All caches are cleared whenever an invalidation may
  * have been missed: when a replica dies, and when this process has lost messages. Nothing is cached
- * while the node waits for its name, or after the cluster has closed.
+ * while the node waits for its name, or after the cluster has closed. After it has closed,
+ * invalidations throw a {@link SeafoamException}.
  *
  * <p>The property {@code seafoam.invalidate-caches} puts it around the manager that Spring Boot
  * configures.
