@@ -198,7 +198,7 @@ impl Map {
     /// # Errors
     /// The same as [`get`](Self::get); `not_available` if this process keeps no copy of the map.
     pub fn scan(&self, prefix: &str) -> Pending<Vec<MapEntry>> {
-        if let Err(error) = self.shared.check_home() {
+        if let Err(error) = self.shared.check_not_forked() {
             return Pending::ready(Err(error));
         }
         let caught_up = self.call(Call::Change, MapCall::CatchUp { prefix, timeout: self.timeout });
@@ -326,7 +326,7 @@ impl Map {
         kind: fn(Promise<T>) -> Call,
         operations: impl Iterator<Item = (&'a str, MapOperation<'a>)>,
     ) -> Vec<Pending<T>> {
-        if let Err(forked) = self.shared.check_home() {
+        if let Err(forked) = self.shared.check_not_forked() {
             return operations.map(|_| Pending::ready(Err(forked.clone()))).collect();
         }
         let (calls, mut queued, mut results) = (&self.shared.calls, Vec::new(), Vec::new());

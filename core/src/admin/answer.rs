@@ -86,7 +86,7 @@ impl From<Error> for Failure {
     }
 }
 
-/// Media type of most answers.
+/// Media type of most responses.
 pub(super) const JSON: &str = "application/json";
 
 /// Everything that the page may load comes from this endpoint, and no other page may embed it.

@@ -35,13 +35,13 @@ use crate::runtime::slots::{Counted, descriptor_share, is_share_taken};
 
 /// Time in which a client must send a request, and the time for which a connection may be idle.
 const REQUEST_TIME: Duration = Duration::from_secs(30);
-/// Time for which a client may leave an answer unread.
+/// Time for which a client may leave a response unread.
 const WRITE_TIME: Duration = Duration::from_secs(30);
 /// Size of the buffer for the head of a request.
 const HEAD_BYTES: usize = 16 << 10;
 /// Delay after the system could not accept a connection.
 const PAUSE: Duration = Duration::from_millis(100);
-/// Limits of what is read and dropped after the last answer.
+/// Limits of what is read and dropped after the last response.
 const LINGER_TIME: Duration = Duration::from_secs(5);
 const LINGER_BYTES: u64 = 64 << 20;
 
@@ -136,7 +136,7 @@ async fn serve(
 }
 
 /// Reads until the client closes. Closing a socket with unread data sends a reset, which can
-/// overtake the answer (RFC 9112, 9.6).
+/// overtake the response (RFC 9112, 9.6).
 async fn linger(mut stream: impl AsyncRead + AsyncWrite + Unpin) {
     let _ = stream.shutdown().await;
     let _ = copy(&mut stream.take(LINGER_BYTES), &mut sink()).await;

@@ -20,7 +20,7 @@ const KEEP_ALIVE: Duration = Duration::from_secs(1);
 /// Maximum number of events that are written at once.
 const BATCH: usize = 64;
 
-/// The body of an answer that continues as long as the client reads. A slow client loses events like
+/// The body of a response that continues as long as the client reads. A slow client loses events like
 /// every slow subscription, and delays nobody.
 pub(super) struct EventBody {
     events: Box<dyn Feed>,

@@ -100,7 +100,7 @@ impl Observation<'_> {
         headlines.extend(of_quorum(self.quorum));
         let can_elect =
             self.quorum.state == ValidityState::Valid && self.quorum.basis == ValidityBasis::Listed;
-        // A node without peers is valid under a leader that is not a member.
+        // A node without peers has a quorum under a leader that is not a member.
         let has_leader = self.has_leader || (self.quorum.has_arbiter() && self.members.len() == 1);
         if can_elect && !has_leader && !self.is_election_blocked {
             let detail = "An election should end within seconds.";
@@ -146,11 +146,11 @@ impl Observation<'_> {
             add("datacenter", HealthState::Problem, title, "None of its members answers.");
         }
         // Members of a lost datacenter are covered by its headline.
-        let named = |has: fn(&ObservedMember<'_>) -> bool| -> Vec<&str> {
+        let names_where = |has: fn(&ObservedMember<'_>) -> bool| -> Vec<&str> {
             let others = self.members.iter().filter(|member| !lost.contains(&member.datacenter));
             others.filter(|member| has(member)).map(|member| member.name).collect()
         };
-        match &*named(|member| member.status == NodeStatus::Dead) {
+        match &*names_where(|member| member.status == NodeStatus::Dead) {
             [] => {}
             [name] => add("dead", HealthState::Problem, format!("{name} is dead"), ""),
             dead => {
@@ -158,8 +158,8 @@ impl Observation<'_> {
                 add("dead", HealthState::Problem, title, &list(dead, 4));
             }
         }
-        let silent = named(|member| member.status == NodeStatus::Suspected);
-        let stuck = named(|member| member.is_stuck);
+        let silent = names_where(|member| member.status == NodeStatus::Suspected);
+        let stuck = names_where(|member| member.is_stuck);
         for (check, names, action, detail) in [
             ("suspected", silent, "answer", "Suspected, and declared dead if the silence lasts."),
             (

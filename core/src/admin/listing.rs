@@ -1,4 +1,4 @@
-//! The answer to `GET /members`. A long list is written in pieces while the client reads it, so
+//! The response to `GET /members`. A long list is written in pieces while the client reads it, so
 //! that slow clients take little memory and other requests are served in between.
 
 use std::collections::BTreeSet;
@@ -25,7 +25,7 @@ use crate::{Node, NodeStatus, Result};
 const WHOLE: usize = 300;
 /// Number of members in one piece of a longer list.
 const PIECE: usize = 32;
-/// Maximum delay of an answer while members describe their processes.
+/// Maximum delay of a response while members describe their processes.
 const ABOUT_TIME: Duration = Duration::from_secs(1);
 const ABOUT_CHECK: Duration = Duration::from_millis(10);
 

@@ -94,7 +94,7 @@ pub(super) fn render_unlabelled(cluster: &Cluster) -> Result<String> {
 
 fn put_unlabelled(text: &mut String, cluster: &Cluster) -> Result<()> {
     let stats = cluster.stats()?;
-    // Without lighthouses there is neither a quorum nor a leader whose absence could be reported.
+    // Without voters there is neither a quorum nor a leader whose absence could be reported.
     if cluster.validity()?.state != ValidityState::Fallback {
         let (leads, valid) = (u8::from(cluster.is_leader()), u8::from(cluster.is_valid()));
         put(text, "leader", "gauge", "Whether this node leads.", &format!(" {leads}"));

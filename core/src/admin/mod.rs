@@ -56,7 +56,7 @@ pub fn event_json(event: &Event) -> String {
     json!(describe::event(event)).to_string()
 }
 
-/// An endpoint that has its address, but does not answer yet.
+/// An endpoint that has its address, but does not respond yet.
 pub(crate) struct Prepared {
     runtime: OwnRuntime,
     listener: Listener,
@@ -102,7 +102,7 @@ impl Prepared {
         self.listener.address()
     }
 
-    /// Starts to answer, on a new thread. The endpoint does not keep the cluster open.
+    /// Starts to respond, on a new thread. The endpoint does not keep the cluster open.
     ///
     /// # Errors
     /// `busy` if the system refuses a thread.

@@ -137,7 +137,7 @@ pub struct Problem {
 }
 
 impl Members {
-    /// Returns the groups from which the program of a member does not read.
+    /// Returns the groups from which the application of a member does not read.
     pub fn stuck_groups_of(&self, node: &Node) -> &[String] {
         self.stuck_groups.get(&node.name).map_or(&[], Vec::as_slice)
     }
@@ -171,7 +171,7 @@ pub struct Member {
     #[serde(flatten)]
     pub node: Node,
     pub why: Option<Why>,
-    /// Names of the groups from which its program does not read.
+    /// Names of the groups from which its application does not read.
     pub stuck_groups: Vec<String>,
     /// Names both keys if the member encrypts with another key than the node.
     pub key_mismatch: Option<String>,
@@ -212,7 +212,7 @@ pub struct Why {
 }
 
 impl Why {
-    /// Returns the most frequent result of the TCP probes. In a tie, an answer outweighs silence.
+    /// Returns the most frequent result of the TCP probes. In a tie, a response outweighs silence.
     pub fn verdict(&self) -> &'static str {
         let hints = || self.witness_hints.iter().chain([&self.own_hint]);
         let votes = |hint: &&str| hints().filter(|each| each == hint).count();
@@ -238,7 +238,7 @@ pub struct Lease {
     pub term_quality: String,
 }
 
-/// Quorum of the lighthouses.
+/// Quorum of the voters.
 #[derive(Clone, Debug, Default, Deserialize, Serialize)]
 #[serde(default)]
 pub struct Quorum {

@@ -1,4 +1,4 @@
-//! The source of the answers: a running node, or the nodes of a simulated cluster (`seafoam play`).
+//! The source of the responses: a running node, or the nodes of a simulated cluster (`seafoam play`).
 
 use std::collections::BTreeMap;
 use std::ops::Deref;
@@ -63,14 +63,14 @@ pub trait Member: Send + Sync {
     fn links(&self) -> Result<Links>;
     /// Returns the names of the members of each group.
     fn groups(&self) -> Result<BTreeMap<String, Vec<Arc<str>>>>;
-    /// Returns the groups from which programs do not read, by the names of the members.
+    /// Returns the groups from which applications do not read, by the names of the members.
     fn stuck_groups(&self) -> Result<BTreeMap<Arc<str>, Vec<Arc<str>>>>;
     fn leader(&self) -> Result<Leader>;
     /// Returns the quorum, and whether it is valid at this instant.
     fn quorum(&self) -> Result<(Arc<Validity>, bool)>;
     fn settings(&self) -> Result<Settings>;
     fn events(&self, options: EventOptions) -> Result<Box<dyn Feed>>;
-    /// Returns the running node, for requests that a simulated one does not answer.
+    /// Returns the running node, for requests that a simulated one does not support.
     fn cluster(&self) -> Result<&Cluster>;
 }
 
@@ -145,7 +145,7 @@ impl Member for Cluster {
 /// A file of the page: its name and its content.
 pub type File = (&'static str, &'static str);
 
-/// Where an endpoint finds the member that answers.
+/// Where an endpoint finds the member that responds.
 pub trait Source: Send + Sync + 'static {
     /// Returns a member. Only a simulated cluster has several; an empty name takes any of them.
     ///

@@ -48,7 +48,7 @@ impl Handle {
 
     /// Closes the cluster. The result arrives when its resources are released.
     pub(crate) fn close(&self) -> Pending<()> {
-        if let Err(error) = self.check_home() {
+        if let Err(error) = self.check_not_forked() {
             return Pending::ready(Err(error));
         }
         // A callback that closes the cluster must not wait for its own return.
@@ -73,7 +73,7 @@ impl Deref for Handle {
 
 impl Drop for Handle {
     fn drop(&mut self) {
-        if self.check_home().is_ok() {
+        if self.check_not_forked().is_ok() {
             // A drop during a panic counts as an exit of the process, so the last will remains in
             // force.
             self.leaving.is_exiting.fetch_or(std::thread::panicking(), Ordering::Release);

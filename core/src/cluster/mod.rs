@@ -35,7 +35,7 @@ use crate::{
 ///
 /// A `Cluster` can be cloned cheaply and used from any thread. All clones refer to the same
 /// membership. Only methods that return a [`Pending`] wait for other nodes or for the system; all
-/// others return at once.
+/// others return immediately.
 ///
 /// Call [`leave`](Self::leave) before you drop the last clone. Without it, the other members
 /// regard the node as crashed.
@@ -173,7 +173,7 @@ impl Cluster {
         self.shared.check().map(|()| self.shared.log.set_logger(logger))
     }
 
-    /// Takes over the log of this cluster, for programs that read the lines instead of setting a
+    /// Takes over the log of this cluster, for applications that read the lines instead of setting a
     /// logger.
     ///
     /// # Errors
@@ -714,7 +714,7 @@ impl Cluster {
     /// unchanged.
     pub fn set_tags(&self, tags: &BTreeMap<String, String>) -> Result<()> {
         self.shared.check()?;
-        // A program may pass the tags of a `Node` back. Their entry with the metadata is no tag.
+        // An application may pass the tags of a `Node` back. Their entry with the metadata is no tag.
         let mut own = tags.clone();
         own.remove(META_TAG);
         self.set("tags", &crate::api::rules::tags_text(&own)?)

@@ -120,7 +120,7 @@ struct Entry {
     /// The callback, or `None` after its removal. Locked while it runs. If it is the only callback,
     /// one lock covers a whole batch of events.
     call: Mutex<Option<Callback>>,
-    /// Payload of the last panic of the callback, until the program takes it.
+    /// Payload of the last panic of the callback, until the application takes it.
     panic: Mutex<Option<Panic>>,
 }
 
@@ -153,11 +153,11 @@ pub(crate) fn is_this_callback_thread(id: Option<ThreadId>) -> bool {
     is_callback_thread() && id == Some(thread::current().id())
 }
 
-/// Starts a thread that calls callbacks of the program.
+/// Starts a thread that calls callbacks of the application.
 ///
 /// The thread keeps the signal mask of the calling thread, because a process that a callback starts
 /// inherits the mask. `run` must therefore wait inside [`without_signals`]. The stack is as large as
-/// that of the program's own threads, because callbacks run functions of the program.
+/// that of the application's own threads, because callbacks run functions of the application.
 ///
 /// # Errors
 /// `busy` if the system refuses the thread. The message contains the reason.

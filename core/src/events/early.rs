@@ -1,7 +1,7 @@
-//! Broadcasts and messages that arrive before the program subscribes to their kind.
+//! Broadcasts and messages that arrive before the application subscribes to their kind.
 //!
 //! The engine acknowledges a message when it arrives, and the sender then regards it as delivered.
-//! A program cannot subscribe before its cluster runs, unless it uses [`crate::Prepared`]. So the
+//! An application cannot subscribe before its cluster runs, unless it uses [`crate::Prepared`]. So the
 //! hub keeps the first payloads until a subscription for their kind is opened.
 
 use std::collections::VecDeque;

@@ -22,7 +22,7 @@ pub(crate) fn lost() -> u64 {
     LOST.load(Ordering::Relaxed)
 }
 
-/// The lines that wait for one logger, or for the program to take them.
+/// The lines that wait for one logger, or for the application to take them.
 pub(super) struct Lines {
     queue: Mutex<Queue>,
     arrived: Condvar,
@@ -40,7 +40,7 @@ struct Queue {
     writing: bool,
     /// Whether a reader has taken lines and has not returned for more yet.
     in_reader: bool,
-    /// Whether the program takes the lines itself. The writer thread then does not run.
+    /// Whether the application takes the lines itself. The writer thread then does not run.
     is_pulled: bool,
     has_logger: bool,
     /// Whether no more lines will follow.
@@ -88,7 +88,7 @@ impl Lines {
         drop(before); // without the lock, because the values that it captured may log
     }
 
-    /// Whether a logger is set, or the program takes the lines.
+    /// Whether a logger is set, or the application takes the lines.
     pub(super) fn is_taken(&self) -> bool {
         let queue = self.queue.lock();
         !queue.has_ended && (queue.is_pulled || queue.has_logger)

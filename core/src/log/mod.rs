@@ -1,7 +1,7 @@
 //! The log: eight levels, one threshold for the process, and replaceable loggers.
 //!
 //! The engine never calls a logger. It puts each line into a bounded queue. A thread takes the
-//! lines from there, or the program does so through [`LogLines`]. If the logger is too slow, lines
+//! lines from there, or the application does so through [`LogLines`]. If the logger is too slow, lines
 //! are dropped and counted.
 //!
 //! The lines of a cluster go to its own logger. Without one, and for lines that belong to no cluster,
@@ -117,7 +117,7 @@ pub fn flush_log(timeout: Duration) {
     }
 }
 
-/// Log lines for programs that read them instead of setting a logger. The logger is not called while
+/// Log lines for applications that read them instead of setting a logger. The logger is not called while
 /// this value exists.
 pub struct LogLines {
     home: Home,

@@ -1,4 +1,4 @@
-//! Passes lines to the program's subscriber of the crate `tracing`.
+//! Passes lines to the application's subscriber of the crate `tracing`.
 
 use tracing::subscriber::NoSubscriber;
 use tracing::{Level, dispatcher, event};

@@ -9,7 +9,7 @@ use crate::cluster::Cluster;
 use crate::shared::pending::{Pending, pending};
 use crate::{About, Result, Settings};
 
-/// Interval at which a waiting call checks whether the answers have arrived.
+/// Interval at which a waiting call checks whether the responses have arrived.
 const CHECK_INTERVAL: Duration = Duration::from_millis(5);
 
 /// Not a [`ForkLocal`](crate::system::fork::ForkLocal), because a forked child has the language of its parent.
@@ -44,13 +44,13 @@ pub(crate) fn of_this_process(settings: &Settings, started_millis: u64) -> About
 impl Cluster {
     /// Returns the descriptions of all members that have sent one, by name, including this node's.
     ///
-    /// Completes at once if none is missing. Otherwise it asks 2500 members a second, and completes
-    /// when they have answered or after `timeout`. Members that do not answer are left
+    /// Completes immediately if none is missing. Otherwise it asks 2500 members a second, and completes
+    /// when they have responded or after `timeout`. Members that do not respond are left
     /// out. They delay the first call by half a second, and later one call
     /// a minute by 0.2 s.
     ///
     /// # Errors
-    /// `closed`, `forked`. Missing answers are not an error.
+    /// `closed`, `forked`. Missing responses are not an error.
     pub fn abouts(&self, timeout: Duration) -> Pending<BTreeMap<Arc<str>, About>> {
         // `None` if the call must wait for responses.
         let known = self.shared.with_engine(|engine, now| {

@@ -23,7 +23,7 @@ use crate::shared::pending::{Pending, Promise};
 use crate::shared::waiters::Wanted;
 use crate::{GroupEvent, Node, Receipt, Result};
 
-/// This program's membership in a group: processes that run the same service, for example.
+/// This application's membership in a group: processes that run the same service, for example.
 ///
 /// Only members of the group exchange messages, and groups do not affect each other. Messages can
 /// have any size up to 64 MiB. Each member receives those of a sender in the order in which they
@@ -32,7 +32,7 @@ use crate::{GroupEvent, Node, Receipt, Result};
 /// Call [`serve`](Self::serve) with handlers, or read [`events`](Self::events) for what arrives:
 /// [`GroupEvent::Message`], [`GroupEvent::Request`],
 /// [`GroupEvent::State`], [`GroupEvent::Work`], and [`GroupEvent::Member`] for each member that joins or
-/// leaves, those that are in the group already first. A program that does not read for too long misses
+/// leaves, those that are in the group already first. An application that does not read for too long misses
 /// messages, and gets [`GroupEvent::Lagged`] with their number.
 ///
 /// Clones share one membership and one queue of events. Dropping the last clone, or
@@ -104,7 +104,7 @@ pub(crate) struct Membership {
 /// Options of a [`Group`].
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub struct GroupOptions {
-    /// Whether this program exchanges its state with other members that do: when it joins, after
+    /// Whether this application exchanges its state with other members that do: when it joins, after
     /// the network was cut, and once a minute. It must reply to each [`GroupEvent::State`].
     pub shares_state: bool,
 }
@@ -312,7 +312,7 @@ impl Group {
     }
 
     /// Sends a message as [`publish`](Self::publish) does, but waits up to `timeout` for every member,
-    /// also for those whose programs do not read. The receipt names the others as missing; they can
+    /// also for those whose applications do not read. The receipt names the others as missing; they can
     /// still get the message.
     ///
     /// # Errors
@@ -389,11 +389,11 @@ impl Group {
         self.send_with(node, bytes, None)
     }
 
-    /// Sends a message as [`send`](Self::send) does, but waits up to `timeout` for the member's program
+    /// Sends a message as [`send`](Self::send) does, but waits up to `timeout` for the member's application
     /// to have room.
     ///
     /// # Errors
-    /// `timeout` also if the program has no room in time: it can still get the message. Those of
+    /// `timeout` also if the application has no room in time: it can still get the message. Those of
     /// `send`.
     pub fn send_within(&self, node: &str, bytes: &[u8], timeout: Duration) -> Pending<()> {
         self.send_with(node, bytes, Some(timeout))
@@ -661,7 +661,7 @@ impl Drop for Group {
 
 impl Drop for Membership {
     fn drop(&mut self) {
-        if self.shared.check_home().is_ok() {
+        if self.shared.check_not_forked().is_ok() {
             if let Some(serving) = self.serving.get() {
                 serving.abandon();
             }
@@ -730,7 +730,7 @@ pub(crate) fn results_as_events(
     Ok(Events { queue, hub: Arc::clone(&shared.hub) })
 }
 
-/// Creates the event queue of a group, which reports to the engine what the program has read.
+/// Creates the event queue of a group, which reports to the engine what the application has read.
 fn queue_of(id: u64, shared: &Arc<Handle>, hangs: Arc<AtomicBool>) -> Queue<GroupEvent> {
     let (expiry, shared) = (shared.expiry(), Arc::downgrade(shared));
     let on_read = move |cost, is_end| {

@@ -77,7 +77,7 @@ pub(super) fn load(dir: &StateDir) -> Result<WithRegisters<StoredClaims>> {
 
 /// Like [`load`], for the file at this path.
 pub(crate) fn read(path: &Path, cluster: &str) -> Result<WithRegisters<StoredClaims>> {
-    let refused = |why: &dyn std::fmt::Display| {
+    let invalid = |why: &dyn std::fmt::Display| {
         let text = format!("{}: {why}; delete the file to forget its claims", path.display());
         Error::invalid(text)
     };
@@ -85,7 +85,7 @@ pub(crate) fn read(path: &Path, cluster: &str) -> Result<WithRegisters<StoredCla
     let bytes = match std::fs::read(path) {
         Ok(bytes) => bytes,
         Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(new),
-        Err(error) => return Err(refused(&error)),
+        Err(error) => return Err(invalid(&error)),
     };
     let (text, now_millis) = (String::from_utf8_lossy(&bytes), wall_millis());
     match parse(&text, cluster, now_millis) {
@@ -95,7 +95,7 @@ pub(crate) fn read(path: &Path, cluster: &str) -> Result<WithRegisters<StoredCla
             }
             Ok((stored, parse_registers(&text, now_millis)))
         }
-        Err(Rejection::LaterFormat) => Err(refused(&"this version does not know its format")),
+        Err(Rejection::LaterFormat) => Err(invalid(&"this version does not know its format")),
         Err(Rejection::OtherCluster) => {
             logged!(Warn, "{}: the file is of another cluster: it is ignored", path.display());
             Ok(new)
@@ -186,6 +186,7 @@ fn put_line(text: &mut String, body: &str) {
     let _infallible = writeln!(text, "{body} {:016x}", checksum(body.as_bytes()));
 }
 
+/// Returns one line for each register.
 fn render_registers(rows: &[RegisterRow], wall_millis: u64) -> String {
     let mut text = String::new();
     for row in rows {
@@ -220,22 +221,7 @@ fn parse_registers(text: &str, now_millis: u64) -> Vec<RegisterRow> {
 /// depends on it. Any other bad line means that the memory is lost.
 fn parse(text: &str, cluster: &str, now_millis: u64) -> Result<StoredClaims, Rejection> {
     let mut lines = checked_lines(text);
-    let [title, cluster_line, memory] = [(); 3].map(|()| lines.next().flatten());
-    if title.is_some_and(|title| title != TITLE) {
-        return Err(Rejection::LaterFormat);
-    }
-    let is_other_cluster =
-        |line: &str| line.starts_with("cluster ") && line != format!("cluster {cluster:?}");
-    if cluster_line.is_some_and(is_other_cluster) {
-        return Err(Rejection::OtherCluster);
-    }
-    // The third line counts only if the whole header is intact.
-    let memory = title.and(cluster_line).and(memory);
-    let mut memory = match memory.and_then(|line| line.strip_prefix("memory ")) {
-        Some("new") => Memory::New,
-        Some(voters) => u64::from_str_radix(voters, 16).map_or(Memory::Lost, Memory::Complete),
-        None => Memory::Lost,
-    };
+    let mut memory = parse_header(&mut lines, cluster)?;
     let mut intact = Vec::new();
     for line in lines {
         match line.and_then(|line| parse_row(line, now_millis)) {
@@ -251,6 +237,29 @@ fn parse(text: &str, cluster: &str, now_millis: u64) -> Result<StoredClaims, Rej
         ClaimRow { remaining: row.remaining.min(Duration::from_millis(most)), ..row }
     };
     Ok(StoredClaims { memory, rows: intact.into_iter().map(limited).collect() })
+}
+
+/// Reads the three header lines, and returns the state of the voter's memory.
+fn parse_header<'a>(
+    lines: &mut impl Iterator<Item = Option<&'a str>>,
+    cluster: &str,
+) -> Result<Memory, Rejection> {
+    let [title, cluster_line, memory] = [(); 3].map(|()| lines.next().flatten());
+    if title.is_some_and(|title| title != TITLE) {
+        return Err(Rejection::LaterFormat);
+    }
+    let is_other_cluster =
+        |line: &str| line.starts_with("cluster ") && line != format!("cluster {cluster:?}");
+    if cluster_line.is_some_and(is_other_cluster) {
+        return Err(Rejection::OtherCluster);
+    }
+    // The third line counts only if the whole header is intact.
+    let memory = title.and(cluster_line).and(memory);
+    Ok(match memory.and_then(|line| line.strip_prefix("memory ")) {
+        Some("new") => Memory::New,
+        Some(voters) => u64::from_str_radix(voters, 16).map_or(Memory::Lost, Memory::Complete),
+        None => Memory::Lost,
+    })
 }
 
 /// Parses a row. The times by the engine's clock are optional, because files of the first

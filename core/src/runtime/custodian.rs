@@ -21,7 +21,7 @@ const FIRST_FRAME: Duration = Duration::from_secs(2);
 const PROCESS_END: Duration = Duration::from_secs(2);
 /// Time for which a custodian waits for the children of a process.
 const CHILDREN_END: Duration = Duration::from_secs(60);
-/// Pause after a failed `accept`, which would otherwise fail again at once.
+/// Pause after a failed `accept`, which would otherwise fail again immediately.
 const ACCEPT_PAUSE: Duration = Duration::from_millis(100);
 
 /// Accepts connections while the cluster runs.

@@ -40,11 +40,11 @@ const BATCH: usize = 32;
 const MAX_DATAGRAMS_PER_READ: usize = 4096;
 /// Size of a receive buffer. The extra byte reveals a datagram that is too long.
 const RECEIVE_BYTES: usize = limits::DATAGRAM_BYTES + 1;
-/// Maximum duration of a reading of both clocks.
-const CLOCK_READING: Duration = Duration::from_micros(200);
+/// Maximum time between reading the engine's clock before and after the wall clock. A slower reading is ignored.
+const MAX_CLOCK_READ_TIME: Duration = Duration::from_micros(200);
 
 thread_local! {
-    /// Room for received datagrams, which all clusters of the thread share.
+    /// The receive buffers, which all clusters of the thread share.
     static INBOX: Cell<Option<Inbox>> = const { Cell::new(None) };
 }
 
@@ -69,6 +69,7 @@ pub(super) struct Driver {
     alarm: Alarm,
     /// The time at which the alarm goes off.
     alarm_time: Time,
+    /// Outputs of the engine that `send` has yet to perform.
     out: Vec<Transmit>,
     tunneled: Vec<(SocketAddr, Vec<u8>)>,
     /// Buffers of sent datagrams, which the engine reuses.
@@ -168,12 +169,9 @@ impl Driver {
                 self.pairs.follow_keys();
             }
             self.follow_host(now);
-            if self.shared.outbox.is_open()
-                || self.shared.calls.cancellations.has_tickets()
-                || self.shared.engine.lock().has_transmits()
-            {
+            if self.has_queued_output() {
                 exit_marks::check(&self.shared);
-                self.feed_and_send(|_, _| ()); // sends the messages and packets of the program's commands
+                self.feed_and_send(|_, _| ());
             }
             for connect in self.shared.groups.take_connects() {
                 self.pairs.connect(connect);
@@ -189,6 +187,13 @@ impl Driver {
         }
     }
 
+    /// Returns whether calls of the application have left messages, cancellations or packets for the driver.
+    fn has_queued_output(&self) -> bool {
+        self.shared.outbox.is_open()
+            || self.shared.calls.cancellations.has_tickets()
+            || self.shared.engine.lock().has_transmits()
+    }
+
     /// Passes the wall clock to the engine, whose own clock ignores NTP. A timer is due in every probe
     /// interval, which is often enough.
     fn follow_wall_clock(&self) {
@@ -197,7 +202,7 @@ impl Driver {
         // Read last, so that timestamps are never ahead of the wall clock.
         let now = self.shared.now();
         // A pause between the readings would set timestamps back.
-        if now.since(before) < CLOCK_READING {
+        if now.since(before) < MAX_CLOCK_READ_TIME {
             self.shared.engine.lock().set_wall_clock(now, wall_micros);
         }
     }
@@ -217,7 +222,7 @@ impl Driver {
         });
     }
 
-    /// Sleeps until a datagram arrives, a deadline passes or the program gives a command.
+    /// Sleeps until a datagram arrives, a deadline passes or the application gives a command.
     async fn wait(&mut self, mut wake: Pin<&mut Notified<'_>>) -> Woken {
         let engine_deadline = {
             let engine = self.shared.engine.lock();
@@ -276,7 +281,8 @@ impl Driver {
                 count += 1;
             }
             count = count.max(before + 1); // errors count, too
-            if count / BATCH > before / BATCH {
+            let has_completed_batch = count / BATCH > before / BATCH;
+            if has_completed_batch {
                 self.send();
             }
         }
@@ -408,15 +414,15 @@ impl Driver {
         let dialer = Arc::clone(&self.dialer);
         shared.counters.streams_opened.one();
         let task = async move {
-            let answer = dialer.exchange(&shared, to, &request, kind).await;
+            let response = dialer.exchange(&shared, to, &request, kind).await;
             let is_table = kind == StreamKind::Tables;
             // The outcome is stored before the engine handles the response. Waiting calls are
             // notified afterwards, so that they find the new members.
-            let failure = is_table.then(|| shared.seeds.note(to, &answer)).flatten();
-            if answer.is_err() {
+            let failure = is_table.then(|| shared.seeds.note(to, &response)).flatten();
+            if response.is_err() {
                 shared.counters.streams_failed.one();
             }
-            shared.feed(|engine, now| engine.handle_stream(now, token, answer));
+            shared.feed(|engine, now| engine.handle_stream(now, token, response));
             if is_table {
                 shared.seeds.report(to, failure);
             }
@@ -431,8 +437,8 @@ impl Driver {
         let dialer = Arc::clone(&self.dialer);
         let task = async move {
             let accepted = || shared.feed(|engine, now| engine.tcp_probe_accepted(now, token));
-            let answer = dialer.check(&shared, to, timeout, || accepted() == Some(true)).await;
-            shared.feed(|engine, now| engine.handle_tcp_probe(now, token, answer));
+            let response = dialer.check(&shared, to, timeout, || accepted() == Some(true)).await;
+            shared.feed(|engine, now| engine.handle_tcp_probe(now, token, response));
         };
         super::spawn(&self.shared, task);
     }

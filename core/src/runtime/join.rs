@@ -1,10 +1,11 @@
-//! `join`: contacts addresses concurrently and returns who answered, and why others did not.
+//! `join`: contacts addresses concurrently and returns who responded, and why others did not.
 
 use std::net::SocketAddr;
 use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
 
+use tokio::sync::OwnedSemaphorePermit;
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep, timeout, timeout_at};
 
@@ -17,40 +18,27 @@ use crate::shared::seeds::{Failure, loopback_hint};
 use crate::system::host::is_elsewhere;
 use crate::{Error, JoinFailure, JoinReason, Joined, Node, NodeStatus, Result, limits};
 
-/// Delay before an address is contacted again that gave no answer.
+/// Delay before an address is contacted again that gave no response.
 const RETRY_DELAY: Duration = Duration::from_millis(250);
-/// Time that the other addresses of a host have to answer after the first one. A name often lists
+/// Time that the other addresses of a host have to respond after the first one. A name often lists
 /// addresses of nodes that are gone.
 const GRACE: Duration = Duration::from_millis(250);
-/// Interval at which a call checks whether the program still waits for it.
+/// Interval at which a call checks whether the application still waits for it.
 const CALLER_CHECK_INTERVAL: Duration = Duration::from_secs(1);
 
 /// The reason why a host could not be joined, and its description.
 type HostFailure = (JoinReason, String);
 
 impl Shared {
-    /// Contacts all addresses at the same time. Completes when each has answered or failed, or
+    /// Contacts all addresses at the same time. Completes when each has responded or failed, or
     /// after the timeout.
     pub(crate) fn join(
         self: &Arc<Self>,
         addresses: &[impl AsRef<str>],
         timeout: Duration,
     ) -> Pending<Joined> {
-        let begun = self.check_can_join().and_then(|()| {
-            let seeds = self.parse_seeds(addresses)?;
-            let count = u32::try_from(seeds.len()).unwrap_or(u32::MAX);
-            let permits =
-                Arc::clone(&self.lookups).try_acquire_many_owned(count).map_err(|_| {
-                    let text = format!(
-                        "{} addresses are being contacted, which is the limit",
-                        limits::LOOKUPS
-                    );
-                    Error::busy(text)
-                })?;
-            Ok((seeds, permits))
-        });
-        let (seeds, permits) = match begun {
-            Ok(begun) => begun,
+        let (seeds, permits) = match self.prepare_join(addresses) {
+            Ok(prepared) => prepared,
             Err(error) => return Pending::ready(Err(error)),
         };
         let (promise, pending) = pending();
@@ -63,6 +51,22 @@ impl Shared {
         };
         super::spawn(self, task);
         pending
+    }
+
+    /// Parses the addresses of a `join`, and takes a permit for the lookup of each.
+    fn prepare_join(
+        &self,
+        addresses: &[impl AsRef<str>],
+    ) -> Result<(Vec<(String, Seed)>, OwnedSemaphorePermit)> {
+        self.check_can_join()?;
+        let seeds = self.parse_seeds(addresses)?;
+        let count = u32::try_from(seeds.len()).unwrap_or(u32::MAX);
+        let permits = Arc::clone(&self.lookups).try_acquire_many_owned(count).map_err(|_| {
+            let text =
+                format!("{} addresses are being contacted, which is the limit", limits::LOOKUPS);
+            Error::busy(text)
+        })?;
+        Ok((seeds, permits))
     }
 
     /// Fails after `leave`, because members never accept an instance again that has left.
@@ -104,7 +108,7 @@ impl Shared {
         SocketAddr::new(settings.listen_ip, settings.listen_port)
     }
 
-    /// Returns the node that answers at an address, if the table has it.
+    /// Returns the node that responds at an address, if the table has it.
     fn node_at(&self, address: SocketAddr) -> Option<Arc<Node>> {
         let name = self.feed(|engine, _| engine.name_at(address)).flatten()?;
         self.view.read().find(&name, self.now())
@@ -192,7 +196,7 @@ async fn reach_seed(
     outcomes
 }
 
-/// Contacts all addresses of a host except those of this node. Returns the members that answer.
+/// Contacts all addresses of a host except those of this node. Returns the members that respond.
 async fn reach(
     shared: &Arc<Shared>,
     host: &Host,
@@ -216,6 +220,15 @@ async fn reach(
     if listen.ip().is_loopback() && addresses.iter().all(is_elsewhere) {
         return Err((JoinReason::Silent, loopback_hint(listen.ip(), &target.text())));
     }
+    reach_addresses(shared, &addresses, deadline).await
+}
+
+/// Contacts the addresses of one host concurrently. After the first response, the others have [`GRACE`].
+async fn reach_addresses(
+    shared: &Arc<Shared>,
+    addresses: &[SocketAddr],
+    deadline: Instant,
+) -> Result<Vec<Arc<Node>>, HostFailure> {
     let mut attempts = JoinSet::new();
     for address in addresses.iter().copied() {
         let shared = Arc::clone(shared);
@@ -235,7 +248,7 @@ async fn reach(
     }
     // An attempt that was cut off at the deadline may have got as far as a connection.
     let failure =
-        shared.seeds.failure_so_far(&addresses).map_or(failure, |so_far| so_far.min(failure));
+        shared.seeds.failure_so_far(addresses).map_or(failure, |so_far| so_far.min(failure));
     members.ok_or_else(|| (failure.reason(), failure.to_string()))
 }
 

@@ -1,4 +1,4 @@
-//! Storage of learned lighthouses in `state_dir`, so that absent ones still count after a restart.
+//! Storage of learned voters in `state_dir`, so that absent ones still count after a restart.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -10,7 +10,7 @@ use seafoam_proto::wire::is_valid_name;
 
 /// Name and first line of the file. The first line contains the version of the format.
 pub(super) const FILE: Stored = Stored { name: "lighthouses", title: "seafoam lighthouses 1" };
-/// Interval at which the lighthouses are saved if they have changed.
+/// Interval at which the voters are saved if they have changed.
 const SAVE_PAUSE: Duration = Duration::from_secs(1);
 
 /// Returns whether the node learns its voters from other members, which it does unless it has a
@@ -20,7 +20,7 @@ pub(super) fn learns(shared: &Shared) -> bool {
     settings.lighthouses.is_empty() && !settings.fallback && settings.arbiter.is_none()
 }
 
-/// Returns the lighthouses that an earlier process has saved.
+/// Returns the voters that an earlier process has saved.
 pub(super) fn load(dir: &StateDir) -> Vec<Arc<str>> {
     let name = |line: &str| is_valid_name(line).then(|| Arc::from(line));
     let mut names: Vec<_> = dir.load(FILE, name).unwrap_or_default();
@@ -28,12 +28,12 @@ pub(super) fn load(dir: &StateDir) -> Vec<Arc<str>> {
     names
 }
 
-/// Saves the lighthouses whenever they have changed, while the node runs.
+/// Saves the voters whenever they have changed, while the node runs.
 pub(super) async fn remember(shared: Arc<Shared>, dir: Arc<StateDir>, loaded: Vec<Arc<str>>) {
     state::remember(dir, FILE, SAVE_PAUSE, loaded, || Some(shared.engine.lock().learned())).await;
 }
 
-/// Saves the lighthouses when the node ends.
+/// Saves the voters when the node ends.
 pub(super) async fn save_at_end(shared: &Shared, dir: &Arc<StateDir>) {
     if !learns(shared) {
         return;

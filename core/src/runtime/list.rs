@@ -1,4 +1,4 @@
-//! Storage of the list of lighthouses in `state_dir`, if it was changed at run time.
+//! Storage of the voter list in `state_dir`, if it was changed at run time.
 //!
 //! The file takes precedence over the configured list. If it is damaged, the node does not start.
 
@@ -21,7 +21,7 @@ impl StateDir {
     }
 }
 
-/// Reads the list of lighthouses from `state_dir`. If it was changed at run time, it replaces the
+/// Reads the voter list from `state_dir`. If it was changed at run time, it replaces the
 /// configured one.
 ///
 /// # Errors

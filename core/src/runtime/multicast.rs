@@ -298,8 +298,10 @@ fn share_interface(one: IpAddr, other: IpAddr) -> bool {
 /// They are in 61440-65535, where IANA assigns none (RFC 6335, section 6) and Linux by default chooses
 /// none. They lie apart, because Windows reserves blocks of ports.
 fn local_ports(label: &str, cluster: &str) -> Vec<u16> {
+    const STRIDE: u16 = 127;
+    const LOWEST_PORT: u16 = 0xF000;
     let first = hash::score(label.as_bytes(), cluster) as u16;
-    (0..LOCAL_PORTS).map(move |turn| first.wrapping_add(turn * 127) | 0xF000).collect()
+    (0..LOCAL_PORTS).map(move |index| first.wrapping_add(index * STRIDE) | LOWEST_PORT).collect()
 }
 
 /// Binds a UDP socket on loopback, on any free port if `port` is 0.

@@ -1,4 +1,4 @@
-//! Storage of peer addresses in `state_dir`, so that a node can rejoin if no seed answers.
+//! Storage of peer addresses in `state_dir`, so that a node can rejoin if no seed responds.
 
 use std::net::SocketAddr;
 use std::sync::Arc;

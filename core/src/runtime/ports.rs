@@ -89,7 +89,7 @@ impl PortSearch {
     /// Tries the lowest port, where a node usually is, and then the others in batches.
     ///
     /// Silence can mean that the host is down, or that it drops packets for closed ports, as Windows does. After
-    /// a silent batch, each attempt therefore tries one more, and they take turns.
+    /// a silent batch, only one further batch is therefore tried, which `attempt` selects in rotation.
     async fn search(&self, host: IpAddr, ports: &[u16], attempt: usize) -> Finding {
         let (first, others) = ports.split_at(ports.len().min(1));
         let batches: Vec<_> = first.chunks(1).chain(others.chunks(BATCH)).collect();
@@ -167,7 +167,7 @@ fn to_try(
     // The ports above `own` are searched only to find a first member. With a `known` one, this node
     // has found the cluster, and only a lower port can be the one where all nodes meet.
     let ends_at_own = known.is_some() || !is_first_search;
-    let is_end = |port: u16| Some(port) == known || ends_at_own && Some(port) == own;
+    let is_end = |port: u16| Some(port) == known || (ends_at_own && Some(port) == own);
     range.clone().take_while(|port| !is_end(*port)).filter(|port| Some(*port) != own).collect()
 }
 
@@ -205,7 +205,7 @@ pub(super) async fn visit(shared: &Shared, address: SocketAddr) -> Finding {
     for _ in 0..OWN_ROUNDS {
         let Some(outcome) = exchange_with(shared, address) else { return Finding::Pending };
         match timeout(2 * limits::STREAM_TIME, outcome).await {
-            Ok(Ok(None)) => {}
+            Ok(Ok(None)) => {} // the exchange has succeeded
             Ok(Ok(Some(failure))) => return Finding::Failed(failure),
             Ok(Err(_)) | Err(_) => return Finding::Pending,
         }

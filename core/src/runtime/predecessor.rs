@@ -102,7 +102,7 @@ async fn check(shared: Arc<Shared>, target: Target, listen: SocketAddr, waits: b
     set_doubt(&shared, &target, None);
     // A process that appears there later learns of this one, and one of the two gives up the name.
     let is_here = target.literal().is_some_and(|address| is_own(&shared, listen, address));
-    while !is_here && !shared.waiters.leaves() {
+    while !is_here && !shared.waiters.has_begun_leave() {
         sleep(LONGEST_PAUSE).await;
         let others = other_addresses(&shared, &target, listen).await.unwrap_or_default();
         shared.feed(|engine, now| engine.contact(now, &others));

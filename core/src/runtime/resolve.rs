@@ -64,7 +64,7 @@ impl Target {
 
 impl Shared {
     /// Adds a node by its address. A host name is looked up in the background until it resolves. If
-    /// the node does not answer, this is logged as for a seed.
+    /// the node does not respond, this is logged as for a seed.
     pub(crate) fn add_node(self: &Arc<Self>, address: &str) -> Result<Arc<Node>> {
         self.check()?;
         // Not an error, because a discovery loop may still run during the shutdown.
@@ -87,13 +87,13 @@ impl Shared {
         Ok(Arc::new(node))
     }
 
-    /// Returns whether a node that was added by this text has not answered yet.
+    /// Returns whether a node that was added by this text has not responded yet.
     fn waits_for(&self, text: &str) -> bool {
         let node = self.view.read().find(text, self.now());
         node.is_some_and(|node| node.status == NodeStatus::Unknown)
     }
 
-    /// Looks up a name repeatedly until the node answers, because the name can change its address.
+    /// Looks up a name repeatedly until the node responds, because the name can change its address.
     async fn follow_added(&self, target: &Target, text: &str) {
         let mut pause = FIRST_PAUSE;
         let Some(seed) = Seed::parse(text, self.default_port) else { return };

@@ -32,7 +32,7 @@ pub(super) async fn listen(
     // Many nodes can be waiting, so each begins at a different port, and tries only one per
     // attempt.
     let mut turn = usize::from(listen.port());
-    while !shared.waiters.leaves() {
+    while !shared.waiters.has_begun_leave() {
         sleep(INTERVAL).await;
         turn = turn.wrapping_add(1);
         let Some(port) = candidate(&shared, &range, turn) else { continue };

@@ -1,4 +1,4 @@
-//! Seeds. Each one is looked up and contacted repeatedly. If it does not answer, one warning names
+//! Seeds. Each one is looked up and contacted repeatedly. If it does not respond, one warning names
 //! the likely cause.
 
 use std::collections::BTreeSet;
@@ -37,7 +37,7 @@ const START_NAMES: usize = 16;
 /// Number of failed attempts before a warning. Nodes that start together need some time to find
 /// each other. The sixth attempt begins after 15.5 s.
 const FAILURES_BEFORE_WARNING: u32 = 5;
-/// Number of failed attempts before a warning if the answer of the seed shows that waiting does not
+/// Number of failed attempts before a warning if the response of the seed shows that waiting does not
 /// help.
 const FOREIGN_FAILURES_BEFORE_WARNING: u32 = 3;
 
@@ -206,10 +206,10 @@ async fn contact(search: &PortSearch, seed: &str, addresses: Addresses, attempt:
     if shared.seeds.first_contact.is_open() && !is_found {
         // These addresses have led back to this node, through NAT or a load balancer.
         let name = Some(shared.local_name());
-        let led_here = |at: &SocketAddr| {
+        let leads_to_this_node = |at: &SocketAddr| {
             finding_if_own(*at).is_none() && shared.engine.lock().name_at(*at) == name
         };
-        for at in exact.into_iter().filter(led_here) {
+        for at in exact.into_iter().filter(leads_to_this_node) {
             let shared = Arc::clone(shared);
             searches.spawn(async move { (at, visit(&shared, at).await) });
         }
@@ -249,6 +249,7 @@ pub(super) struct SeedLog {
 }
 
 impl SeedLog {
+    /// `text` is the seed as it was configured, and `listen` the IP address on which this node listens.
     pub(super) fn new(text: &str, seed: &Seed, listen: IpAddr) -> Self {
         let text = text.trim();
         let (seed, is_ambiguous) = match (seed, ends_like_a_port(text)) {
@@ -290,13 +291,13 @@ impl SeedLog {
             self.warned = true;
         }
         let failure = seeds.failure(addresses);
-        let patience = match failure {
+        let failures_before_warning = match failure {
             Some(Failure::Foreign) => FOREIGN_FAILURES_BEFORE_WARNING,
             _ if self.is_ambiguous => 1,
             _ => FAILURES_BEFORE_WARNING,
         };
         self.tries += 1;
-        if self.tries <= patience || self.warned {
+        if self.tries <= failures_before_warning || self.warned {
             return;
         }
         self.warned = true;

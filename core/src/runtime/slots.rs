@@ -96,7 +96,8 @@ impl Slots {
 
     /// Takes a slot for a connection from `ip`. Returns `None` if either limit is reached.
     pub(super) fn take(self: &Arc<Self>, ip: IpAddr) -> Option<Slot> {
-        self.take_within(ip, if has_spare_descriptors() { usize::MAX } else { descriptor_share() })
+        let available = if has_spare_descriptors() { usize::MAX } else { descriptor_share() };
+        self.take_within(ip, available)
     }
 
     /// Like [`take`](Self::take), but if a limit is reached, lets the earlier connections run and
@@ -145,7 +146,7 @@ impl Drop for Slot {
 pub(super) struct Greetings {
     pub(super) waiting: Arc<Slots>,
     all: Arc<Semaphore>,
-    /// For each address, its semaphore and the number of its [`User`]s.
+    /// For each address, its semaphore and the number of its [`AddressUse`]s.
     by_address: Mutex<SortedMap<IpAddr, (Arc<Semaphore>, usize)>>,
 }
 
@@ -153,17 +154,17 @@ pub(super) struct Greetings {
 pub(super) struct Place {
     _all: OwnedSemaphorePermit,
     _of_address: OwnedSemaphorePermit,
-    _user: User,
+    _user: AddressUse,
 }
 
 /// A connection that waits for a place or has one. When the last one of an address is dropped, the
 /// address is removed.
-struct User {
+struct AddressUse {
     greetings: Arc<Greetings>,
     ip: IpAddr,
 }
 
-impl Drop for User {
+impl Drop for AddressUse {
     fn drop(&mut self) {
         let mut by_address = self.greetings.by_address.lock();
         if let Some((_, users)) = by_address.get_mut(&self.ip) {
@@ -195,12 +196,13 @@ impl Greetings {
         };
         let address_semaphore = {
             let mut by_address = self.by_address.lock();
-            let entry = by_address.get_or_insert_with(ip, || (Arc::new(Semaphore::new(most)), 0));
-            entry.1 += 1;
-            Arc::clone(&entry.0)
+            let (semaphore, connections) =
+                by_address.get_or_insert_with(ip, || (Arc::new(Semaphore::new(most)), 0));
+            *connections += 1;
+            Arc::clone(semaphore)
         };
         // Created before the waits, so that a cancellation also lowers the count.
-        let user = User { greetings: Arc::clone(self), ip };
+        let user = AddressUse { greetings: Arc::clone(self), ip };
         let address_permit = address_semaphore.acquire_owned().await.ok()?;
         let all = Arc::clone(&self.all).acquire_owned().await.ok()?;
         Some(Place { _all: all, _of_address: address_permit, _user: user })
@@ -219,7 +221,7 @@ mod tests {
         Ipv4Addr::new(10, 0, 0, last).into()
     }
 
-    /// Returns the result of a future if it is ready at once.
+    /// Returns the result of a future if it is ready immediately.
     fn at_once<T>(future: impl Future<Output = T>) -> Option<T> {
         match pin!(future).poll(&mut Context::from_waker(Waker::noop())) {
             Poll::Ready(value) => Some(value),

@@ -20,13 +20,13 @@ const FILE: &str = "/etc/resolv.conf";
 const DNS_PORT: u16 = 53;
 /// Length of the header of a message (RFC 1035, 4.1.1).
 const HEADER_BYTES: usize = 12;
-/// Maximum size of an answer over TCP.
+/// Maximum size of a response over TCP.
 const ANSWER_BYTES: usize = u16::MAX as usize;
 
 /// A host and a port.
 type Target = (String, u16);
 
-/// The records in the answer of a server.
+/// The records in the response of a server.
 struct Answer {
     targets: Vec<Target>,
     /// Whether further records did not fit into the datagram.
@@ -95,7 +95,7 @@ impl Resolver {
         Err(failure.unwrap_or_else(|| io::Error::other("it has no SRV records")))
     }
 
-    /// Asks one server after the other until one answers.
+    /// Asks one server after the other until one responds.
     async fn ask(&self, name: &str) -> io::Result<Vec<Target>> {
         let mut last = io::Error::other("there is no DNS server");
         for server in (0..self.attempts).flat_map(|_| &self.servers) {
@@ -183,7 +183,7 @@ async fn ask_over_tcp(server: SocketAddr, query: &[u8]) -> io::Result<Vec<u8>> {
     Ok(answer)
 }
 
-/// Reads an answer. Returns `None` if it is malformed or belongs to another query.
+/// Reads a response. Returns `None` if it is malformed or belongs to another query.
 fn records(id: u16, answer: &[u8]) -> Option<io::Result<Answer>> {
     let packet = match Packet::parse(answer) {
         Ok(packet) if packet.id() == id && packet.has_flags(PacketFlag::RESPONSE) => packet,
@@ -213,7 +213,7 @@ mod tests {
 
     use super::*;
 
-    /// Answers a query as a DNS server does. `cut` says whether the answer must fit into a datagram.
+    /// Answers a query as a DNS server does. `cut` says whether the response must fit into a datagram.
     fn answer(query: &[u8], cut: bool) -> Vec<u8> {
         let query = Packet::parse(query).expect("a query");
         let name = query.questions[0].qname.clone();

@@ -87,7 +87,7 @@ async fn keep<Node, Starting>(
 {
     let (name, listen_ip) = (voter.to_string(), shared.settings.read().listen_ip);
     let (mut stand_in, mut is_shared, mut has_failed) = (None::<StandIn<Node>>, true, false);
-    while !shared.waiters.leaves() {
+    while !shared.waiters.has_begun_leave() {
         tokio::time::sleep(INTERVAL).await;
         stand_in.take_if(|previous| previous.shared.check().is_err());
         // A voter with a fixed port, such as an agent, needs it again after its restart.

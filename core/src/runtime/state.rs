@@ -1,4 +1,4 @@
-//! The folder `state_dir`, which keeps state across restarts. One node at a time can use it.
+//! The directory `state_dir`, which keeps state across restarts. One node at a time can use it.
 
 use std::fmt::Display;
 use std::fs::{File, OpenOptions, TryLockError};
@@ -21,7 +21,7 @@ use crate::system::fork::Home;
 use crate::system::user_dir;
 use seafoam_proto::SortedMap;
 
-/// A file of the folder with one entry per line.
+/// A file of the directory with one entry per line.
 #[derive(Clone, Copy)]
 pub(super) struct Stored {
     /// Name of the file.
@@ -30,16 +30,16 @@ pub(super) struct Stored {
     pub(super) title: &'static str,
 }
 
-/// The exclusive right to write into the folder.
+/// The exclusive right to write into the directory.
 pub(super) type Turn = tokio::sync::OwnedMutexGuard<()>;
 
-/// The folder. It is locked while the node runs.
+/// The directory. It is locked while the node runs.
 pub(super) struct StateDir {
     path: PathBuf,
     cluster: String,
     /// Whether this is the directory of a voter without a `state_dir`.
     pub(super) is_default: bool,
-    /// False while another process has the folder, and until the engine has the files that it has left.
+    /// False while another process has the directory, and until the engine has the files that it has left.
     is_owned: AtomicBool,
     /// Locked while a file is written. Writes happen in the order of their requests, and not after
     /// the end of the node.
@@ -54,7 +54,7 @@ pub(super) struct StateDir {
 }
 
 impl Drop for StateDir {
-    /// Unlocks the folder explicitly. Another thread that starts a process can briefly leave it a
+    /// Unlocks the directory explicitly. Another thread that starts a process can briefly leave it a
     /// copy of the lock file, which would keep the lock. In a forked child, the lock belongs to the
     /// parent.
     fn drop(&mut self) {
@@ -65,7 +65,7 @@ impl Drop for StateDir {
 }
 
 impl StateDir {
-    /// Creates the folder if it does not exist, without access for other users, and locks it.
+    /// Creates the directory if it does not exist, without access for other users, and locks it.
     ///
     /// # Errors
     /// `invalid_config`. The message contains the path and the reason.
@@ -156,7 +156,7 @@ impl StateDir {
     }
 
     /// Writes a file on a thread that may wait for the disk. If the calling task ends, the thread
-    /// still completes the write and drops its reference to the folder before it releases the turn.
+    /// still completes the write and drops its reference to the directory before it releases the turn.
     pub(super) async fn write_in(
         self: Arc<Self>,
         turn: Turn,

@@ -1,4 +1,4 @@
-//! Storage of the highest term of a lighthouse in `state_dir` (docs/internals/election.md).
+//! Storage of the highest term of a voter in `state_dir` (docs/internals/election.md).
 
 use std::io;
 
@@ -31,10 +31,10 @@ impl StateDir {
     }
 }
 
-/// Reads the highest term of this lighthouse from the disk.
+/// Reads the highest term of this voter from the disk.
 ///
 /// # Errors
-/// `invalid_config` if the file is damaged and there are too few other lighthouses that know the
+/// `invalid_config` if the file is damaged and there are too few other voters that know the
 /// term.
 pub(super) fn kept_term(
     settings: &Settings,

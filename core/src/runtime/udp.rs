@@ -191,7 +191,7 @@ fn assemble(udp: Socket, tcp: Socket, scope: &Scope) -> io::Result<Sockets> {
     })
 }
 
-/// Creates a socket of one address family. Processes that the program starts do not inherit it.
+/// Creates a socket of one address family. Processes that the application starts do not inherit it.
 pub(super) fn new_socket(ip: IpAddr, kind: Type, protocol: Protocol) -> io::Result<Socket> {
     let socket = Socket::new(Domain::for_address(SocketAddr::new(ip, 0)), kind, Some(protocol))?;
     if ip.is_ipv6() {

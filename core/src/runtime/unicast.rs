@@ -1,4 +1,4 @@
-//! Commands of the program to one node, given by name or address: ping and message.
+//! Commands of the application to one node, given by name or address: ping and message.
 
 use std::net::SocketAddr;
 use std::sync::Arc;

@@ -47,7 +47,7 @@ pub(crate) fn is_shared_on_purpose(settings: &Settings) -> bool {
     settings.insecure || !settings.keys.0.is_empty() || settings.keys_file.is_some()
 }
 
-/// Returns the means to check the peers of `own`, which are sockets of this process.
+/// Returns the lookup of socket owners for the peers of `own`, which are sockets of this process.
 ///
 /// # Errors
 /// `invalid_config` if the system does not report owners: the caller could neither admit its own
@@ -112,17 +112,17 @@ impl UserCheck {
         matches!(self.udp_owner(to), Some(Owner::Same | Owner::Nobody))
     }
 
-    /// Returns `None` if the owner cannot be known.
+    /// Returns the owner of a UDP address, from the cache if that is recent. Returns `None` if it cannot be known.
     fn udp_owner(&self, at: SocketAddr) -> Option<Owner> {
         let (mut cache, now) = (self.cache.lock(), Instant::now());
         let cached = cache.get(&at).map(|(owner, checked)| (*owner, now - *checked));
-        let within = |time| cached.filter(|(_, age)| *age < time).map(|(owner, _)| owner);
-        if let Some(owner) = within(CACHE_TIME) {
+        let cached_within = |time| cached.filter(|(_, age)| *age < time).map(|(owner, _)| owner);
+        if let Some(owner) = cached_within(CACHE_TIME) {
             return Some(owner);
         }
         match self.find(SocketQuery::datagrams(at, self.listen)) {
             // Not cached, so that the first datagram of a new process at this address passes.
-            Ok(Owner::Nobody) => within(CLOSED_TIME).or(Some(Owner::Nobody)),
+            Ok(Owner::Nobody) => cached_within(CLOSED_TIME).or(Some(Owner::Nobody)),
             Ok(owner) => {
                 if cache.len() >= CACHED_ADDRESSES && cached.is_none() {
                     cache.clear();
@@ -229,7 +229,7 @@ impl UserCheck {
         loop {
             self.split_found.notified().await;
             sleep(REVISIT_INTERVAL).await;
-            let at = self.split_at.lock().take().filter(|_| !shared.waiters.leaves());
+            let at = self.split_at.lock().take().filter(|_| !shared.waiters.has_begun_leave());
             shared.feed(|engine, now| engine.contact(now, at.as_slice()));
         }
     }

@@ -1,7 +1,7 @@
 //! The connection on which this node gives its last will to a custodian.
 //!
 //! The custodian executes the will when the connection closes, so a process that lives on must revoke
-//! the will first. This includes `close` and panics: the program may still be working then, and
+//! the will first. This includes `close` and panics: the application may still be working then, and
 //! keeps the rest of its lease to stop. A cluster that closes because its process exits keeps the will.
 
 use std::io;
@@ -49,11 +49,12 @@ pub(super) struct OwnWill {
     is_irrevocable: bool,
 }
 
+/// The connection to the custodian.
 struct Link {
     sender: Sender,
     /// Whether the custodian has received a will.
     has_will: bool,
-    /// The latest frame, while the buffer has no room for it. The custodian has no note meanwhile.
+    /// The latest frame, while the buffer is full. The custodian has no note meanwhile.
     waiting: Option<Vec<u8>>,
 }
 
@@ -80,19 +81,22 @@ impl OwnWill {
     /// Completes an output of the engine. Its result can cause further outputs.
     pub(super) fn act(&mut self, shared: &Shared, action: WillAction) {
         match action {
-            WillAction::Connect(names) => {
-                self.revoke(shared);
-                let connect = |(index, name): (usize, &String)| {
-                    Sender::connect(name).ok().map(|sender| (index, sender))
-                };
-                let names = names.iter().filter(|_| self.is_enabled);
-                let (index, sender) = names.enumerate().find_map(connect).unzip();
-                self.link = sender.map(|sender| Link { sender, has_will: false, waiting: None });
-                shared.feed(|engine, _| engine.handle_witness(index));
-            }
+            WillAction::Connect(names) => self.connect(shared, &names),
             WillAction::Write(frame) => self.write(shared, frame),
             WillAction::Revoke => self.revoke(shared),
         }
+    }
+
+    /// Revokes the current will, and connects to the first custodian that accepts. The engine gets its index.
+    fn connect(&mut self, shared: &Shared, names: &[String]) {
+        self.revoke(shared);
+        let connect = |(index, name): (usize, &String)| {
+            Sender::connect(name).ok().map(|sender| (index, sender))
+        };
+        let names = names.iter().filter(|_| self.is_enabled);
+        let (index, sender) = names.enumerate().find_map(connect).unzip();
+        self.link = sender.map(|sender| Link { sender, has_will: false, waiting: None });
+        shared.feed(|engine, _| engine.handle_witness(index));
     }
 
     /// Returns whether no packet may leave the process, because the will might not cover it.
@@ -100,11 +104,11 @@ impl OwnWill {
         self.is_irrevocable
     }
 
-    /// Returns `Ready` after the custodian has closed the connection or made room for a frame.
+    /// Returns `Ready` after the custodian has closed the connection or a waiting frame was written.
     pub(super) fn poll(&mut self, shared: &Shared, context: &mut Context<'_>) -> Poll<()> {
         let Some(link) = &self.link else { return Poll::Pending };
         if link.sender.poll_closed(context).is_ready() {
-            self.lose(shared);
+            self.on_link_failed(shared);
             return Poll::Ready(());
         }
         match link.waiting.clone() {
@@ -116,12 +120,12 @@ impl OwnWill {
     fn write(&mut self, shared: &Shared, frame: Vec<u8>) {
         let Some(link) = &mut self.link else { return };
         if link.write(frame, self.children.as_ref()).is_err() {
-            self.lose(shared);
+            self.on_link_failed(shared);
         }
     }
 
     /// Closes a connection that does not work, and lets the engine choose another custodian.
-    fn lose(&mut self, shared: &Shared) {
+    fn on_link_failed(&mut self, shared: &Shared) {
         self.revoke(shared);
         shared.feed(|engine, now| engine.handle_witness_closed(now));
     }

@@ -55,12 +55,14 @@ struct Entry {
     outgoing: Outgoing<'static>,
     /// The name of its group. The id becomes invalid if the application leaves the group.
     group: Option<Arc<str>>,
+    /// The ticket of its call, if that has a result to wait for.
     ticket: Option<u64>,
     timeout: Option<Duration>,
+    /// When the entry was added.
     since: Time,
 }
 
-/// What the entries take of the engine's queues. These must accept them all at once.
+/// The capacity that the entries need in the engine's queues, which must accept all of them together.
 #[derive(Clone, Copy, Default)]
 struct Usage {
     bytes: usize,
@@ -148,14 +150,16 @@ impl State {
     ) -> Vec<(u64, Error)> {
         let entries = mem::take(self).entries;
         // A broadcast without a call has returned its label, so those before it must keep their indexes.
-        let labelled =
+        let last_labelled =
             entries.iter().rposition(|entry| entry.is_broadcast() && entry.ticket.is_none());
         let mut failures = Vec::new();
         for (position, entry) in entries.into_iter().enumerate() {
             let call = entry.waiting_call(calls);
             let conflict = conflict.filter(|_| !entry.is_in(patient));
-            match call.filter(|_| conflict.is_some() || entry.deadline() <= now) {
-                Some(ticket) if entry.is_broadcast() && Some(position) < labelled => {
+            let is_before_labelled = last_labelled.is_some_and(|last| position < last);
+            let must_fail = conflict.is_some() || entry.deadline() <= now;
+            match call.filter(|_| must_fail) {
+                Some(ticket) if entry.is_broadcast() && is_before_labelled => {
                     let text = format!("the broadcast is still queued: {why}");
                     failures.push((ticket, Error::timeout(text)));
                     self.push(entry, false);
@@ -211,6 +215,7 @@ impl Backlog {
             engine.check_may_send()?;
         }
         let mut state = self.state.lock();
+        // A message must not overtake the waiting ones of its group.
         let is_behind = group.as_ref().is_some_and(|group| state.groups.contains(group));
         if !is_behind && outgoing.has_known_receivers(engine) {
             return outgoing.send(engine, now, ticket, timeout).map(|()| false);

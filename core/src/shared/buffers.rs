@@ -1,4 +1,4 @@
-//! Buffers that carry received messages to the program, and return for the next ones.
+//! Buffers that carry received messages to the application, and return for the next ones.
 //!
 //! The allocator gives memory of this size back to the system, which must then clear each page again.
 

@@ -24,7 +24,7 @@ use crate::{
 
 /// A waiting call, with the destination of its result.
 pub(crate) enum Call {
-    /// A ping, and the node as the program named it.
+    /// A ping, and the node as the application named it.
     Ping(Promise<f64>, Arc<str>),
     /// A message to one node or one member of a group, and its receiver.
     Send(Promise<()>, Arc<str>),
@@ -174,7 +174,7 @@ impl Call {
         }
     }
 
-    /// Ends the call without a result. `reason` is `None` if the program has closed the cluster.
+    /// Ends the call without a result. `reason` is `None` if the application has closed the cluster.
     fn fail(self, reason: Option<Error>) {
         let error = || reason.clone().unwrap_or_else(Error::closed);
         match self {
@@ -231,7 +231,7 @@ impl Calls {
         self.next_ticket.fetch_add(1, Ordering::Relaxed)
     }
 
-    /// Adds a call and returns its ticket. The call fails at once if the cluster has closed.
+    /// Adds a call and returns its ticket. The call fails immediately if the cluster has closed.
     pub(crate) fn add(&self, call: Call) -> u64 {
         let ticket = self.ticket();
         self.insert(ticket, call);
@@ -284,7 +284,7 @@ impl Calls {
     }
 
     /// Passes a reply to the call with this ticket, if one waits. This runs wake functions of the
-    /// program.
+    /// application.
     pub(crate) fn complete(&self, ticket: u64, reply: Reply) {
         let mut state = self.state.lock();
         if let Some(Call::Ask(queue) | Call::Stream(queue)) = state.waiting.get(ticket)

@@ -11,7 +11,7 @@ use std::sync::Arc;
 use seafoam_proto::unstable::HoldKey;
 
 use super::Shared;
-use super::holders::Sign;
+use super::holders::WorkEvent;
 use super::stop_signal::StopSignal;
 use crate::sync::Mutex;
 
@@ -84,7 +84,7 @@ impl Shared {
         for Dispatch { work, stop_signal, .. } in self.dispatched() {
             // In a forked child, another thread may have held the lock.
             if let (Work::Hold(task, _), Some(signal), Ok(())) =
-                (work, stop_signal, self.check_home())
+                (work, stop_signal, self.check_not_forked())
             {
                 let mut signal = signal.lock();
                 if signal.is_inside(&task, key) {
@@ -99,7 +99,7 @@ impl Shared {
         for work in self.dispatched().iter().map(|call| &call.work).filter(|work| is_selected(work))
         {
             match work {
-                Work::Hold(key, token) => self.note_work(key, *token, Sign::Waits),
+                Work::Hold(key, token) => self.note_work(key, *token, WorkEvent::WaitsForLeave),
                 Work::Keys(group) => {
                     self.feed(|engine, now| engine.keep_keys_without_waiting(now, *group));
                 }

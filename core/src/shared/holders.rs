@@ -1,4 +1,4 @@
-//! Who has received one token, and has not given it back yet.
+//! Tracks the parts of the application that have received one token, and have not given it back yet.
 
 use std::time::Duration;
 
@@ -21,6 +21,7 @@ pub(super) struct Offer {
 #[derive(Default)]
 pub(crate) struct Holders {
     offers: Vec<Offer>,
+    /// Whether the application has taken the token from a result.
     is_taken: bool,
     /// Whether the application has ended the tenure.
     has_stepped_down: bool,
@@ -33,7 +34,7 @@ pub(crate) struct Holders {
     /// How many of the receivers and functions wait for `leave` or `resign`.
     waiting: usize,
     /// Whether the work has called `leave`. Neither that call nor `close` then tells a task or lock to stop.
-    pub(crate) is_spared: bool,
+    pub(crate) has_called_leave: bool,
 }
 
 impl Holders {
@@ -49,13 +50,13 @@ impl Holders {
         now: Time,
         timeout: Option<Duration>,
     ) {
-        self.review_offers();
+        self.collect_offers();
         let expiry = timeout.map_or(Time::NEVER, |limit| now + limit);
         self.offers.push(Offer { delivery, timeout: timeout.unwrap_or(Duration::MAX), expiry });
     }
 
     /// Removes the offers that the application has taken or dropped.
-    fn review_offers(&mut self) {
+    fn collect_offers(&mut self) {
         for offer in std::mem::take(&mut self.offers) {
             match offer.delivery.was_taken() {
                 Some(true) => {
@@ -76,7 +77,7 @@ impl Holders {
     /// Takes back the results that the application has not taken in time. Returns one of them if the tenure is
     /// now unused.
     pub(super) fn expire_offers(&mut self, now: Time) -> Option<Offer> {
-        self.review_offers();
+        self.collect_offers();
         let late = || Error::timeout("the application did not take the tenure in time");
         let expires = |offer: &mut Offer| now >= offer.expiry && offer.delivery.retract(late());
         let expired = self.offers.extract_if(.., expires).last();
@@ -98,10 +99,11 @@ impl Holders {
 
     /// Returns whether the application has this tenure, or can still take it from a result.
     pub(crate) fn is_used(&mut self) -> bool {
-        self.review_offers();
+        self.collect_offers();
         self.is_taken || !self.offers.is_empty()
     }
 
+    /// Returns the state of the work under this token, from which the engine decides when to release the hold.
     pub(super) fn work(&mut self) -> WorkState {
         if !self.is_used() {
             return WorkState::NotStarted;
@@ -117,27 +119,31 @@ impl Holders {
         }
     }
 
-    pub(super) fn note(&mut self, sign: Sign) {
-        self.review_offers();
-        match sign {
-            Sign::FunctionBegan(id) => {
+    /// Updates the counts of running and waiting parts after a report of the application.
+    pub(super) fn note(&mut self, event: WorkEvent) {
+        self.collect_offers();
+        match event {
+            WorkEvent::FunctionBegan(id) => {
                 self.receivers = self.receivers.saturating_sub(1); // its runner has received the token
                 self.functions.push(id);
             }
-            Sign::FunctionReturned(id) => self.functions.retain(|other| *other != id),
-            Sign::OneReturned => self.receivers = self.receivers.saturating_sub(1),
-            Sign::Returned => self.receivers = 0,
+            WorkEvent::FunctionReturned(id) => self.functions.retain(|other| *other != id),
+            WorkEvent::OneReturned => self.receivers = self.receivers.saturating_sub(1),
+            WorkEvent::Returned => self.receivers = 0,
             // Open offers stay, because their callers can still take them and begin to work.
-            Sign::SteppedDown => self.has_stepped_down = true,
-            Sign::Waits => (self.waiting, self.is_spared) = (self.waiting + 1, true),
-            Sign::MayWait => self.is_spared = true,
+            WorkEvent::SteppedDown => self.has_stepped_down = true,
+            WorkEvent::WaitsForLeave => {
+                self.waiting += 1;
+                self.has_called_leave = true;
+            }
+            WorkEvent::CalledLeave => self.has_called_leave = true,
         }
     }
 }
 
 /// What is reported about the work under a token.
 #[derive(Clone, Copy)]
-pub(crate) enum Sign {
+pub(crate) enum WorkEvent {
     /// The function with this id begins.
     FunctionBegan(u64),
     FunctionReturned(u64),
@@ -148,7 +154,7 @@ pub(crate) enum Sign {
     /// The application ends the tenure.
     SteppedDown,
     /// One part of the work waits for `leave` or `resign`.
-    Waits,
+    WaitsForLeave,
     /// The work has called `leave`, and may or may not wait for it. The call therefore waits for the work.
-    MayWait,
+    CalledLeave,
 }

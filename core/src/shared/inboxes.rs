@@ -12,9 +12,9 @@ struct Inbox {
     queue: Arc<Queue<GroupEvent>>,
     /// The number of other members.
     others: usize,
-    /// Whether the program has merged the state of another member, or shares none.
+    /// Whether the application has merged the state of another member, or shares none.
     is_current: bool,
-    /// Whether the program reads events. Otherwise only the last one is queued.
+    /// Whether the application reads events. Otherwise only the last one is queued.
     reads: bool,
 }
 
@@ -88,21 +88,21 @@ impl Inboxes {
         }
     }
 
-    /// Wakes the readers of a group without an event, to see whether its program still runs.
+    /// Wakes the readers of a group without an event, to see whether its application still runs.
     pub(crate) fn probe(&self, group: u64) {
         if let Some(inbox) = self.open.lock().get(&group) {
             inbox.queue.probe();
         }
     }
 
-    /// Notes that the program has merged the state of another member.
+    /// Notes that the application has merged the state of another member.
     pub(crate) fn note_current(&self, group: u64) {
         if let Some(inbox) = self.open.lock().get_mut(&group) {
             inbox.is_current = true;
         }
     }
 
-    /// Returns the number of members of each group, with this node, and whether this program is up
+    /// Returns the number of members of each group, with this node, and whether this application is up
     /// to date.
     pub(crate) fn members(&self) -> SortedMap<u64, (usize, bool)> {
         let members = |inbox: &Inbox| (inbox.others + 1, inbox.is_current || inbox.others == 0);

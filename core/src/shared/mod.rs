@@ -83,9 +83,10 @@ const REFUSAL_AGE: Duration = Duration::from_secs(70);
 /// State of one cluster: the engine behind its lock, and copies of its state for readers.
 ///
 /// Lock order: engine, backlog, outbox, settings, waiters, view, hub. The engine's lock is held for one input or
-/// command at a time, which takes microseconds. No code of the program runs under any of these
+/// command at a time, which takes microseconds. No code of the application runs under any of these
 /// locks, except the wake functions of subscriptions.
 pub(crate) struct Shared {
+    /// The process that has started the cluster, by which a forked child is detected.
     home: Home,
     clock: Clock,
     pub(crate) name: Arc<str>,
@@ -118,12 +119,12 @@ pub(crate) struct Shared {
     /// Time until which the driver sleeps unless it is woken, in microseconds; 0 while it runs.
     /// Written under the engine's lock.
     pub(crate) sleeps_until: AtomicU64,
-    /// Time until which this side of a partition is valid, in microseconds. Read without a lock.
+    /// Time until which this node has a quorum, in microseconds. Read without a lock.
     valid_until: AtomicU64,
     /// The time from which a queued request may have expired, in microseconds. Written under the engine's lock.
     next_expiry: Arc<AtomicU64>,
     pub(crate) closing: Closing,
-    /// Limits the number of host names that are looked up for calls of the program.
+    /// Limits the number of host names that are looked up for calls of the application.
     pub(crate) lookups: Arc<Semaphore>,
     /// Addresses of peers, from this process and from earlier ones.
     pub(crate) peers: PeerAddresses,
@@ -204,7 +205,7 @@ impl Shared {
     }
 
     /// Fails with `forked` in a forked child process.
-    pub(crate) fn check_home(&self) -> Result<()> {
+    pub(crate) fn check_not_forked(&self) -> Result<()> {
         self.home.check()
     }
 
@@ -238,7 +239,7 @@ impl Shared {
         healthy.filter_map(|node| Some(SocketAddr::new(node.ip?, node.port))).collect()
     }
 
-    /// Runs a command of the program, as [`feed`](Self::feed) does. Fails if the cluster is closed.
+    /// Runs a command of the application, as [`feed`](Self::feed) does. Fails if the cluster is closed.
     pub(crate) fn with_engine<T>(
         &self,
         command: impl FnOnce(&mut Engine, Time) -> Result<T>,
@@ -287,10 +288,10 @@ impl Shared {
             let now = self.now();
             // Earlier calls take effect first: the messages of the outbox, and then the
             // cancellations.
-            let refused = self.empty_outbox(&mut engine, now);
+            let rejection = self.empty_outbox(&mut engine, now);
             cancelled.into_iter().for_each(|ticket| engine.cancel_call(now, ticket));
             input(&mut engine, now);
-            self.take_output(&mut engine, now, refused)
+            self.take_output(&mut engine, now, rejection)
         });
         self.log.mark(|| {
             let output = catch_unwind(locked).map_err(|_| self.shut(Some(defect())));
@@ -314,12 +315,12 @@ impl Shared {
             let now = self.now();
             FramePath::run(&mut engine, now, input);
             let actions: Vec<_> = std::iter::from_fn(|| engine.poll_group_action()).collect();
-            let mut concerns_driver = self.sleeps_too_long(&engine, now);
+            let mut wakes_driver = self.sleeps_too_long(&engine, now);
             drop(engine);
             for action in actions {
-                concerns_driver |= self.groups.act(action);
+                wakes_driver |= self.groups.act(action);
             }
-            if concerns_driver {
+            if wakes_driver {
                 self.wake.notify_one();
             }
         });
@@ -397,27 +398,29 @@ impl Shared {
         self.continue_leaving();
         self.check_holds();
         let has_arbiter = self.settings.read().arbiter.is_some();
-        // The explanation for a `ready` that has found too few members. A wait for the name takes
-        // precedence over the arbiter, and `explain_seeds` reports it.
-        let seeds = || {
-            if self.lacks_cluster() {
-                return self.explain_search();
-            }
-            if has_arbiter && self.name_wait().is_none() {
-                return "the arbiter lists no other member that responds, or has failed".to_owned();
-            }
-            self.explain_seeds()
-        };
+        let explain = || self.explain_missing_members(has_arbiter);
         let mut met = Vec::new();
-        let deliveries = self.waiters.check(self.now(), || self.readiness(), seeds, &mut met);
+        let deliveries = self.waiters.check(self.now(), || self.readiness(), explain, &mut met);
         self.become_ready(met);
         deliveries
+    }
+
+    /// Returns the explanation for a `ready` that has found too few members.
+    fn explain_missing_members(&self, has_arbiter: bool) -> String {
+        if self.lacks_cluster() {
+            return self.explain_search();
+        }
+        // A wait for the name takes precedence over the arbiter, and `explain_seeds` reports it.
+        if has_arbiter && self.name_wait().is_none() {
+            return "the arbiter lists no other member that responds, or has failed".to_owned();
+        }
+        self.explain_seeds()
     }
 
     /// Passes the calls of `ready` whose conditions are met to the engine. Must run without locks.
     fn become_ready(&self, met: Vec<Met>) {
         for Met { promise, group, deadline, counts_others } in met {
-            // The application has said which cluster it needs, and expects to send at once.
+            // The application has said which cluster it needs, and expects to send immediately.
             if counts_others {
                 self.end_search();
             }
@@ -432,7 +435,7 @@ impl Shared {
         key: &HoldKey,
         waiter: impl FnOnce(Promise<T>) -> Waiter,
     ) -> Pending<T> {
-        if let Err(forked) = self.check_home() {
+        if let Err(forked) = self.check_not_forked() {
             return Pending::ready(Err(forked));
         }
         let (promise, pending) = pending();
@@ -449,12 +452,13 @@ impl Shared {
         }
     }
 
-    /// Returns whether this side of a partition is valid. Reads the clock, because the engine's
+    /// Returns whether this node has a quorum. Reads the clock, because the engine's
     /// result expires.
     pub(crate) fn is_valid(&self) -> bool {
         self.check().is_ok() && self.now().0 < self.valid_until.load(Ordering::Acquire)
     }
 
+    /// Queues a broadcast, and returns its label.
     pub(crate) fn broadcast(&self, bytes: &[u8]) -> Result<String> {
         let index = self.with_engine(|engine, now| {
             let index = self.backlog.next_broadcast_index(engine);
@@ -512,9 +516,8 @@ impl Shared {
         let view = self.view.read();
         let validity = Arc::clone(&view.validity);
         let (members, groups) = (view.healthy_count(), self.inboxes.members());
-        let refusal = view.refusal.as_ref();
-        let refusal = refusal.filter(|(at, _)| self.now().since(*at) < REFUSAL_AGE);
-        let refusal = refusal.map(|(_, reason)| Arc::clone(reason));
+        let recent = view.refusal.as_ref().filter(|(at, _)| self.now().since(*at) < REFUSAL_AGE);
+        let refusal = recent.map(|(_, reason)| Arc::clone(reason));
         let is_valid = self.is_valid();
         Readiness { members, groups, is_valid, validity, refusal, has_waited, lacks_cluster }
     }
@@ -569,7 +572,7 @@ impl Shared {
     }
 }
 
-/// Returns the error for a panic that was caught. The panic hook of the program has already
+/// Returns the error for a panic that was caught. The panic hook of the application has already
 /// reported its message.
 pub(crate) fn defect() -> Error {
     Error::internal(
@@ -592,7 +595,7 @@ mod tests {
         Cluster::start(config).wait().expect("it starts")
     }
 
-    /// The engine panics on the thread of the program, or on its own. A new cluster can start
+    /// The engine panics on the thread of the application, or on its own. A new cluster can start
     /// afterwards.
     #[test]
     fn a_panic_closes_the_cluster_and_wakes_all_waiting_calls() {

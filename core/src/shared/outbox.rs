@@ -1,9 +1,9 @@
-//! Short messages that a program publishes faster than the engine thread sends them.
+//! Short messages that an application publishes faster than the engine thread sends them.
 //!
 //! A thread that locks the engine for each message competes with the engine thread for the lock and for
 //! the engine's memory. So a [burst](super::batching) opens the outbox. Its later
-//! messages wait here, and the engine takes them together before its next [input](super::Shared::feed). To the program, each call
-//! therefore still takes effect before everything that follows it.
+//! messages wait here, and the engine takes them together before its next [input](super::Shared::feed). To the
+//! application, each call therefore still takes effect before everything that follows it.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};

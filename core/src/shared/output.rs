@@ -20,7 +20,7 @@ use crate::{Event, GroupEvent, Label, Receipt};
 /// Time for which a member continues after another process has taken its name.
 const CONFLICT_GRACE: Duration = Duration::from_secs(5);
 /// Time for which a node that has just joined stays open after its name turned out to be taken. It
-/// sends nothing any more, but the program that started it can still subscribe and read the reason.
+/// sends nothing any more, but the application that started it can still subscribe and read the reason.
 const REFUSAL_GRACE: Duration = Duration::from_millis(250);
 
 /// Outputs of the engine that are delivered after its lock is released.
@@ -30,7 +30,7 @@ pub(super) struct EngineOutput {
     /// Whether a state has changed that calls may wait for.
     changed: bool,
     /// Whether the driver has packets to send, or must wake up earlier than it planned, or is late.
-    concerns_driver: bool,
+    wakes_driver: bool,
     /// Replies to waiting calls, with their tickets.
     replies: Vec<(u64, Reply)>,
     /// Receipts of messages to members of groups, with their tickets.
@@ -48,7 +48,8 @@ pub(super) struct EngineOutput {
     has_sent: bool,
     /// Why this cluster closes itself, and the time until then.
     closes: Option<(Error, Duration)>,
-    lighthouses: Option<Vec<String>>,
+    /// The new voter list, if it has changed.
+    voters: Option<Vec<String>>,
 }
 
 impl EngineOutput {
@@ -94,10 +95,10 @@ impl Shared {
         if engine.has_store_request() {
             self.store_requested.notify_one();
         }
-        output.concerns_driver = engine.has_transmits() || self.sleeps_too_long(engine, now);
-        if let Some(lighthouses) = output.lighthouses.take() {
+        output.wakes_driver = engine.has_transmits() || self.sleeps_too_long(engine, now);
+        if let Some(voters) = output.voters.take() {
             // Still under the engine's lock, so that an older list cannot replace a newer one.
-            self.store_lighthouses(lighthouses);
+            self.store_voters(voters);
         }
         output
     }
@@ -231,7 +232,7 @@ impl Shared {
             Notice::RequestCancelled { .. } | Notice::StreamRoom { .. } => {} // see `follow_request`
             Notice::Lease(_) => output.changed = true,
             Notice::Left => output.left = true,
-            Notice::Lighthouses { lighthouses } => output.lighthouses = Some(lighthouses),
+            Notice::Lighthouses { lighthouses } => output.voters = Some(lighthouses),
             Notice::NameTaken { other, at_once } => {
                 let grace = if at_once { REFUSAL_GRACE } else { CONFLICT_GRACE };
                 output.closes = Some((name_taken(&self.name, other), grace));
@@ -273,7 +274,7 @@ impl Shared {
 
     /// Delivers results to waiting calls. Must run without the engine's lock.
     pub(super) fn deliver(&self, output: EngineOutput) {
-        if output.concerns_driver {
+        if output.wakes_driver {
             self.wake.notify_one();
         }
         if !output.receipts.is_empty() || !output.replies.is_empty() {
@@ -310,7 +311,8 @@ impl Shared {
             self.check_waiters().deliver();
             // The deadlines of waiting calls may have changed. A running driver reads them
             // before it sleeps.
-            if self.sleeps_until.load(Ordering::Relaxed) != 0 && !output.concerns_driver {
+            let is_driver_asleep = self.sleeps_until.load(Ordering::Relaxed) != 0;
+            if is_driver_asleep && !output.wakes_driver {
                 self.wake.notify_one();
             }
         }

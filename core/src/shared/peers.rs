@@ -1,4 +1,4 @@
-//! The addresses through which a node can rejoin if no seed answers.
+//! The addresses through which a node can rejoin if no seed responds.
 
 use std::collections::BTreeSet;
 use std::net::SocketAddr;
@@ -22,7 +22,7 @@ impl PeerAddresses {
         all.clone()
     }
 
-    /// Removes the address of a node that the program has removed.
+    /// Removes the address of a node that the application has removed.
     pub(crate) fn remove(&self, address: SocketAddr) {
         self.0.lock().retain(|other| *other != address);
     }

@@ -328,7 +328,7 @@ impl<T> Pending<T> {
         self.shared.state.lock().take()
     }
 
-    /// Sets a function that is called when the result arrives, or at once if it already has.
+    /// Sets a function that is called when the result arrives, or immediately if it already has.
     pub fn set_wake(&self, wake: WakeOnce) {
         if !self.shared.home.is_here() {
             return wake();

@@ -1,10 +1,10 @@
 //! Limits the memory of large messages that are being received, and shares it between their senders.
 //!
-//! A message takes room as its bytes arrive, so a paused member occupies no more than it has sent.
+//! A message takes memory as its bytes arrive, so a paused member occupies no more than it has sent.
 //! It can take another MiB while more is free than it has already. So n messages take about 1/(n + 1)
-//! of the room each, and the next one finds as much.
+//! of the limit each, and the next one finds as much.
 //!
-//! Messages that need more would wait for each other for ever if they shared only this room. They
+//! Messages that need more would wait for each other for ever if they shared only this memory. They
 //! therefore reserve all that they still need elsewhere, in turn. The reserve is larger than the
 //! largest message, so a turn never waits for a message that waits itself.
 
@@ -20,10 +20,11 @@ use crate::sync::Mutex;
 pub(crate) struct Room {
     free: Mutex<u32>,
     freed: Notify,
+    /// Further memory, of which a message takes all that it still needs in one step.
     reserve: Semaphore,
 }
 
-/// What one message takes. Dropping it releases the room.
+/// The memory of one message. Dropping the share releases it.
 pub(crate) struct Share<'a> {
     room: &'a Room,
     taken: u32,
@@ -102,7 +103,7 @@ mod tests {
 
     const LARGEST: u32 = 64;
 
-    /// Grows by one part if that is possible at once.
+    /// Grows by one part if that is possible immediately.
     fn grows(share: &mut Share<'_>, rest: u32) -> bool {
         pin!(share.grow(rest)).poll(&mut Context::from_waker(Waker::noop())).is_ready()
     }

@@ -16,8 +16,8 @@ const SHORT_PATIENCE: Duration = Duration::from_secs(1);
 /// covers one lost SYN, which Linux retransmits after 1 s (RFC 6298, section 2.1), and a slow
 /// lookup.
 const LONG_PATIENCE: Duration = Duration::from_secs(3);
-/// Time for the table exchange that answers a multicast announcement.
-const ANSWER_MILLIS: u64 = 100;
+/// Time for the table exchange that follows a multicast announcement.
+const RESPONSE_MILLIS: u64 = 100;
 /// Time for which a call without a timeout waits for the search. It covers the lease of a crashed
 /// leader that the arbiter still lists, which is 10 s on Kubernetes.
 const CALL_PATIENCE: Duration = Duration::from_secs(30);
@@ -34,10 +34,10 @@ pub(crate) struct Search {
     untried: AtomicUsize,
     /// Whether an exchange with an address that no member uses is in progress.
     is_exchanging: AtomicBool,
-    /// Time in which members answer the node's multicast announcement, in milliseconds; 0 without one.
+    /// Time in which members respond to the node's multicast announcement, in milliseconds; 0 without one.
     window_millis: AtomicU64,
     /// The age of the node since which it may be the first member.
-    first_since: Mutex<Option<Duration>>,
+    may_be_first_since: Mutex<Option<Duration>>,
     /// Whether the node may not be the first member, although its sources have failed or are late.
     is_overdue: AtomicBool,
     has_ended: AtomicBool,
@@ -58,7 +58,7 @@ impl Search {
     /// Starts the search with this number of `sources`. `heartbeat_millis` is given if the node
     /// announces itself by multicast: members respond at a random time within that interval.
     pub(crate) fn begin(&self, sources: usize, heartbeat_millis: Option<u32>) {
-        let window = heartbeat_millis.map_or(0, |millis| u64::from(millis) + ANSWER_MILLIS);
+        let window = heartbeat_millis.map_or(0, |millis| u64::from(millis) + RESPONSE_MILLIS);
         self.untried.store(sources, Release);
         self.window_millis.store(window, Release);
     }
@@ -69,7 +69,7 @@ impl Search {
         self.untried.fetch_sub(1, AcqRel);
     }
 
-    /// Returns whether the value has changed.
+    /// Sets whether an exchange with a possible member is in progress. Returns whether that has changed.
     pub(crate) fn set_exchanging(&self, is_exchanging: bool) -> bool {
         let has_changed = self.is_exchanging.load(Acquire) != is_exchanging;
         self.is_exchanging.store(is_exchanging, Release);
@@ -78,7 +78,7 @@ impl Search {
 
     /// Sets whether the node may start a cluster alone, at this `age`.
     pub(super) fn set_may_be_first(&self, age: Duration, may_be_first: bool) {
-        let mut since = self.first_since.lock();
+        let mut since = self.may_be_first_since.lock();
         *since = may_be_first.then_some(since.unwrap_or(age));
     }
 
@@ -103,11 +103,12 @@ impl Search {
         self.has_ended.store(true, Release);
     }
 
+    /// Returns whether the node announces itself by multicast.
     pub(crate) fn has_announced(&self) -> bool {
         self.window_millis.load(Acquire) > 0
     }
 
-    /// Returns whether a seed may still answer. Read this before the members: an exchange adds them first.
+    /// Returns whether a seed may still respond. Read this before the members: an exchange adds them first.
     pub(crate) fn awaits_seeds(&self) -> bool {
         self.untried.load(Acquire) > 0 || self.is_exchanging.load(Acquire)
     }
@@ -116,10 +117,10 @@ impl Search {
     pub(crate) fn has_waited(&self, awaits_seeds: bool, found: &Found<'_>) -> bool {
         let window = self.window_millis.load(Acquire);
         // A member that has started at the same time may not know the older ones yet.
-        let awaits_answers = found.age < Duration::from_millis(window)
+        let awaits_multicast = found.age < Duration::from_millis(window)
             && (found.oldest)() >= found.generation.saturating_sub(window);
         let patience = if found.members > 1 { SHORT_PATIENCE } else { LONG_PATIENCE };
-        !awaits_answers && (!awaits_seeds || found.age >= patience)
+        !awaits_multicast && (!awaits_seeds || found.age >= patience)
     }
 
     /// Returns whether the node has found the other members, or knows that there are none.
@@ -127,15 +128,15 @@ impl Search {
         // The lookup or read that shows late that this node may be the first can also have
         // listed other nodes, which need their time to respond.
         let has_tried_others = |since| !awaits_seeds || found.age >= since + LONG_PATIENCE;
-        let is_first = self.first_since.lock().is_some_and(has_tried_others);
+        let is_first = self.may_be_first_since.lock().is_some_and(has_tried_others);
         (found.members > 1 || is_first) && self.has_waited(awaits_seeds, found)
     }
 
     /// Returns the next age at which [`may_end`](Self::may_end) can change without new evidence.
     pub(super) fn next_limit(&self, age: Duration) -> Option<Duration> {
         let window = Duration::from_millis(self.window_millis.load(Acquire));
-        let alone = self.first_since.lock().map(|since| since + LONG_PATIENCE);
-        [window, SHORT_PATIENCE].into_iter().chain(alone).filter(|limit| *limit > age).min()
+        let start_alone = self.may_be_first_since.lock().map(|since| since + LONG_PATIENCE);
+        [window, SHORT_PATIENCE].into_iter().chain(start_alone).filter(|limit| *limit > age).min()
     }
 }
 
@@ -144,11 +145,11 @@ mod tests {
     use super::*;
 
     /// Returns the first age, in steps of 100 ms, at which the search ends. The node may be the
-    /// first from the age `first_since`.
+    /// first from the age `may_be_first_since`.
     fn ends_at(
         awaits_seeds: bool,
         has_announced: bool,
-        first_since: Option<u64>,
+        may_be_first_since: Option<u64>,
         others: &[u64],
     ) -> Option<u64> {
         let (generation, members) = (10_000, others.len() + 1);
@@ -157,7 +158,7 @@ mod tests {
         search.begin(0, has_announced.then_some(500));
         let may_end = |millis: &u64| {
             let age = Duration::from_millis(*millis);
-            search.set_may_be_first(age, first_since.is_some_and(|since| since <= *millis));
+            search.set_may_be_first(age, may_be_first_since.is_some_and(|since| since <= *millis));
             search.may_end(awaits_seeds, &Found { age, generation, members, oldest })
         };
         (0..60_000).step_by(100).find(may_end)

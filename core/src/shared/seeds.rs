@@ -1,4 +1,4 @@
-//! The state of seeds and added nodes: their addresses, and why they do not answer.
+//! The state of seeds and added nodes: their addresses, and why they do not respond.
 
 mod first_contact;
 pub(crate) mod other_users;
@@ -25,7 +25,7 @@ use other_users::{OtherUsers, SHARING_REMEDY};
 /// Maximum number of seeds that an error describes.
 const EXPLAINED: usize = 8;
 
-/// Receives the failure of an exchange, or `None` if there was an answer.
+/// Receives the failure of an exchange, or `None` if there was a response.
 type Watcher = oneshot::Sender<Option<Failure>>;
 
 /// Addresses and failures of seeds and added nodes.
@@ -42,7 +42,7 @@ pub(crate) struct Seeds {
     connected: Mutex<SortedMap<SocketAddr, Failure>>,
     /// The seeds that have been a member or this node, by their text.
     answered: Mutex<BTreeSet<String>>,
-    /// Added nodes that have not answered yet, by their text.
+    /// Added nodes that have not responded yet, by their text.
     pub(crate) added: Mutex<BTreeSet<String>>,
     /// Calls of `join` that wait for the outcome of an exchange. They are as many as the addresses
     /// that calls contact at the same time.
@@ -97,7 +97,7 @@ pub(crate) enum Failure {
     OtherUser(User),
     /// A node accepted the connection and closed it, because it has too many others.
     Busy,
-    /// The connection was accepted and closed without a valid answer.
+    /// The connection was accepted and closed without a valid response.
     Foreign,
     /// The connection was accepted, and nothing followed.
     Unresponsive,
@@ -202,7 +202,7 @@ impl Seeds {
         addresses.iter().filter_map(|at| failures.get(at)).min().copied().or(so_far)
     }
 
-    /// Returns the state of the addresses that have accepted a connection and not answered yet.
+    /// Returns the state of the addresses that have accepted a connection and not responded yet.
     pub(crate) fn failure_so_far(&self, addresses: &[SocketAddr]) -> Option<Failure> {
         let connected = self.connected.lock();
         addresses.iter().filter_map(|at| connected.get(at)).min().copied()
@@ -398,7 +398,7 @@ impl Seeds {
         }
     }
 
-    /// Describes the state of each seed, for a program that has found too few members.
+    /// Describes the state of each seed, for an application that has found too few members.
     pub(crate) fn explain(
         &self,
         own: SocketAddr,

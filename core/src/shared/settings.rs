@@ -88,8 +88,8 @@ impl Shared {
         })
     }
 
-    /// Stores a new list of lighthouses that the cluster has accepted.
-    pub(super) fn store_lighthouses(&self, lighthouses: Vec<String>) {
+    /// Stores a new voter list that the cluster has accepted.
+    pub(super) fn store_voters(&self, lighthouses: Vec<String>) {
         let mut settings = self.settings.write();
         settings.lighthouses = lighthouses;
         let entries = settings.lighthouse_entries();

@@ -208,7 +208,7 @@ pub(crate) type Task = Pin<Box<dyn Future<Output = ()> + Send>>;
 /// completes.
 ///
 /// After that, this value no longer refers to the runtime, whose handle keeps two files open. A
-/// program may keep a closed cluster until its garbage collector runs.
+/// application may keep a closed cluster until its garbage collector runs.
 pub(crate) struct Tasks {
     running: Mutex<Option<(Handle, JoinSet<()>)>>,
 }

@@ -3,7 +3,7 @@
 //! A child has only the thread that forked. The engine's thread does not exist there, and locks
 //! that it held stay locked forever. Therefore:
 //!
-//! - Every object that a program can hold stores the process that created it ([`Home`]), and checks
+//! - Every object that an application can hold stores the process that created it ([`Home`]), and checks
 //!   it before it takes a lock.
 //! - Process-wide state is created again in the child ([`ForkLocal`]).
 //! - The child's copies of sockets are closed at the fork ([`seafoam_os::inherited`]). If the child outlives

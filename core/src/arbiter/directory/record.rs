@@ -33,6 +33,7 @@ const ATTEMPTS: usize = 100;
 struct Value {
     /// The number of the file, and a random number that distinguishes it from one that a power cut has lost.
     version: String,
+    /// Whether the value must survive a power cut.
     must_last: bool,
     text: String,
 }
@@ -103,13 +104,13 @@ impl RecordFiles {
             return is_linked.map(|_| None);
         }
         if must_last {
-            self.make_last(number)?;
+            self.make_durable(number)?;
         }
         let _ = self.clean(number, must_last); // the next write tries again
         Ok(Some(value.version))
     }
 
-    /// Gives a value its number. Returns false if another writer has taken that.
+    /// Writes a draft and links it to `number`. Returns false if another writer has taken that number.
     fn link(&self, number: u64, value: &Value) -> io::Result<bool> {
         let draft = self.draft(value);
         let mut file = disk::create_file(&draft)?;
@@ -130,8 +131,8 @@ impl RecordFiles {
         }
     }
 
-    /// Makes a value that has its number survive a power cut. Any process can do this.
-    fn make_last(&self, number: u64) -> io::Result<()> {
+    /// Makes a linked value survive a power cut. Any process can do this.
+    fn make_durable(&self, number: u64) -> io::Result<()> {
         let (value, synced) = (self.value(number), self.synced(number));
         if self.list()?.synced.is_empty() {
             sync_folder(self.0.parent().unwrap_or(&self.0))?; // the record's directory may be new
@@ -141,7 +142,7 @@ impl RecordFiles {
             linked => linked,
         };
         match linked.and_then(|()| disk::sync_names(&synced)) {
-            // A later writer has deleted the value. It has read it first, and that has made it last.
+            // A later writer has deleted the value. It has read it first, and that has made it durable.
             Err(error) if error.kind() == ErrorKind::NotFound => Ok(()),
             result => result,
         }
@@ -183,6 +184,7 @@ impl RecordFiles {
         result
     }
 
+    /// Makes one attempt of [`newest`](Self::newest).
     fn try_newest(&self) -> io::Result<(u64, Option<Record>)> {
         let listing = self.list()?;
         let Some(&number) = listing.values.last() else {
@@ -201,7 +203,7 @@ impl RecordFiles {
         // The draft exists until the value is on the disk. Its writer may be suspended or dead, and the caller must not
         // rely on a value that a power cut can undo.
         if value.must_last && self.draft(&value).try_exists()? {
-            self.make_last(number)?;
+            self.make_durable(number)?;
         }
         Ok((number, Some(Record::new(value.version, value.text))))
     }
@@ -217,6 +219,7 @@ impl RecordFiles {
         Ok(Some(record))
     }
 
+    /// Lists the files of the record by their kind. A missing directory has none.
     fn list(&self) -> io::Result<Listing> {
         let mut listing = Listing::default();
         let entries = match fs::read_dir(&self.0) {

@@ -72,6 +72,7 @@ struct Scope {
     is_clear: bool,
     /// The lock of 0.6.0. Only one node can hold it.
     lock: Option<NamedSocket>,
+    /// A keeper's slot. Nodes of 0.6.0 decide no claims, tasks and locks while they find one.
     keeper: Option<NamedSocket>,
 }
 
@@ -105,8 +106,9 @@ impl Neighbours {
             if let Ok(neighbours) = attempt() {
                 return Ok(neighbours);
             }
-            // Two nodes that have found each other must not meet again.
-            std::thread::sleep(PAUSE + PAUSE * (std::process::id() % 8) / 4);
+            // The pause depends on the process id, so that two nodes that have found each other do not collide again.
+            let jitter = PAUSE * (std::process::id() % 8) / 4;
+            std::thread::sleep(PAUSE + jitter);
         }
         attempt()
     }
@@ -141,7 +143,7 @@ impl Neighbours {
     }
 }
 
-/// Returns whom a node with these settings must share its store with.
+/// Returns the sets of processes with which a node with these settings must share its store.
 fn audiences(settings: &Settings, keys: &KeyList) -> Vec<Audience> {
     if !keys.0.is_empty() {
         return keys.0.iter().map(|key| Audience::Key(digest_of(key))).collect();
@@ -167,6 +169,7 @@ impl Scope {
         Self { audience, mark: None, is_clear: false, lock: None, keeper: None }
     }
 
+    /// Fails if a process of this audience uses another store, or runs 0.6.0.
     fn check(&mut self, names: &Names, slot: &Slot) -> io::Result<()> {
         // One search for other stores is enough, because each later node finds this one.
         if self.mark.is_none() {
@@ -258,6 +261,7 @@ impl Names {
         })
     }
 
+    /// Fails if a node of this audience has not announced the same store as this one.
     fn reject_other_stores(&self, audience: Audience) -> io::Result<()> {
         let mut rest = SLOTS;
         // A node takes its mark last, so one that is suspended before it has named its store is no obstacle.
@@ -322,6 +326,7 @@ fn first_vacant<T>(
     slots.map(take).find_map(|result| unless_taken(result).transpose()).transpose()
 }
 
+/// Returns the first slot whose `name` some process holds.
 fn first_occupied(slots: Range<u16>, name: impl Fn(u16) -> String) -> io::Result<Option<u16>> {
     let position = NamedSocket::first_taken(slots.clone().map(name))?;
     Ok(position.map(|position| slots.start + position as u16))

@@ -13,7 +13,7 @@ use crate::events::callbacks::{is_this_callback_thread, spawn_for_callbacks};
 use crate::log::logged;
 use crate::shared::Shared;
 use crate::shared::dispatch::Work;
-use crate::shared::holders::Sign;
+use crate::shared::holders::WorkEvent;
 use crate::shared::pending::Pending;
 use crate::sync::{Condvar, Mutex};
 use crate::system::fork::Home;
@@ -141,9 +141,9 @@ impl Pair {
                     self.call("lost", || lost(after));
                 }
             });
-            shared.note_work(&self.key, after, Sign::OneReturned);
+            shared.note_work(&self.key, after, WorkEvent::OneReturned);
         }
-        // Drop the callbacks before `ended` is set, because they can contain values of the program.
+        // Drop the callbacks before `ended` is set, because they can contain values of the application.
         if catch_unwind(AssertUnwindSafe(move || drop((elected, lost)))).is_err() {
             logged!(Error, "a value captured by a callback panicked when it was dropped");
         }

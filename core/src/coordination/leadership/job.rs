@@ -29,7 +29,7 @@ impl Cluster {
 
 /// A named leadership, as [`Cluster::job`] returns it. Keeps the cluster open.
 ///
-/// The leader of the cluster assigns each job to one of the nodes whose programs wait for it. That
+/// The leader of the cluster assigns each job to one of the nodes whose applications wait for it. That
 /// node keeps the job while its lease is renewed, even if the cluster elects another leader. The
 /// terms of one job rise from tenure to tenure. They are not comparable with those of other jobs.
 ///
@@ -123,7 +123,7 @@ impl Job {
     /// the job back.
     ///
     /// # Errors
-    /// `not_valid`, at once, if the cluster can never elect a leader; `invalid_config` if
+    /// `not_valid`, immediately, if the cluster can never elect a leader; `invalid_config` if
     /// `cluster_name` is required; `busy` if this node waits for or holds too many jobs, or if 1024
     /// calls wait for this one; `closed`, `forked`.
     pub fn elected(&self, after_term: u64) -> Pending<Lease> {
@@ -136,7 +136,7 @@ impl Job {
         self.cluster.shared.elected_or_late(&self.key(), after_term, None)
     }
 
-    /// Waits until this node no longer leads the job in `term`. Completes at once if it does not
+    /// Waits until this node no longer leads the job in `term`. Completes immediately if it does not
     /// lead in that term now. A tenure that was reported as ended never continues.
     ///
     /// # Errors
@@ -146,7 +146,7 @@ impl Job {
     }
 
     /// Gives the job back if this node leads it in `term`, or has just lost that tenure. Call it
-    /// when the work has stopped: another node can begin at once. Completes at once.
+    /// when the work has stopped: another node can begin immediately. Completes immediately.
     ///
     /// # Errors
     /// `forked`.

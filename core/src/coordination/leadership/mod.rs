@@ -1,4 +1,4 @@
-//! Leadership for programs: waits until this node leads, and until that period of leadership ends.
+//! Leadership for applications: waits until this node leads, and until that period of leadership ends.
 
 mod callbacks;
 mod job;
@@ -15,7 +15,7 @@ use seafoam_proto::unstable::HoldKey;
 use crate::cluster::Cluster;
 use crate::coordination::usage::Feature;
 use crate::shared::Shared;
-use crate::shared::holders::Sign;
+use crate::shared::holders::WorkEvent;
 use crate::shared::pending::Pending;
 use crate::{Error, ErrorCode, Lease, Node, Result};
 
@@ -28,7 +28,7 @@ pub(crate) use until_lost::run_until_lost;
 /// **Leadership**
 ///
 /// A cluster with an `arbiter` or `lighthouses` (voters) has one leader. Nodes on loopback
-/// need neither: a directory of the user decides among those whose programs wait for a tenure or share
+/// need neither: a directory of the user decides among those whose applications wait for a tenure or share
 /// work exclusively. The leader holds a lease, which it renews. A *tenure* is one period of
 /// leadership of one node. Each tenure has a *term*, a number that is higher than the terms of all
 /// tenures before it. A store that rejects writes with a lower term than the highest one that it
@@ -59,7 +59,7 @@ impl Cluster {
         Leadership { cluster: self.clone(), key: HoldKey::Lead, after: 0 }
     }
 
-    /// Calls `elected` when this node becomes the leader, or at once if it already is, and `lost`
+    /// Calls `elected` when this node becomes the leader, or immediately if it already is, and `lost`
     /// with the term when that tenure ends.
     ///
     /// The two callbacks alternate on a thread of their own. `lost` cannot run before `elected`
@@ -156,7 +156,7 @@ impl Cluster {
     /// [`step_down`](Self::step_down) when the work of a tenure has stopped.
     ///
     /// # Errors
-    /// `not_valid`, at once, if this node can never lead, because it lacks voters or
+    /// `not_valid`, immediately, if this node can never lead, because it lacks voters or
     /// `fallback` is set; `busy` if 1024 calls are waiting; `closed`, `forked`.
     pub fn elected(&self, after_term: u64) -> Pending<Lease> {
         self.shared.elected(&HoldKey::Lead, after_term)
@@ -172,7 +172,7 @@ impl Cluster {
         self.shared.elected_or_late(&HoldKey::Lead, after_term, None)
     }
 
-    /// Waits until this node no longer leads in `term`. Completes at once if it does not lead in
+    /// Waits until this node no longer leads in `term`. Completes immediately if it does not lead in
     /// that term now.
     ///
     /// Completes when [`is_leader`](Self::is_leader) turns false, apart from the time that the
@@ -186,7 +186,7 @@ impl Cluster {
     }
 
     /// Gives up the lead, as [`resign`](Self::resign) does, but only if this node leads in `term`.
-    /// Completes at once if that tenure has ended or the cluster is closed.
+    /// Completes immediately if that tenure has ended or the cluster is closed.
     ///
     /// # Errors
     /// `forked`.
@@ -334,20 +334,20 @@ impl Tenure {
     }
 
     /// Gives up the lead. Completes when a majority of the voters has confirmed it, so that
-    /// another node can be elected at once. For a job, it completes at once.
+    /// another node can be elected immediately. For a job, it completes immediately.
     ///
     /// # Errors
     /// Those of [`Cluster::step_down`].
     pub fn resign(mut self) -> Pending<()> {
         self.resigns_on_drop = false;
-        self.cluster.shared.give_back(&self.key, self.term, Sign::OneReturned)
+        self.cluster.shared.give_back(&self.key, self.term, WorkEvent::OneReturned)
     }
 
     /// Drops this value without giving up the lead. [`Cluster::leave`] does not wait for work that
     /// continues afterwards.
     pub fn keep(mut self) {
         self.resigns_on_drop = false;
-        self.cluster.shared.note_work(&self.key, self.term, Sign::OneReturned);
+        self.cluster.shared.note_work(&self.key, self.term, WorkEvent::OneReturned);
     }
 
     fn error(&self) -> Error {
@@ -365,7 +365,7 @@ impl Drop for Tenure {
     fn drop(&mut self) {
         if self.resigns_on_drop {
             // The call has taken effect. Dropping its result only skips the confirmation.
-            drop(self.cluster.shared.give_back(&self.key, self.term, Sign::OneReturned));
+            drop(self.cluster.shared.give_back(&self.key, self.term, WorkEvent::OneReturned));
         }
     }
 }

@@ -152,6 +152,7 @@ pub(crate) struct Queue<E = Event> {
     pub(super) has_parts: bool,
     /// Whether callbacks get the events. Each read then passes the hub.
     pub(super) feeds_callbacks: AtomicBool,
+    /// Counts the dropped events, for the statistics.
     lost: Arc<AtomicU64>,
     pub(crate) inner: Mutex<Inner<E>>,
     pub(crate) arrived: Arc<Condvar>,
@@ -306,10 +307,10 @@ impl<E: EventType> Inner<E> {
             self.ended |= event.is_closed();
             return Some(event);
         }
-        let state = self.states.front().map(|(number, ..)| *number);
-        let ring = self.ring.front().map(|queued| queued.number);
-        match (state, ring) {
-            (Some(state), Some(ring)) if state < ring => self.pop_state(),
+        let oldest_state = self.states.front().map(|(number, ..)| *number);
+        let oldest_payload = self.ring.front().map(|queued| queued.number);
+        match (oldest_state, oldest_payload) {
+            (Some(state), Some(payload)) if state < payload => self.pop_state(),
             (Some(_), None) => self.pop_state(),
             (_, Some(_)) => self.pop_payload(),
             (None, None) if self.batches.len() > 0 => self.batches.pop(E::payload_bytes),
@@ -410,7 +411,7 @@ impl<E: EventType> Inner<E> {
     fn pop_state(&mut self) -> Option<Arc<E>> {
         let popped = self.states.pop_front();
         if self.states.is_empty() {
-            self.states = VecDeque::new(); // after a start, it had room for all members
+            self.states = VecDeque::new(); // after a start, it had capacity for all members
         }
         popped.map(|(_, _, event)| event)
     }
@@ -487,7 +488,7 @@ impl<E: EventType> Queue<E> {
         }
     }
 
-    /// Wakes the readers, and reports their next read to `on_read`.
+    /// Checks that the application still reads: wakes the readers, and reports their next read to `on_read`.
     pub(crate) fn probe(&self) {
         let mut inner = self.inner.lock();
         inner.is_probed = true;
@@ -522,7 +523,7 @@ impl<E: EventType> Queue<E> {
         let mut inner = self.inner.lock();
         let mut has_added = false;
         for (turn, event) in events {
-            if event.is_wanted(inner.kinds) && inner.closed.is_none() && !inner.ended {
+            if event.is_wanted(inner.kinds) && !inner.has_last_event() {
                 inner.next = turn.unwrap_or(inner.next);
                 self.put(&mut inner, event);
                 has_added = true;
@@ -536,7 +537,7 @@ impl<E: EventType> Queue<E> {
     /// Puts messages into the queue of a group. The reader's thread decodes them.
     pub(crate) fn push_batch(&self, batch: Batch<E>, payload_bytes: usize) {
         let mut inner = self.inner.lock();
-        if inner.closed.is_none() && !inner.ended {
+        if !inner.has_last_event() {
             inner.unreported += payload_bytes + batch.len() * limits::GROUP_ITEM_BYTES;
             inner.batches.push(batch, payload_bytes);
             self.unlock_and_wake(inner);

@@ -129,7 +129,7 @@ impl CacheLink {
 
     /// Completes when [`take`](Self::take) has an invalidation or an error.
     pub fn readable(&self) -> Pending<()> {
-        match self.shared.check_home() {
+        match self.shared.check_not_forked() {
             Ok(()) => self.inbox.lock().readable(),
             Err(forked) => Pending::ready(Err(forked)),
         }
@@ -137,13 +137,13 @@ impl CacheLink {
 
     /// Returns the next invalidation, if one is queued.
     pub fn take(&self) -> Result<Option<Invalidation>> {
-        self.shared.check_home()?;
+        self.shared.check_not_forked()?;
         self.inbox.lock().take()
     }
 
     /// Ends the link. The last link of a node leaves the groups.
     pub fn close(&self) {
-        if self.shared.check_home().is_ok() {
+        if self.shared.check_not_forked().is_ok() {
             let mut current = self.slot.exchange.lock();
             self.inbox.lock().close();
             if let Some(exchange) = &mut *current {

@@ -83,7 +83,7 @@ impl Dispatcher<'_> {
     /// `busy` if the system provides no thread; `forked`.
     pub fn begin(&self, concurrency: Concurrency) -> Result<Events<GroupEvent>> {
         let Group { shared, id, events, membership, .. } = self.0;
-        shared.check_home()?;
+        shared.check_not_forked()?;
         // Not a task of the cluster, because the deadline also applies after that has closed.
         let thread = EngineThread::acquire()?;
         let hangs = || Arc::clone(&membership.hangs);
@@ -95,6 +95,7 @@ impl Dispatcher<'_> {
         // This fails only if the engine has stopped.
         let _ = shared.with_kept_engine(|engine, _| {
             engine.serve_group(*id);
+            // Requests that arrived before `serve` may need a thread of their own too.
             let queue = events.queue.inner.lock();
             let queued = queue.requests().filter_map(EventType::request_id);
             queued
@@ -297,7 +298,8 @@ impl Dispatcher<'_> {
     pub(super) fn end_loop(&self, has_failed: bool) {
         self.0.leave_unconfirmed(false);
         let shared = &self.0.shared;
-        let has_failed = has_failed || shared.check_home().is_err() || shared.reason().is_some();
+        let has_failed =
+            has_failed || shared.check_not_forked().is_err() || shared.reason().is_some();
         self.update(|state| {
             state.loops = state.loops.saturating_sub(1);
             if has_failed {
@@ -308,9 +310,10 @@ impl Dispatcher<'_> {
         });
     }
 
+    /// Changes the state of `serve`. Does nothing before `begin`, and in a forked child.
     fn update(&self, change: impl FnOnce(&mut State)) {
         if let Some(serving) = self.0.membership.serving.get()
-            && self.0.shared.check_home().is_ok()
+            && self.0.shared.check_not_forked().is_ok()
         {
             serving.update(change);
         }
@@ -345,7 +348,7 @@ impl Dispatcher<'_> {
     /// Accesses the requests in progress. Returns `None` before `begin`, and in a forked child.
     fn running<T>(&self, access: impl FnOnce(&mut Running) -> T) -> Option<T> {
         let serving = self.0.membership.serving.get()?;
-        self.0.shared.check_home().ok()?;
+        self.0.shared.check_not_forked().ok()?;
         Some(access(&mut serving.state.lock().schedule.running))
     }
 }
@@ -525,32 +528,11 @@ struct Timer {
 
 impl Timer {
     /// Runs until the group has ended and all calls of `serve` are over, and ends them at the deadline.
-    /// It polls only while
-    /// the handlers need checks, and otherwise sleeps until the alarms change. `_thread` keeps the
-    /// engine's thread running, even after the cluster has closed.
+    /// It polls only while the handlers need checks, and otherwise sleeps until the alarms change.
+    /// `_thread` keeps the engine's thread running, even after the cluster has closed.
     async fn run(self, _thread: EngineThread) {
         loop {
-            let now = Instant::now();
-            let deadline = self.serving.state.lock().deadline;
-            let is_due = deadline.is_some_and(|deadline| deadline <= now);
-            let is_stopping_work = is_due && keeps_keys(&self.shared, self.id);
-            let is_leaving = is_due && is_leaving(&self.shared, self.id);
-            let has_ended = self.queue.inner.lock().has_last_event();
-            let Alarms { is_checking, deadline, is_over } = self.serving.update(|state| {
-                if is_due && state.deadline == deadline {
-                    // A binding cancels its handlers when `serve` is over, and their work would go on unseen.
-                    if (is_stopping_work && state.loops > 0) || is_leaving {
-                        state.deadline = Some(now + POSTPONEMENT);
-                    } else {
-                        state.close();
-                    }
-                }
-                // Cleared under the same lock as the decision to return, so that a concurrent
-                // `begin` either keeps this timer running or starts a new one.
-                state.has_timer = !state.overdue.is_empty() || !has_ended;
-                state.is_checking &= !state.overdue.is_empty(); // so that the next request wakes this task
-                state.for_timer()
-            });
+            let (Alarms { is_checking, deadline, is_over }, has_ended) = self.update_state();
             if is_over {
                 self.decline_waiting();
                 if has_ended {
@@ -571,6 +553,33 @@ impl Timer {
                 self.serving.changed.notified().await;
             }
         }
+    }
+
+    /// Ends `serve` if its deadline has passed, or postpones that. Returns what the timer waits for next, and whether
+    /// the group has ended.
+    fn update_state(&self) -> (Alarms, bool) {
+        let now = Instant::now();
+        let deadline = self.serving.state.lock().deadline;
+        let is_due = deadline.is_some_and(|deadline| deadline <= now);
+        let is_stopping_work = is_due && keeps_keys(&self.shared, self.id);
+        let is_leaving = is_due && is_leaving(&self.shared, self.id);
+        let has_ended = self.queue.inner.lock().has_last_event();
+        let alarms = self.serving.update(|state| {
+            if is_due && state.deadline == deadline {
+                // A binding cancels its handlers when `serve` is over, and their work would go on unseen.
+                if (is_stopping_work && state.loops > 0) || is_leaving {
+                    state.deadline = Some(now + POSTPONEMENT);
+                } else {
+                    state.close();
+                }
+            }
+            // Cleared under the same lock as the decision to return, so that a concurrent
+            // `begin` either keeps this timer running or starts a new one.
+            state.has_timer = !state.overdue.is_empty() || !has_ended;
+            state.is_checking &= !state.overdue.is_empty(); // so that the next request wakes this task
+            state.for_timer()
+        });
+        (alarms, has_ended)
     }
 
     /// Declines the requests that no handler will get, because `serve` is over. The leave would wait for them.

@@ -61,6 +61,7 @@ struct Batch {
 pub(super) struct Schedule {
     concurrency: Concurrency,
     batch: Option<Batch>,
+    /// Maximum number of events other than requests in the next batch.
     batch_limit: usize,
     /// Number of events that were handed out since the last check.
     progress: usize,
@@ -99,11 +100,7 @@ impl Schedule {
         most: usize,
         now: Instant,
     ) -> usize {
-        // Sizes the next batch by the speed of the last one.
-        if let Some(Batch { since, ordered: count @ 1.. }) = self.batch.take() {
-            let fitting = BATCH_TIME.as_nanos() * count as u128 / (now - since).as_nanos().max(1);
-            self.batch_limit = fitting.clamp(1, (BATCH_GROWTH * count) as u128) as usize;
-        }
+        self.end_batch(now);
         if queue.is_empty() {
             return 0;
         }
@@ -132,6 +129,14 @@ impl Schedule {
         0
     }
 
+    /// Ends the current batch, and limits the next one to the events that fit into [`BATCH_TIME`] at the same speed.
+    fn end_batch(&mut self, now: Instant) {
+        if let Some(Batch { since, ordered: count @ 1.. }) = self.batch.take() {
+            let fitting = BATCH_TIME.as_nanos() * count as u128 / (now - since).as_nanos().max(1);
+            self.batch_limit = fitting.clamp(1, (BATCH_GROWTH * count) as u128) as usize;
+        }
+    }
+
     /// Notes that a request which is about to be queued must not run inline.
     pub(super) fn set_aside(&mut self, id: u64) {
         if self.concurrency.is_inline {
@@ -152,7 +157,8 @@ impl Schedule {
         is_taken
     }
 
-    fn has_free_place(&self) -> bool {
+    /// Returns whether the limits allow another request. Those that replace blocked handlers count only by size.
+    fn has_capacity(&self) -> bool {
         let Concurrency { requests, bytes, .. } = self.concurrency;
         let regular = self.running.len() - self.running.replacements();
         regular < requests && self.running.bytes() < bytes
@@ -161,12 +167,12 @@ impl Schedule {
     /// Returns whether the handlers hang: those that were told to stop hold all places. Fewer prove nothing,
     /// because an idle generator notices its stop only at its next part.
     pub(super) fn hangs(&self) -> bool {
-        self.running.is_all_stopped() && !self.has_free_place()
+        self.running.is_all_stopped() && !self.has_capacity()
     }
 
     /// Counts a request as in progress. Returns false if the limits do not allow that.
     fn start(&mut self, request: &GroupEvent) -> bool {
-        let fits = self.has_free_place();
+        let fits = self.has_capacity();
         if fits {
             self.add_running(request, false);
         }
@@ -255,6 +261,7 @@ impl Schedule {
     }
 }
 
+/// The speed of the handlers, as a check has found it.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) enum Pace {
     Quick,

@@ -43,9 +43,9 @@ pub(super) struct Connection<'a> {
     timer: Option<Pin<Box<Sleep>>>,
     received_at: Instant,
     /// For how long the connection has had no stream.
-    empty: Duration,
+    time_without_streams: Duration,
     /// Whether the process is short of file descriptors, so that the connection closes when it is idle.
-    is_surplus: bool,
+    lacks_descriptors: bool,
 }
 
 impl<'a> Connection<'a> {
@@ -82,8 +82,8 @@ impl<'a> Connection<'a> {
             slot,
             timer: None,
             received_at: Instant::now(),
-            empty: Duration::ZERO,
-            is_surplus: shared.groups.are_many(),
+            time_without_streams: Duration::ZERO,
+            lacks_descriptors: shared.groups.are_many(),
         }
     }
 
@@ -106,7 +106,7 @@ impl<'a> Connection<'a> {
     }
 
     /// Carries out a command from the mailbox. After an error, the caller closes the connection.
-    pub(super) fn obey(&mut self, command: Command) -> io::Result<()> {
+    pub(super) fn execute(&mut self, command: Command) -> io::Result<()> {
         match command {
             Command::Write(token) => self.streams.write(token),
             Command::Read(token) => self.streams.read(token),
@@ -146,9 +146,9 @@ impl<'a> Connection<'a> {
         // The engine knows a stream, so the connection no longer counts against the slots for
         // accepted connections.
         if !self.streams.is_empty() {
-            (self.slot, self.empty) = (None, Duration::ZERO);
+            (self.slot, self.time_without_streams) = (None, Duration::ZERO);
         }
-        self.watch(context)?;
+        self.poll_timer(context)?;
         // With output left and a free socket, nothing would wake the task, so it must take another
         // step by itself.
         let can_write = self.socket.poll_flush(context).is_ready() && self.streams.has_output();
@@ -199,11 +199,14 @@ impl<'a> Connection<'a> {
     /// periodic wake-up.
     fn needs_timer(&self) -> bool {
         let streams = &self.streams;
-        self.is_surplus || streams.is_empty() || streams.pool.is_some() || streams.has_deadlines()
+        self.lacks_descriptors
+            || streams.is_empty()
+            || streams.pool.is_some()
+            || streams.has_deadlines()
     }
 
     /// Runs the timer while it is needed. A pause of the process counts as one tick.
-    fn watch(&mut self, context: &mut Context<'_>) -> io::Result<()> {
+    fn poll_timer(&mut self, context: &mut Context<'_>) -> io::Result<()> {
         while self.timer.is_some() || self.needs_timer() {
             let timer = self.timer.get_or_insert_with(|| Box::pin(sleep(TICK)));
             if timer.as_mut().poll(context).is_pending() {
@@ -223,18 +226,18 @@ impl<'a> Connection<'a> {
             self.check_silence()?;
         }
         if self.streams.is_empty() {
-            self.empty += TICK;
+            self.time_without_streams += TICK;
         }
         // A connection that has never had a stream waits longer, for its first one.
-        let patience = if self.streams.route.is_some() { LINGER } else { limits::STREAM_TIME };
+        let idle_limit = if self.streams.route.is_some() { LINGER } else { limits::STREAM_TIME };
         let shared = self.streams.access.shared;
         // While file descriptors are scarce, a connection closes even if it has streams, provided
         // that they are idle.
-        self.is_surplus = self.is_surplus && shared.groups.are_many();
-        let is_unused = self.is_surplus
+        self.lacks_descriptors = self.lacks_descriptors && shared.groups.are_many();
+        let is_unused = self.lacks_descriptors
             && self.mailbox.used() + limits::GROUP_BRIEFLY_IDLE <= shared.now()
             && self.streams.is_idle();
-        if is_unused || self.empty >= patience {
+        if is_unused || self.time_without_streams >= idle_limit {
             return Err(io::Error::other("it is no longer needed"));
         }
         Ok(())

@@ -190,12 +190,12 @@ impl Handshaker {
     ) -> io::Result<Opened> {
         let key = shared.engine.lock().ring().first().cloned();
         let id = key.as_ref().map(Key::id).unwrap_or_default();
-        // The name saves a TLS handshake, so it is of no use without keys.
-        let is_named = may_be_declined && key.is_some();
-        let magic = if is_named { NAMED_MAGIC } else { MAGIC };
+        // Sending the instance id saves a TLS handshake, so it is of no use without keys.
+        let sends_instance_id = may_be_declined && key.is_some();
+        let magic = if sends_instance_id { NAMED_MAGIC } else { MAGIC };
         let mut preface =
             [&magic[..], &id.0.to_le_bytes(), &self.own.cluster_tag.to_le_bytes()].concat();
-        if is_named {
+        if sends_instance_id {
             preface.extend(self.own.instance.to_le_bytes());
         }
         let tls = key.map(|key| Tls::client(self.credential(shared, key)?, to.ip())).transpose()?;
@@ -203,7 +203,7 @@ impl Handshaker {
         if opened.socket.tls.is_some() {
             opened.socket.await_response().await?; // TLS would report a rejection as a forgery
         }
-        if is_named && opened.socket.peek_byte().await? == DECLINED {
+        if sends_instance_id && opened.socket.peek_byte().await? == DECLINED {
             return Err(io::ErrorKind::AlreadyExists.into());
         }
         while opened.socket.tls.as_ref().is_some_and(Tls::is_handshaking) {
@@ -263,17 +263,17 @@ impl Handshaker {
         mut read: Vec<u8>,
         has_dialed: impl Fn(u64) -> bool,
     ) -> io::Result<Offer> {
-        let name_bytes = if read.starts_with(&NAMED_MAGIC) { size_of::<u64>() } else { 0 };
-        let missing = (PREFACE_BYTES + name_bytes).saturating_sub(read.len());
+        let id_bytes = if read.starts_with(&NAMED_MAGIC) { size_of::<u64>() } else { 0 };
+        let missing = (PREFACE_BYTES + id_bytes).saturating_sub(read.len());
         (&mut stream).take(missing as u64).read_to_end(&mut read).await?;
         let (preface, rest) = read.split_first_chunk_mut().ok_or(io::ErrorKind::UnexpectedEof)?;
         let key = self.key_of(shared, *preface).map_err(|error| {
             shared.feed(|engine, now| engine.refuse_stream(now, from, error));
             io::ErrorKind::InvalidData
         })?;
-        let (name, rest) =
-            rest.split_at_mut_checked(name_bytes).ok_or(io::ErrorKind::UnexpectedEof)?;
-        let client = name.first_chunk().copied().map(u64::from_le_bytes);
+        let (client_id, rest) =
+            rest.split_at_mut_checked(id_bytes).ok_or(io::ErrorKind::UnexpectedEof)?;
+        let client = client_id.first_chunk().copied().map(u64::from_le_bytes);
         // Both members have dialed, and this one chooses. It keeps its own connection.
         if client.is_some_and(|client| self.is_chooser(client) && has_dialed(client)) {
             let _ = stream.write_all(&DECLINED).await; // fails if the client has closed it already
@@ -299,13 +299,14 @@ impl Handshaker {
     fn key_of(
         &self,
         shared: &Shared,
-        [.., low, high, a, b, c, d]: [u8; PREFACE_BYTES],
+        [.., id_low, id_high, a, b, c, d]: [u8; PREFACE_BYTES],
     ) -> Result<Option<Key>, StreamError> {
-        if u32::from_le_bytes([a, b, c, d]) != self.own.cluster_tag {
+        let cluster_tag = u32::from_le_bytes([a, b, c, d]);
+        if cluster_tag != self.own.cluster_tag {
             return Err(StreamError::ForeignCluster);
         }
         let engine = shared.engine.lock();
-        match u16::from_le_bytes([low, high]) {
+        match u16::from_le_bytes([id_low, id_high]) {
             // The key id 0 means that the peer does not encrypt.
             0 if engine.is_sealed() => Err(StreamError::BadVersion),
             0 => Ok(None),

@@ -41,7 +41,7 @@ struct Stream {
     /// Bytes that this end may still send.
     credit: usize,
     /// A payload that was sent up to this position.
-    begun: Option<(Arc<[u8]>, usize)>,
+    partly_sent: Option<(Arc<[u8]>, usize)>,
     /// Bytes that the other end may still send.
     granted: usize,
     /// The value to which `granted` is raised.
@@ -51,14 +51,14 @@ struct Stream {
 impl Stream {
     const fn new(state: State) -> Self {
         let window = FIRST_WINDOW_BYTES;
-        Self { state, credit: window, begun: None, granted: window, window }
+        Self { state, credit: window, partly_sent: None, granted: window, window }
     }
 
     /// Adds a payload from the position `from` on, but at most `most` bytes. Returns their number.
     fn add(&mut self, batch: &mut Batch, payload: &Arc<[u8]>, from: usize, most: usize) -> usize {
         let end = payload.len().min(from + most);
         batch.add(payload, from..end);
-        self.begun = (end < payload.len()).then(|| (Arc::clone(payload), end));
+        self.partly_sent = (end < payload.len()).then(|| (Arc::clone(payload), end));
         end - from
     }
 
@@ -71,7 +71,7 @@ impl Stream {
         let position = batch.copy(&[0; HEAD_BYTES]); // overwritten once the length is known
         let most = self.credit.min(TURN_BYTES);
         let mut left = most;
-        if let Some((payload, from)) = self.begun.take() {
+        if let Some((payload, from)) = self.partly_sent.take() {
             left -= self.add(batch, &payload, from, left);
         }
         if left >= GroupFrameHead::BYTES {
@@ -88,11 +88,9 @@ impl Stream {
             source.written(id);
             return State::Idle;
         }
-        self.credit -= most - left;
-        batch.overwrite(
-            position,
-            &Head { kind: Kind::Data, stream: id, value: most - left }.encode(),
-        );
+        let length = most - left;
+        self.credit -= length;
+        batch.overwrite(position, &Head { kind: Kind::Data, stream: id, value: length }.encode());
         State::Queued
     }
 }
@@ -117,6 +115,7 @@ impl Mux {
         Self {
             decoder: Decoder::default(),
             streams: SortedMap::new(),
+            // Ids rise by 2, so the first ones are 2 and 3.
             own_last: u32::from(!has_even_ids),
             peer_last: u32::from(has_even_ids),
             turns: VecDeque::new(),
@@ -180,7 +179,7 @@ impl Mux {
         }
     }
 
-    /// Notes that the received bytes of a stream have to wait. A large window would only take memory.
+    /// Shrinks the window of a stream whose received bytes have to wait. A large window would only take memory.
     pub(super) fn throttle(&mut self, id: u32) {
         if let Some(stream) = self.streams.get_mut(&id) {
             stream.window = (stream.window / 4).max(FIRST_WINDOW_BYTES / 2);
@@ -219,7 +218,7 @@ impl Mux {
         Ok(None)
     }
 
-    /// Returns false if the stream of the segment is closed.
+    /// Checks a segment against the protocol, and updates its stream. Returns false if that stream is closed.
     fn apply(&mut self, segment: &Segment<'_>) -> io::Result<bool> {
         match *segment {
             Segment::Hello(_) => {}

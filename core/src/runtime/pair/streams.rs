@@ -150,6 +150,17 @@ impl<'a> Streams<'a> {
         Ok(())
     }
 
+    /// Passes the peer's response to a new stream on to the engine. Ends the stream if the engine rejects it.
+    fn on_accepted(&mut self, id: u32, response: Vec<u8>) -> io::Result<()> {
+        let Some(&token) = self.tokens.get(&id) else { return Ok(()) };
+        let response = Ok(response);
+        if !self.access.feed(|engine, now| engine.group_connected(now, token, &response))? {
+            self.end(id);
+        }
+        self.opening.remove(&id);
+        Ok(())
+    }
+
     /// Closes a stream, and reports it to the engine as a failed connect or as a disconnect.
     fn end(&mut self, id: u32) {
         let Some(token) = self.tokens.remove(&id) else { return };
@@ -167,6 +178,7 @@ impl<'a> Streams<'a> {
         }
     }
 
+    /// Notes that the engine has frames for the stream with this token.
     pub(super) fn write(&mut self, token: u64) {
         if let Some(&id) = self.ids.get(&token) {
             self.mux.wake(id);
@@ -206,17 +218,7 @@ impl<'a> Streams<'a> {
                 }
                 Segment::Hello(_) => return Err(violation("another process has responded")),
                 Segment::Open { stream, request } => self.accept(stream, &request)?,
-                Segment::Accept { stream, response } => {
-                    let Some(&token) = self.tokens.get(&stream) else { continue };
-                    let response = Ok(response);
-                    if !self
-                        .access
-                        .feed(|engine, now| engine.group_connected(now, token, &response))?
-                    {
-                        self.end(stream);
-                    }
-                    self.opening.remove(&stream);
-                }
+                Segment::Accept { stream, response } => self.on_accepted(stream, response)?,
                 Segment::Data { stream, bytes, rest } => {
                     let Some(&token) = self.tokens.get(&stream) else { continue };
                     // A single complete message needs no buffer, unless earlier bytes of its stream
@@ -280,6 +282,7 @@ impl<'a> Streams<'a> {
         self.mux.has_output()
     }
 
+    /// Fills a batch with the next segments to write.
     pub(super) fn fill(&mut self, batch: &mut Batch) -> io::Result<()> {
         self.access.feed_frames(|path| {
             self.mailbox.note_use(path.now());

@@ -207,6 +207,7 @@ struct Tunnel<'a> {
     owes_frame: bool,
     /// Whether a datagram was written since the last bytes arrived.
     awaits_frame: bool,
+    /// Ticks since bytes last arrived, or since the first datagram that awaits a frame.
     silent_ticks: u32,
 }
 
@@ -282,8 +283,8 @@ impl Tunnel<'_> {
         self.silent_ticks += 1;
         // An accepted tunnel must also state its address soon.
         let is_waiting = self.awaits_frame || self.peer.is_none();
-        let patience = if is_waiting { SILENT_TICKS } else { IDLE_TICKS };
-        if self.silent_ticks >= patience {
+        let max_ticks = if is_waiting { SILENT_TICKS } else { IDLE_TICKS };
+        if self.silent_ticks >= max_ticks {
             return Err(io::ErrorKind::TimedOut.into());
         }
         if self.own != self.access.shared.advertised() {

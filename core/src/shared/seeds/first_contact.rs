@@ -69,7 +69,7 @@ impl Shared {
     /// Returns whether the node should contact seeds and stored peers. One that leaves does so only
     /// while messages can still wait for the search.
     pub(crate) fn seeks_members(&self) -> bool {
-        !self.waiters.leaves() || self.backlog.is_open()
+        !self.waiters.has_begun_leave() || self.backlog.is_open()
     }
 
     /// Ends the first search if the evidence allows that, and fails the messages that have waited too long. Returns
@@ -163,15 +163,7 @@ impl Shared {
         };
         let evidence = self.seeds.evidence(&members);
         let is_conclusive = SeedEvidence::is_conclusive(evidence.iter().copied());
-        let reason = (state.is_open() && !is_conclusive).then(|| Arc::from(self.explain_seeds()));
-        let are_seeds_settled = self.feed(|engine, now| {
-            if state.is_open() {
-                state.is_open.store(!is_conclusive, Ordering::Release);
-                engine.set_unreached_seeds(now, reason);
-            }
-            engine.unreached_seeds().is_none()
-        });
-        let are_seeds_settled = are_seeds_settled == Some(true);
+        let are_seeds_settled = self.report_seeds_to_engine(is_conclusive);
         let (listing, why_not_first) = {
             let engine = self.engine.lock();
             (engine.listed_members(), engine.why_not_first())
@@ -183,8 +175,8 @@ impl Shared {
         // cluster.
         let has_joined =
             are_seeds_settled && has_others && (is_listing_clear || !evidence.is_empty());
-        // The node has joined, or it is the first member.
-        if has_joined || (are_seeds_settled && is_listing_clear) {
+        let is_first_member = are_seeds_settled && !has_others && is_listing_clear;
+        if has_joined || is_first_member {
             let was_in_doubt = state.is_in_doubt.swap(false, Ordering::AcqRel);
             // With seeds, `set_unreached_seeds` has told the engine that the search is over.
             if was_in_doubt && evidence.is_empty() {
@@ -201,6 +193,21 @@ impl Shared {
         let is_own_seed = evidence.contains(&SeedEvidence::OwnAddress) || self.is_listed_voter();
         (!is_own_seed && !evidence.is_empty())
             .then(|| format!("{}; {OWN_SEED_REMEDY}", self.explain_seeds()))
+    }
+
+    /// Passes on to the engine whether the evidence about the seeds is conclusive, unless it was so before. Returns
+    /// whether the engine no longer waits for a seed.
+    fn report_seeds_to_engine(&self, is_conclusive: bool) -> bool {
+        let state = &self.seeds.first_contact;
+        let reason = (state.is_open() && !is_conclusive).then(|| Arc::from(self.explain_seeds()));
+        let are_seeds_settled = self.feed(|engine, now| {
+            if state.is_open() {
+                state.is_open.store(!is_conclusive, Ordering::Release);
+                engine.set_unreached_seeds(now, reason);
+            }
+            engine.unreached_seeds().is_none()
+        });
+        are_seeds_settled == Some(true)
     }
 
     /// Returns whether the voter list names this node. The voters are seeds, but a node does not contact its own entry.

@@ -134,6 +134,7 @@ impl Kubernetes {
         Ok(self.credentials.lock().insert(credentials).clone())
     }
 
+    /// Opens a TLS connection to the API server, unless a rejected certificate has caused a backoff.
     async fn connect(&self, purpose: Purpose) -> io::Result<Connection> {
         let roots = Some(format!("{}/ca.crt", self.account));
         let tls = TlsOptions {
@@ -155,8 +156,8 @@ impl Kubernetes {
         Ok(Connection { sender, driver: Box::pin(driver) })
     }
 
-    /// Sends a request about the Lease of a record. It is retried once if the server has closed the
-    /// idle connection, which is safe because each write is conditional.
+    /// Sends a request about the Lease of a record. Fails without sending while a pause or a rejected token
+    /// forbids that.
     async fn call(
         &self,
         method: Method,
@@ -181,6 +182,20 @@ impl Kubernetes {
             .header(header::CONTENT_TYPE, "application/json")
             .header(header::AUTHORIZATION, authorization)
             .body(body)?;
+        let response = self.send(request).await?;
+        if response.status() == StatusCode::UNAUTHORIZED {
+            *self.credentials.lock() = None;
+            self.rejected_token.on_rejection(Instant::now(), token, &rejection(&response));
+        } else {
+            self.rejected_token.on_success();
+        }
+        self.pauses.note(name, &response)?;
+        Ok(response)
+    }
+
+    /// Sends a request on an idle connection, or on a new one if that fails. The retry is safe because each write is
+    /// conditional.
+    async fn send(&self, request: Request<String>) -> Result<Response<Vec<u8>>, Failure> {
         let idle = self.idle.lock().pop();
         let exchanged = match idle {
             Some(connection) => connection.exchange(request.clone()).await.ok(),
@@ -193,16 +208,10 @@ impl Kubernetes {
         // After a server error, the connection is dropped: behind a load balancer, a new one may
         // reach a healthy server.
         self.idle.lock().extend(connection.filter(|_| !response.status().is_server_error()));
-        if response.status() == StatusCode::UNAUTHORIZED {
-            *self.credentials.lock() = None;
-            self.rejected_token.on_rejection(Instant::now(), token, &rejection(&response));
-        } else {
-            self.rejected_token.on_success();
-        }
-        self.pauses.note(name, &response)?;
         Ok(response)
     }
 
+    /// Reads a record, with the server's clock from the header `Date`.
     async fn get(&self, name: &str) -> Result<Snapshot, Failure> {
         let response = self.call(Method::GET, name, String::new()).await?;
         let record = match response.status() {

@@ -155,6 +155,7 @@ impl Pipeline {
         }
     }
 
+    /// Sends the transactions that are ready. Only a direct connection has several in flight.
     fn send(&mut self, context: &mut Context<'_>) -> std::io::Result<()> {
         while self.sent.is_empty() || self.is_direct() {
             let requests = self.take_ready(context);

@@ -23,8 +23,9 @@ use super::connector::Connector;
 use super::pipeline::{Effect, INSUFFICIENT_PRIVILEGE, Pipeline, Reply};
 use crate::host::logged;
 
-/// A node has at most three server processes, of which one must remain to ask about the others.
-const ABANDONED_WRITES: usize = 2;
+/// Number of abandoned writes from which a node sends no further write. It has at most three server processes, of
+/// which one must remain to ask about the others.
+const MAX_ABANDONED_WRITES: usize = 2;
 /// Time after which a silent connection is closed without a replacement, whose place it may occupy.
 const LONGEST_STALL: Duration = Duration::from_secs(30);
 /// Time for which an abandoned write counts if the role cannot see its statements in `pg_stat_activity`.
@@ -83,19 +84,20 @@ struct State {
 }
 
 impl State {
-    fn works(&self) -> bool {
+    /// Returns whether a connection is open and not stalled.
+    fn is_responsive(&self) -> bool {
         self.pipeline.as_ref().is_some_and(|pipeline| !pipeline.is_stalled())
     }
 
     /// Polls the connection, closes it after a failure, and registers the calling task as a waiter.
     fn drive(&mut self, context: &mut Context<'_>) {
-        let worked = self.works();
+        let was_responsive = self.is_responsive();
         if let Some(Poll::Ready(failure)) = self.pipeline.as_mut().map(|open| open.poll(context))
             && let Some(closed) = self.close()
         {
             closed.fail(failure);
         }
-        if self.works() != worked {
+        if self.is_responsive() != was_responsive {
             self.waiters.drain(..).for_each(Waker::wake);
         }
         if !self.waiters.iter().any(|waiter| waiter.will_wake(context.waker())) {
@@ -103,6 +105,7 @@ impl State {
         }
     }
 
+    /// Removes the connection. If a write is in flight, it counts as abandoned.
     fn close(&mut self) -> Option<Pipeline> {
         let pipeline = self.pipeline.take()?;
         if pipeline.has_sent_write() {
@@ -128,7 +131,7 @@ impl Pool {
 
     /// Returns whether a request would need no login.
     pub(super) fn is_connected(&self) -> bool {
-        self.state.lock().works()
+        self.state.lock().is_responsive()
     }
 
     pub(super) fn has_abandoned_writes(&self) -> bool {
@@ -184,7 +187,8 @@ impl Pool {
         self.write_as(preparation, &[statement], Effect::SharedWrite(record)).await
     }
 
-    /// All settings share one statement. None outlasts the transaction, because a session may be shared.
+    /// Runs a write with the settings for timeouts, isolation and durability. They share one statement, and none
+    /// outlasts the transaction, because a session may be shared.
     async fn write_as(
         &self,
         preparation: &[&str],
@@ -197,7 +201,8 @@ impl Pool {
         let all = [&[(READ_COMMITTED, &[][..]), (&*settings, &[])][..], statements].concat();
         let has_other_isolation = &self.connector.has_other_isolation;
         if !has_other_isolation.load(Ordering::Relaxed) {
-            match self.run(&all[1..], effect).await {
+            let without_set_isolation = &all[1..];
+            match self.run(without_set_isolation, effect).await {
                 Err(failure) if failure.has_code(OTHER_ISOLATION) => {
                     has_other_isolation.store(true, Ordering::Relaxed);
                 }
@@ -207,6 +212,7 @@ impl Pool {
         self.run(&all, effect).await
     }
 
+    /// Runs a transaction, and retries it once if a connection that was already open fails.
     async fn run(
         &self,
         statements: &[Statement<'_>],
@@ -231,11 +237,12 @@ impl Pool {
         }
     }
 
+    /// Queues a transaction on a responsive connection, and logs in first if there is none.
     async fn submit(&self, statements: &[Statement<'_>], effect: Effect<'_>) -> io::Result<Reply> {
         let _login = self.login.lock().await;
         self.connect().await?;
         let mut state = self.state.lock();
-        if effect != Effect::Read && state.abandoned.len() >= ABANDONED_WRITES {
+        if effect != Effect::Read && state.abandoned.len() >= MAX_ABANDONED_WRITES {
             return Err(io::Error::other("earlier writes of this node are still running"));
         }
         Ok(state.pipeline.as_mut().ok_or_else(replaced)?.push(statements, effect))
@@ -247,7 +254,7 @@ impl Pool {
         poll_fn(|context| {
             let mut state = self.state.lock();
             state.drive(context);
-            if state.works() {
+            if state.is_responsive() {
                 return Poll::Ready(Ok(()));
             }
             let is_lost = state
@@ -256,7 +263,7 @@ impl Pool {
                 .is_some_and(|open| open.silent_since.elapsed() > LONGEST_STALL);
             // The old connection goes before the login if it may occupy the place that the login
             // needs.
-            if is_lost || state.abandoned.len() >= ABANDONED_WRITES {
+            if is_lost || state.abandoned.len() >= MAX_ABANDONED_WRITES {
                 state.close();
             }
             let attempt = login.as_mut().poll(context);

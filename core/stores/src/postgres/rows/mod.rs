@@ -63,6 +63,8 @@ pub(super) struct Rows {
 }
 
 impl Rows {
+    /// Runs a request of the engine. Copies missing grants or creates a missing table on the way, and counts new rows
+    /// for the sweep.
     pub(super) async fn serve(
         &self,
         records: &Records,
@@ -176,18 +178,21 @@ impl Rows {
                     );
                 }
             }
-            Err(failure) => {
-                let is_lasting = self.sweeper.lock().unfinished >= FAILED_SWEEPS;
-                if is_lasting && self.sweep_reminder.lock().is_due(Instant::now()) {
-                    logged!(
-                        Warn,
-                        "arbiter: seafoam_names grows, because the removal of expired rows keeps failing: \
-                         {failure}. Look for a long transaction in the database"
-                    );
-                } else {
-                    logged!(Debug, "arbiter: expired rows stay for now: {failure}");
-                }
-            }
+            Err(failure) => self.log_failed_sweep(&failure),
+        }
+    }
+
+    /// Warns if several sweeps in a row have failed, at a limited rate.
+    fn log_failed_sweep(&self, failure: &Failure) {
+        let is_lasting = self.sweeper.lock().unfinished >= FAILED_SWEEPS;
+        if is_lasting && self.sweep_reminder.lock().is_due(Instant::now()) {
+            logged!(
+                Warn,
+                "arbiter: seafoam_names grows, because the removal of expired rows keeps failing: \
+                 {failure}. Look for a long transaction in the database"
+            );
+        } else {
+            logged!(Debug, "arbiter: expired rows stay for now: {failure}");
         }
     }
 }

@@ -11,22 +11,21 @@ use seafoam_proto::unstable::rows::record_names;
 use tokio::time::Instant;
 
 /// Number of rows that a node examines for each one that it adds.
-const PACE: usize = 8;
+const ROWS_PER_ADDED_ROW: usize = 8;
 /// Bounds of the number of rows that one statement examines.
 const FEWEST_ROWS: usize = 2000;
 const MOST_ROWS: usize = 20_000;
 /// Interval between the sweeps of a node that adds few rows.
 const INTERVAL: Duration = Duration::from_secs(10);
 /// Time after its last new row for which a node sweeps whenever it uses the store anyway.
-const AFTERMATH: Duration = Duration::from_secs(60);
+const ACTIVE_TIME: Duration = Duration::from_secs(60);
 
 /// A record, and a key in hexadecimal.
 type Position = [String; 2];
 
 #[derive(Default)]
 pub(super) struct Sweeper {
-    /// Number of rows to examine.
-    debt: usize,
+    rows_to_examine: usize,
     added_at: Option<Instant>,
     swept_at: Option<Instant>,
     /// `None` at first, and after a sweep that has not succeeded.
@@ -36,24 +35,26 @@ pub(super) struct Sweeper {
 }
 
 impl Sweeper {
+    /// Notes that this node has added rows, which makes the next sweep longer.
     pub(super) fn count(&mut self, added: usize) {
         if added > 0 {
-            self.debt = (self.debt + added * PACE).min(MOST_ROWS);
+            self.rows_to_examine =
+                (self.rows_to_examine + added * ROWS_PER_ADDED_ROW).min(MOST_ROWS);
             self.added_at = Some(Instant::now());
         }
     }
 
     /// Returns where to begin and how many rows to examine, if a sweep is due.
     pub(super) fn begin(&mut self) -> Option<(Position, usize)> {
-        let is_active = self.added_at.is_some_and(|at| at.elapsed() < AFTERMATH);
+        let is_active = self.added_at.is_some_and(|at| at.elapsed() < ACTIVE_TIME);
         let is_time = self.swept_at.is_none_or(|at| at.elapsed() >= INTERVAL);
-        if self.debt < FEWEST_ROWS && !(is_active && is_time) {
+        if self.rows_to_examine < FEWEST_ROWS && !(is_active && is_time) {
             return None;
         }
         self.swept_at = Some(Instant::now());
         self.unfinished = self.unfinished.saturating_add(1);
         let position = self.position.take().or_else(random_position)?;
-        Some((position, std::mem::take(&mut self.debt).max(FEWEST_ROWS)))
+        Some((position, std::mem::take(&mut self.rows_to_examine).max(FEWEST_ROWS)))
     }
 
     /// Records a successful sweep. `None` means that it has reached the end, so the next one begins
