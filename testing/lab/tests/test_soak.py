@@ -1,6 +1,7 @@
 """The checks of a soak test find each violation, and accept a correct run."""
 
 import asyncio
+import mmap
 import os
 from dataclasses import replace
 from pathlib import Path
@@ -33,7 +34,8 @@ def good() -> Record:
         for name in record.steady:
             moment = at(second / 60)
             swing = 9000 * (second // EACH_S % 4)
-            record.samples.append(Sample(moment, name, 50_000 + swing, 10, 4, second * 0.02))
+            sample = Sample(moment, name, 50_000 + swing, 10, 4, second * 0.02, not swing)
+            record.samples.append(sample)
     record.loads = [(START, 1.0)]
     record.recoveries = [Recovery("cut", 4.2)]
     record.calms = [Calm(1, "a", 90, 90, 7, 7, dict.fromkeys(NEVER, 0))]
@@ -56,9 +58,24 @@ def test_slow_growth_is_found_despite_garbage_collection() -> None:
         replace(it, rss=it.rss + round((it.at - START) / SECOND * 6)) if it.name == "b" else it
         for it in record.samples
     ]
-    assert only(record).startswith("b: RSS in KiB grew from ")
+    assert only(record).startswith("b: anonymous RSS in KiB grew from ")
     slope = next(it.slope for it in growths(record) if it.name == "b" and "RSS" in it.what)
     assert slope == pytest.approx(6 * 3600, rel=0.05)
+
+
+def test_garbage_is_no_growth_even_if_no_collection_follows() -> None:
+    record = good()
+    record.samples = [
+        replace(it, rss=it.rss + 20_000, is_collected=False) if it.at > at(24) else it
+        for it in record.samples
+    ]
+    assert problems(record) == []
+
+
+def test_a_run_without_a_collection_fails() -> None:
+    record = good()
+    record.samples = [replace(it, is_collected=False) for it in record.samples]
+    assert "nothing was tried" in only(record)
 
 
 def test_memory_may_grow_within_the_margin_and_during_the_warm_up() -> None:
@@ -206,6 +223,21 @@ def test_a_process_is_sampled_with_what_the_kernel_counts() -> None:
     assert during.threads >= 1
     assert during.rss > 1000
     assert during.cpu > 0
+
+
+@pytest.mark.parametrize(("access", "counted_mib"), [(mmap.ACCESS_READ, 0), (mmap.ACCESS_COPY, 16)])
+def test_pages_of_a_file_count_only_once_they_are_copied(
+    tmp_path: Path, access: int, counted_mib: int
+) -> None:
+    with (tmp_path / "file").open("w+b") as file:
+        file.truncate(16 << 20)
+        before = proc.look("self", os.getpid())
+        with mmap.mmap(file.fileno(), 0, access=access) as pages:
+            assert pages.find(b"x") == -1
+            if access == mmap.ACCESS_COPY:
+                pages.move(0, 1, len(pages) - 1)
+            grown_mib = (proc.look("self", os.getpid()).rss - before.rss) / 1024
+    assert grown_mib == pytest.approx(counted_mib, abs=4)
 
 
 def test_a_copy_of_the_record_ignores_later_changes(tmp_path: Path) -> None:

@@ -238,18 +238,23 @@ class SoakCluster(Stage):
                 if turn % TAG_TICKS == 0:
                     self.order(name, "tags", str(self._ticks))
 
+    def sample(self, *, is_collected: bool = False) -> bool:
+        """Sample the processes that live for the whole run. Return False if one has exited."""
+        for name in self.record.steady:
+            agent = self.fleet.agents.get(name)
+            if agent is None or not agent.started:
+                continue
+            try:
+                sample = proc.look(name, agent.process.pid, is_collected=is_collected)
+            except OSError as error:
+                self.fail(f"{name} is gone: {error}")
+                return False
+            self.record.samples.append(sample)
+        return True
+
     async def watch(self) -> None:
-        """Sample the processes that live for the whole run."""
-        while True:
-            for name in self.record.steady:
-                agent = self.fleet.agents.get(name)
-                if agent is None or not agent.started:
-                    continue
-                try:
-                    self.record.samples.append(proc.look(name, agent.process.pid))
-                except OSError as error:
-                    self.fail(f"{name} is gone: {error}")
-                    return
+        """Sample the processes and the load of the machine periodically."""
+        while self.sample():
             self.record.loads.append((now(), proc.load()))
             await asyncio.sleep(SAMPLE_S)
 

@@ -9,8 +9,7 @@ from rig.soak.record import Record, Sample, within
 
 WARM_UP = 0.2  # share of the run
 WINDOW_S = 120.0
-# Garbage collectors let memory rise and fall, so the minimum of each window counts. Agents
-# collect in each calm phase, and each window has one.
+MEMORY = "anonymous RSS in KiB"
 RSS_SHARE, RSS_KIB = 0.05, 1024
 # The runtime of Go adds and keeps a thread when more calls than before wait in C.
 GO, GO_THREADS = "-go", 2
@@ -71,16 +70,14 @@ def problems(record: Record) -> list[str]:
 
 def grown(record: Record) -> list[str]:
     """Find processes that hold more at the end than at the beginning."""
-    found = []
-    for each in growths(record):
-        if not each.flat:
-            found.append(
-                f"{each.name}: {each.what} grew from {each.first:.0f} to {each.last:.0f}, "
-                f"allowed are {each.allowed:.0f} (slope {each.slope:+.1f} an hour)"
-            )
-    if not record.samples:
-        found.append("no process was sampled: nothing was tried")
-    return found
+    if not (figures := growths(record)):
+        return ["no process was sampled at rest and after a collection: nothing was tried"]
+    return [
+        f"{each.name}: {each.what} grew from {each.first:.0f} to {each.last:.0f}, "
+        f"allowed are {each.allowed:.0f} (slope {each.slope:+.1f} an hour)"
+        for each in figures
+        if not each.flat
+    ]
 
 
 def growths(record: Record) -> list[Growth]:
@@ -89,9 +86,10 @@ def growths(record: Record) -> list[Growth]:
     for name in record.steady:
         samples = [each for each in record.of(name) if each.at >= _end_of_warm_up(record)]
         resting = [each for each in samples if at_rest(record, each.at)]
-        if len(resting) < 2:
+        memory = lows([each for each in samples if each.is_collected], "rss")
+        if len(resting) < 2 or not memory:
             continue
-        found.append(_growth(record, name, "RSS in KiB", lows(samples, "rss"), RSS_SHARE, RSS_KIB))
+        found.append(_growth(record, name, MEMORY, memory, RSS_SHARE, RSS_KIB))
         spare = GO_THREADS if name.endswith(GO) else 0
         for what, more in (("fds", 0), ("threads", spare)):
             found.append(_growth(record, name, what, lows(resting, what), 0.0, more))

@@ -75,7 +75,8 @@ async def counts_at_rest(cluster: SoakCluster, names: list[str]) -> dict[str, di
 
 
 async def _ask_counts(cluster: SoakCluster, names: list[str]) -> dict[str, dict[str, int]]:
-    await cluster.ask(names, "state")
+    await cluster.ask(names, "state")  # each agent collects its garbage before it responds
+    cluster.sample(is_collected=True)
     return {name: _counts(cluster.tallies[name]) for name in names}
 
 

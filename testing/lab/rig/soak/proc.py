@@ -15,12 +15,14 @@ def load() -> float:
     return float(Path("/proc/loadavg").read_text().split()[0])
 
 
-def look(name: str, pid: int) -> Sample:
+def look(name: str, pid: int, *, is_collected: bool = False) -> Sample:
     """Return one sample. Raises OSError if the process has ended."""
     folder = Path("/proc") / str(pid)
     # The name of the program is in parentheses, and may contain any character.
     fields = (folder / "stat").read_text().rpartition(")")[2].split()
     user, system, threads = int(fields[11]), int(fields[12]), int(fields[17])
-    resident = int((folder / "statm").read_text().split()[1])
+    # Pages of files come and go with the page cache, so only anonymous memory shows a leak.
+    resident, shared = map(int, (folder / "statm").read_text().split()[1:3])
+    anonymous = (resident - shared) * PAGE_KIB
     fds = sum(1 for _ in (folder / "fd").iterdir())
-    return Sample(now(), name, resident * PAGE_KIB, fds, threads, (user + system) / TICKS)
+    return Sample(now(), name, anonymous, fds, threads, (user + system) / TICKS, is_collected)

@@ -11,7 +11,7 @@ from rig.history import SECOND
 
 @dataclass(frozen=True)
 class Sample:
-    """Memory in KiB, descriptors, threads and processor time of a process at one moment."""
+    """Anonymous memory in KiB, descriptors, threads and processor time of a process."""
 
     at: int
     name: str
@@ -19,6 +19,7 @@ class Sample:
     fds: int
     threads: int
     cpu: float
+    is_collected: bool  # taken right after a garbage collection
 
 
 @dataclass

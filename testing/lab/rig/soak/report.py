@@ -11,7 +11,7 @@ import pygal
 from rig.history import SECOND
 from rig.picture import new_chart
 from rig.report import Table
-from rig.soak.judge import RECOVERY_S, WARM_UP, growths
+from rig.soak.judge import MEMORY, RECOVERY_S, WARM_UP, growths
 from rig.soak.record import Record, Sample, within
 
 BEGIN, END = "<!-- soak: begin -->", "<!-- soak: end -->"
@@ -85,7 +85,7 @@ def _head(record: Record, found: Sequence[str]) -> list[str]:
 
 def summary(record: Record, found: Sequence[str]) -> str:
     """Return the failures and the main figures, for the documentation."""
-    memory = [it.last / it.first - 1 for it in growths(record) if it.what.startswith("RSS")]
+    memory = [it.last / it.first - 1 for it in growths(record) if it.what == MEMORY]
     slowest = max((each.seconds for each in record.recoveries), default=0.0)
     arrived = sum(each.heard + each.got for each in record.calms)
     sent = sum(each.heard_wanted + each.got_wanted for each in record.calms)
@@ -122,7 +122,7 @@ def draw(record: Record, folder: Path, prefix: str) -> None:
     """Write one chart for each figure."""
     folder.mkdir(parents=True, exist_ok=True)
     figures: list[tuple[str, str, Callable[[Sample], float]]] = [
-        ("rss", "Resident memory, MiB", lambda each: each.rss / 1024),
+        ("rss", "Anonymous resident memory, MiB", lambda each: each.rss / 1024),
         ("fds", "Open file descriptors", lambda each: each.fds),
         ("threads", "Threads", lambda each: each.threads),
     ]
