@@ -252,8 +252,8 @@ impl Arbiter {
     /// Explores all states. Returns their number and the names of the properties that do not hold.
     #[must_use]
     pub fn explore(self) -> (usize, Vec<&'static str>) {
-        let is_broken = self.broken.is_some();
-        crate::explore::violated_properties(self, is_broken)
+        let enough = crate::explore::enough(self.broken.is_some());
+        crate::explore::violated(self, enough)
     }
 }
 

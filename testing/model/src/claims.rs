@@ -6,7 +6,7 @@
 //! has no expiry, and one list of voters. A caller that prolongs its votes begins a new attempt, and one
 //! that has been unreachable for 10 minutes counts as crashed.
 
-use stateright::{Checker, Model, Property};
+use stateright::{HasDiscoveries, Model, Property};
 
 const VOTERS: usize = 3;
 const CALLERS: usize = 2;
@@ -251,7 +251,6 @@ impl Claim {
     /// Explores all states. Returns their number and the names of the properties that do not hold.
     #[must_use]
     pub fn explore(self) -> (usize, Vec<&'static str>) {
-        let checker = self.checker().spawn_bfs().join();
-        (checker.unique_state_count(), crate::explore::violated(&checker))
+        crate::explore::violated(self, HasDiscoveries::All)
     }
 }

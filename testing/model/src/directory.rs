@@ -5,7 +5,7 @@
 //! steps. A listing may miss or include each file that is created or deleted meanwhile. A power cut returns the directory
 //! to any state since its last sync, as a journal does, and tears each file that was not synced.
 
-use stateright::{Checker, Model, Property};
+use stateright::{HasDiscoveries, Model, Property};
 
 /// Name of the property that a successful write has replaced the newest value.
 pub const ONE_WRITER: &str = "one writer gets each number";
@@ -354,15 +354,7 @@ impl Directory {
     /// and the names of the properties that do not hold.
     #[must_use]
     pub fn explore(self, until: Option<&'static str>) -> (usize, Vec<&'static str>) {
-        let finish = until.map_or(stateright::HasDiscoveries::All, |name| {
-            stateright::HasDiscoveries::AnyOf([name].into())
-        });
-        let checker = self.checker().finish_when(finish).spawn_bfs().join();
-        let found = checker.discoveries();
-        let violated = self.properties().into_iter().filter(|property| {
-            let is_always = matches!(property.expectation, stateright::Expectation::Always);
-            found.contains_key(property.name) == is_always
-        });
-        (checker.unique_state_count(), violated.map(|property| property.name).collect())
+        let enough = until.map_or(HasDiscoveries::All, |name| HasDiscoveries::AnyOf([name].into()));
+        crate::explore::violated(self, enough)
     }
 }

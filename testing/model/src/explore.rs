@@ -42,15 +42,14 @@ pub fn explore(bounds: &Bounds) -> Found {
     }
 }
 
-/// Explores a model. Returns the number of its states and the names of the properties that do not hold.
-pub(crate) fn violated_properties<M>(model: M, is_broken: bool) -> (usize, Vec<&'static str>)
+/// Explores a model until it has `enough` discoveries. Returns the number of its states and the names of the
+/// properties that do not hold.
+pub(crate) fn violated<M>(model: M, enough: HasDiscoveries) -> (usize, Vec<&'static str>)
 where
     M: Model + Send + Sync + 'static,
     M::State: Clone + Hash + PartialEq + Send + Sync + 'static,
     M::Action: Clone + PartialEq,
 {
-    // A broken rule needs only one violation.
-    let enough = if is_broken { HasDiscoveries::AnyFailures } else { HasDiscoveries::All };
     let properties = model.properties();
     let checker = model.checker().finish_when(enough).spawn_bfs().join();
     let found = checker.discoveries();
@@ -59,6 +58,11 @@ where
         found.contains_key(property.name) == matches!(property.expectation, Expectation::Always)
     });
     (checker.unique_state_count(), violated.map(|property| property.name).collect())
+}
+
+/// Returns when to end an exploration. A broken rule needs only one violation.
+pub(crate) const fn enough(is_broken: bool) -> HasDiscoveries {
+    if is_broken { HasDiscoveries::AnyFailures } else { HasDiscoveries::All }
 }
 
 impl Case {
@@ -91,17 +95,4 @@ impl fmt::Display for Found {
             }
         }
     }
-}
-
-/// Returns the names of the properties that do not hold in a complete exploration.
-pub(crate) fn violated<M: Model<State: Clone + PartialEq + Hash, Action: Clone + PartialEq>>(
-    checker: &impl Checker<M>,
-) -> Vec<&'static str> {
-    let found = checker.discoveries();
-    let violated = checker.model().properties().into_iter().filter(|property| {
-        // A discovery is an example of "sometimes", and a violation of "always".
-        let is_always = matches!(property.expectation, Expectation::Always);
-        found.contains_key(property.name) == is_always
-    });
-    violated.map(|property| property.name).collect()
 }

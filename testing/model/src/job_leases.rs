@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use seafoam_proto::Time;
 use seafoam_proto::unstable::job_lease_rules::{Electorate, Intent, JobRecord, Lessee};
-use stateright::{Checker, Model, Property};
+use stateright::{HasDiscoveries, Model, Property};
 
 const VOTERS: usize = 3;
 const ELECTORATE: Electorate = Electorate { configuration: 0, quorum: 2 };
@@ -119,8 +119,7 @@ impl JobLeases {
     /// Explores all states. Returns their number and the names of the properties that do not hold.
     #[must_use]
     pub fn explore(self) -> (usize, Vec<&'static str>) {
-        let checker = self.checker().spawn_bfs().join();
-        (checker.unique_state_count(), crate::explore::violated(&checker))
+        crate::explore::violated(self, HasDiscoveries::All)
     }
 }
 

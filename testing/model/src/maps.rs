@@ -225,7 +225,7 @@ impl Maps {
     /// Explores all states. Returns their number and the names of the properties that do not hold.
     #[must_use]
     pub fn explore(self) -> (usize, Vec<&'static str>) {
-        crate::explore::violated_properties(self, self.broken.is_some())
+        crate::explore::violated(self, crate::explore::enough(self.broken.is_some()))
     }
 
     fn breaks(self, rule: BrokenMapRule) -> bool {

@@ -11,7 +11,7 @@ use std::sync::Arc;
 
 use seafoam_proto::Time;
 use seafoam_proto::unstable::register_rules::{Ballot, Content, Reading, Register, RegisterState};
-use stateright::{Checker, Model, Property};
+use stateright::{HasDiscoveries, Model, Property};
 
 const KEEPERS: usize = 3;
 const QUORUM: usize = 2;
@@ -143,8 +143,7 @@ impl Registers {
     /// Explores all states. Returns their number and the names of the properties that do not hold.
     #[must_use]
     pub fn explore(self) -> (usize, Vec<&'static str>) {
-        let checker = self.checker().spawn_bfs().join();
-        (checker.unique_state_count(), crate::explore::violated(&checker))
+        crate::explore::violated(self, HasDiscoveries::All)
     }
 }
 

@@ -13,7 +13,7 @@ use seafoam_proto::election::rules::{
     Accept, AcceptOutcome, Acceptor, Candidate, Flaws, Next, Owner, Timing,
 };
 use seafoam_proto::will::{Deposit, Will, WillFrame};
-use stateright::{Checker, Model, Property};
+use stateright::{HasDiscoveries, Model, Property};
 
 const TICK: Duration = Duration::from_micros(1);
 const LEASE: Duration = Duration::from_micros(2);
@@ -404,15 +404,7 @@ impl Wills {
     /// and the names of the properties that do not hold.
     #[must_use]
     pub fn explore(self, until: Option<&'static str>) -> (usize, Vec<&'static str>) {
-        let finish = until.map_or(stateright::HasDiscoveries::All, |name| {
-            stateright::HasDiscoveries::AnyOf([name].into())
-        });
-        let checker = self.checker().finish_when(finish).spawn_bfs().join();
-        let found = checker.discoveries();
-        let violated = self.properties().into_iter().filter(|property| {
-            let is_always = matches!(property.expectation, stateright::Expectation::Always);
-            found.contains_key(property.name) == is_always
-        });
-        (checker.unique_state_count(), violated.map(|property| property.name).collect())
+        let enough = until.map_or(HasDiscoveries::All, |name| HasDiscoveries::AnyOf([name].into()));
+        crate::explore::violated(self, enough)
     }
 }
