@@ -56,6 +56,8 @@ pub use coordination::swarm_leaders;
 pub use coordination::swarm_regions;
 #[cfg(feature = "command")]
 pub use coordination::swarm_work;
+#[cfg(feature = "command")]
+pub use driver::Outcome;
 pub use happening::{Happened, Happening, Seen, SeenInGroup};
 #[cfg(feature = "command")]
 pub use membership::swarm;

@@ -4,8 +4,8 @@ use std::time::Duration;
 
 use seafoam_sim::swarm_options::Options;
 use seafoam_sim::{
-    deployments, swarm, swarm_claims, swarm_functions, swarm_groups, swarm_leaders, swarm_regions,
-    swarm_work,
+    Outcome, deployments, swarm, swarm_claims, swarm_functions, swarm_groups, swarm_leaders,
+    swarm_regions, swarm_work,
 };
 
 use super::Asked;
@@ -16,12 +16,12 @@ pub(super) type Scenario = (&'static str, u64, fn(u64, &Asked) -> Report);
 pub(super) const SCENARIOS: &[Scenario] = &[
     ("swarm", 300, |seed, asked| swarm(Options::draw(seed, asked.nodes()))),
     ("programs", 100, |seed, asked| swarm(Options::draw(seed, asked.nodes()).with_programs())),
-    ("leaders", 200, leaders),
-    ("workers", 30, workers),
-    ("functions", 30, functions),
-    ("claims", 30, claims),
+    ("leaders", 200, |seed, _| swarm_leaders::run(seed, Duration::from_secs(300)).into()),
+    ("workers", 30, |seed, _| swarm_work::run(seed).into()),
+    ("functions", 30, |seed, _| swarm_functions::run(seed).into()),
+    ("claims", 30, |seed, _| swarm_claims::run(seed).into()),
     ("members", 100, members),
-    ("regions", 30, regions),
+    ("regions", 30, |seed, _| swarm_regions::run(seed).into()),
     ("deployments", 30, deploy),
     ("arbiter", 10, deploy),
     ("tasks", 30, deploy),
@@ -46,6 +46,12 @@ pub(super) struct Report {
     pub(super) deployments: Option<deployments::Outcome>,
 }
 
+impl From<Outcome> for Report {
+    fn from(Outcome { drawn, node_hours, counts, violations, trace }: Outcome) -> Self {
+        Self { drawn, node_hours, counts, violations, trace, ..Self::default() }
+    }
+}
+
 fn swarm(options: Options) -> Report {
     let drawn = format!("{options:?}");
     let outcome = swarm::run(options);
@@ -62,31 +68,6 @@ fn swarm(options: Options) -> Report {
     }
 }
 
-fn leaders(seed: u64, _: &Asked) -> Report {
-    let outcome = swarm_leaders::run(seed, Duration::from_secs(300));
-    let counts = vec![("tenures", outcome.tenures), ("changes of the list", outcome.changes)];
-    let swarm_leaders::Outcome { drawn, node_hours, violations, trace, .. } = outcome;
-    Report { drawn, node_hours, violations, trace, counts, ..Report::default() }
-}
-
-fn workers(seed: u64, _: &Asked) -> Report {
-    let swarm_work::Outcome { drawn, node_hours, moves, violations, trace } = swarm_work::run(seed);
-    let counts = vec![("moves of keys", moves)];
-    Report { drawn, node_hours, violations, trace, counts, ..Report::default() }
-}
-
-fn functions(seed: u64, _: &Asked) -> Report {
-    let swarm_functions::Outcome { drawn, node_hours, counts, violations, trace } =
-        swarm_functions::run(seed);
-    Report { drawn, node_hours, violations, trace, counts, ..Report::default() }
-}
-
-fn claims(seed: u64, _: &Asked) -> Report {
-    let swarm_claims::Outcome { drawn, node_hours, counts, violations, trace } =
-        swarm_claims::run(seed);
-    Report { drawn, node_hours, violations, trace, counts, ..Report::default() }
-}
-
 fn members(seed: u64, asked: &Asked) -> Report {
     let outcome = swarm_groups::run(seed, &asked.only);
     let counts = vec![
@@ -96,11 +77,6 @@ fn members(seed: u64, asked: &Asked) -> Report {
     ];
     let swarm_groups::Outcome { drawn, node_hours, violations, story, trace, .. } = outcome;
     Report { drawn, node_hours, violations, story, trace, counts, ..Report::default() }
-}
-
-fn regions(seed: u64, _: &Asked) -> Report {
-    let swarm_regions::Outcome { drawn, node_hours, violations, trace } = swarm_regions::run(seed);
-    Report { drawn, node_hours, violations, trace, ..Report::default() }
 }
 
 fn deploy(seed: u64, asked: &Asked) -> Report {

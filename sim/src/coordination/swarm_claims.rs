@@ -9,7 +9,7 @@ use std::time::Duration;
 use seafoam_proto::{Config, Time};
 
 use crate::age::Age;
-use crate::driver::{Fault, Faults, Length, Workload, drive};
+use crate::driver::{Fault, Faults, Length, Outcome, Workload, drive};
 use crate::network::Delay;
 use crate::random::Random;
 use crate::world::World;
@@ -36,21 +36,6 @@ pub enum Keepers {
     LostDisks,
     /// As `Disks`, but a restart loses rows that were synced. This must lead to second winners.
     LyingDisks,
-}
-
-/// Result of one seed.
-#[derive(Debug)]
-pub struct Outcome {
-    /// The random cluster.
-    pub drawn: String,
-    /// Virtual time in hours, multiplied by the number of nodes.
-    pub node_hours: f64,
-    /// Number of calls that returned true, false and an error, and of changes of the list.
-    pub counts: Vec<(&'static str, usize)>,
-    /// What went wrong.
-    pub violations: Vec<String>,
-    /// Hash of all packets, events and changes of member tables, with their times.
-    pub trace: u64,
 }
 
 struct Call {

@@ -12,7 +12,7 @@ use seafoam_proto::unstable::HoldKey;
 use seafoam_proto::{Config, Time};
 
 use crate::age::Age;
-use crate::driver::{Faults, Length, Workload, drive};
+use crate::driver::{Faults, Length, Outcome, Workload, drive};
 use crate::random::Random;
 use crate::world::World;
 pub use applications::{Applications, Behaviour, Run};
@@ -22,21 +22,6 @@ const ROUNDS: usize = 80;
 /// Time after the faults until each hold has a function. It covers the longest pause.
 const HEALING: Duration = Duration::from_secs(90);
 const FOREVER: Duration = Duration::from_secs(1_000_000);
-
-/// Result of one seed.
-#[derive(Debug)]
-pub struct Outcome {
-    /// The random cluster.
-    pub drawn: String,
-    /// Virtual time in hours, multiplied by the number of nodes.
-    pub node_hours: f64,
-    /// Number of runs, of those that followed a failure, and of those that were given up.
-    pub counts: Vec<(&'static str, usize)>,
-    /// What went wrong.
-    pub violations: Vec<String>,
-    /// Hash of all packets, events and changes of member tables, with their times.
-    pub trace: u64,
-}
 
 struct Swarm {
     applications: Applications,

@@ -10,7 +10,7 @@ use seafoam_proto::Time;
 use seafoam_proto::unstable::HoldKey;
 
 use crate::age::Age;
-use crate::driver::{Fault, Faults, Length, Workload, drive};
+use crate::driver::{Fault, Faults, Length, Outcome, Workload, drive};
 use crate::random::Random;
 use crate::world::World;
 
@@ -28,25 +28,6 @@ const REMINDED: Duration = Duration::from_secs(60);
 const SOUGHT: Duration = Duration::from_secs(45);
 /// Time for the members to discover each other before these checks.
 const HEALING: Duration = Duration::from_secs(30);
-
-/// Result of one seed.
-#[derive(Debug)]
-pub struct Outcome {
-    /// The seed.
-    pub seed: u64,
-    /// Description of the random cluster and its faults.
-    pub drawn: String,
-    /// Virtual time in hours, multiplied by the number of running nodes.
-    pub node_hours: f64,
-    /// Number of tenures.
-    pub tenures: usize,
-    /// Number of changes of the list of lighthouses that were started.
-    pub changes: usize,
-    /// Violations of the rules of the election.
-    pub violations: Vec<String>,
-    /// Hash of all packets, events and changes of member tables, with their times.
-    pub trace: u64,
-}
 
 /// Faults and other actions.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -98,12 +79,11 @@ pub fn run(seed: u64, span: Duration) -> Outcome {
         swarm.acts,
     );
     drive(&mut swarm, Length::Time(span));
+    let tenures = swarm.world.tenures().len();
     Outcome {
-        seed,
         drawn,
         node_hours: swarm.node_micros as f64 / 3.6e9,
-        tenures: swarm.world.tenures().len(),
-        changes: swarm.faults.relisted,
+        counts: vec![("tenures", tenures), ("changes of the list", swarm.faults.relisted)],
         trace: swarm.world.trace(),
         violations: [swarm.world.leader_violations(), &swarm.violations].concat(),
     }

@@ -6,7 +6,7 @@ use std::time::Duration;
 use seafoam_proto::{Config, Event, NodeStatus, Time};
 
 use crate::age::Age;
-use crate::driver::{Length, Workload, drive};
+use crate::driver::{Length, Outcome, Workload, drive};
 use crate::network::Delay;
 use crate::random::Random;
 use crate::world::World;
@@ -31,19 +31,6 @@ const ROUND_TRIPS: u32 = 12;
 const WATCHED: Duration = Duration::from_secs(15);
 const HEALING: Duration = Duration::from_secs(60);
 const STEP: Duration = Duration::from_millis(100);
-
-/// Result of one seed.
-#[derive(Debug)]
-pub struct Outcome {
-    /// The random cluster and its faults.
-    pub drawn: String,
-    /// Virtual time in hours, multiplied by the number of nodes.
-    pub node_hours: f64,
-    /// What went wrong.
-    pub violations: Vec<String>,
-    /// Hash of all packets, events and changes of member tables, with their times.
-    pub trace: u64,
-}
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum RegionFault {
@@ -114,7 +101,7 @@ impl Run {
         let Self { world, regions, drawn, mut violations, .. } = self;
         violations.extend_from_slice(world.leader_violations());
         let node_hours = world.now.0 as f64 / 3.6e9 * regions.len() as f64;
-        Outcome { drawn, node_hours, violations, trace: world.trace() }
+        Outcome { drawn, node_hours, counts: Vec::new(), violations, trace: world.trace() }
     }
 
     fn check(&mut self, holds: bool, violation: impl FnOnce() -> String) {

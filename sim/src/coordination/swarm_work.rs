@@ -11,7 +11,7 @@ use std::time::Duration;
 use seafoam_proto::Time;
 
 use crate::age::Age;
-use crate::driver::{Faults, Length, Workload, drive};
+use crate::driver::{Faults, Length, Outcome, Workload, drive};
 use crate::random::Random;
 pub use program::Program;
 pub use workers::{JOBS, Workers};
@@ -20,21 +20,6 @@ pub use workers::{JOBS, Workers};
 const ROUNDS: usize = 100;
 /// Time after the faults until every key has a worker. Programs that have failed pause for up to 60 s.
 const HEALING: Duration = Duration::from_secs(90);
-
-/// Result of one seed.
-#[derive(Debug)]
-pub struct Outcome {
-    /// The random cluster.
-    pub drawn: String,
-    /// Virtual time in hours, multiplied by the number of nodes.
-    pub node_hours: f64,
-    /// Number of times that a key got another worker.
-    pub moves: usize,
-    /// What went wrong.
-    pub violations: Vec<String>,
-    /// Hash of all packets, events and changes of member tables, with their times.
-    pub trace: u64,
-}
 
 /// The settings that change during a run.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -86,7 +71,8 @@ pub fn run(seed: u64) -> Outcome {
     drive(&mut run, Length::Rounds(ROUNDS));
     let Run { workers, violations, .. } = run;
     let node_hours = workers.world.now.0 as f64 / 3.6e9 * nodes as f64;
-    Outcome { drawn, node_hours, moves: workers.moves, violations, trace: workers.world.trace() }
+    let counts = vec![("moves of keys", workers.moves)];
+    Outcome { drawn, node_hours, counts, violations, trace: workers.world.trace() }
 }
 
 impl Workload for Run {

@@ -26,6 +26,21 @@ pub(crate) trait Workload {
     fn recover(&mut self);
 }
 
+/// Result of one seed of a scenario with random faults.
+#[derive(Debug)]
+pub struct Outcome {
+    /// The random cluster and its faults.
+    pub drawn: String,
+    /// Virtual time in hours, multiplied by the number of nodes.
+    pub node_hours: f64,
+    /// What the run has exercised, and how often.
+    pub counts: Vec<(&'static str, usize)>,
+    /// What went wrong.
+    pub violations: Vec<String>,
+    /// Hash of all packets, events and changes of member tables, with their times.
+    pub trace: u64,
+}
+
 /// How long the faults go on.
 #[derive(Clone, Copy)]
 pub(crate) enum Length {

@@ -448,7 +448,7 @@ fn no_fault_gives_a_key_to_two_members() {
     for seed in 0..12 {
         let outcome = swarm_work::run(seed);
         assert!(outcome.violations.is_empty(), "seed {seed}: {outcome:?}");
-        moves += outcome.moves;
+        moves += outcome.counts[0].1;
     }
     assert!(moves > 1000, "{moves}");
 }
