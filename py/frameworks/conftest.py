@@ -5,10 +5,10 @@ from collections.abc import Iterator
 
 import pytest
 from seafoam import _shared, blocking
-from slow import pytest_collection_modifyitems, pytest_configure  # noqa: F401 - hooks
 from support import own
 
 from harness import store_directory
+from harness.slow import pytest_collection_modifyitems, pytest_configure  # noqa: F401 - hooks
 
 # For the programs of tests without a `seed`.
 os.environ["XDG_STATE_HOME"] = store_directory()

@@ -7,10 +7,10 @@ from typing import NoReturn
 
 import pytest
 from seafoam import blocking
-from slow import pytest_collection_modifyitems, pytest_configure  # noqa: F401 - hooks
 from support import own
 
 from harness import store_directory
+from harness.slow import pytest_collection_modifyitems, pytest_configure  # noqa: F401 - hooks
 
 # For the nodes of fixtures that outlast a test, which start before `no_environment`.
 os.environ["XDG_STATE_HOME"] = store_directory()

@@ -2,8 +2,8 @@ import functools
 
 import pytest
 from sequence import command_for, play
-from slow import pytest_collection_modifyitems, pytest_configure  # noqa: F401 - hooks
 
+from harness.slow import pytest_collection_modifyitems, pytest_configure  # noqa: F401 - hooks
 from stores import POSTGRES, Postgres, servers
 
 
