@@ -5,7 +5,6 @@ The network is the relay of the lab, on loopback: it needs no root, and can be c
 
 import asyncio
 import contextlib
-import itertools
 import os
 import signal
 import sys
@@ -18,22 +17,13 @@ from pathlib import Path
 from program import run, running
 
 from harness import Process, is_running, until
+from harness.holds import Period, merged, violations
 from rig.relay import IP, Relay
 
 HOSTS = ("a", "b", "c")
 LEASE_MILLIS = 3000  # the default
 SECOND = 1_000_000_000
 WORKER = Path(__file__).with_name("worker.py")
-
-
-@dataclass
-class Span:
-    """One run of the command on one host: its start and its last sign of life, in ns."""
-
-    host: str
-    term: int
-    begin: int
-    end: int
 
 
 @dataclass
@@ -84,28 +74,27 @@ class Hosts:
         text = self.book.read_text() if self.book.exists() else ""
         return [line.split() for line in text.splitlines(keepends=True) if line.endswith("\n")]
 
-    def spans(self) -> list[Span]:
-        """Return all runs of the command, in the order in which they began."""
-        spans: dict[tuple[str, int], Span] = {}
-        for host, term, _, at in self._lines():
-            span = spans.setdefault((host, int(term)), Span(host, int(term), int(at), int(at)))
-            span.begin, span.end = min(span.begin, int(at)), max(span.end, int(at))
-        return sorted(spans.values(), key=lambda span: span.begin)
+    def spans(self) -> list[Period]:
+        """Return each run of the command, from its start to its last sign of life, in ns."""
+        lines = self._lines()
+        return merged(
+            Period("lead", host, int(term), int(at), int(at)) for host, term, _, at in lines
+        )
 
     def workers(self) -> list[int]:
         """Return the processes of the command that still run."""
         pids = {int(pid) for _, _, pid, _ in self._lines()}
         return [pid for pid in pids if is_running(pid)]
 
-    def after(self, term: int) -> Span:
+    def after(self, term: int) -> Period:
         """Wait for a run with a higher term."""
 
-        def later() -> list[Span]:
-            return [span for span in self.spans() if span.term > term]
+        def later() -> list[Period]:
+            return [span for span in self.spans() if span.token > term]
 
         return until(f"a run after term {term}", later)[0]
 
-    def current(self) -> Span:
+    def current(self) -> Period:
         """Wait for a run that has not ended. A stall of the machine can end one at any time."""
         until("a command runs", self.workers)
         return self.spans()[-1]
@@ -114,10 +103,8 @@ class Hosts:
         """No two runs overlap, and terms rise."""
         broken = Path(f"{self.book}.broken")
         assert not broken.exists(), broken.read_text()
-        for one, other in itertools.pairwise(self.spans()):
-            gap = (other.begin - one.end) / 1e6
-            assert gap > 0, f"{one} and {other} ran together for {-gap:.1f} ms"
-            assert one.term < other.term, f"{one}, {other}"
+        found = violations(self.spans())
+        assert not found, found
 
     def is_ok(self, host: str) -> bool:
         """Return whether a host has a quorum and a leader, and finds that each voter can vote."""

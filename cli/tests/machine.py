@@ -8,7 +8,6 @@ until another process acts in its place.
 """
 
 import contextlib
-import itertools
 import statistics
 import sys
 import tempfile
@@ -24,6 +23,7 @@ from program import PROGRAM, environment
 from seafoam import blocking
 
 from harness import LONG_S, Process, free_port, until
+from harness.holds import Period, merged, violations
 
 CONTENDER = Path(__file__).with_name("contender.py")
 # The command for `seafoam lead`. It writes the same lines as the contender.
@@ -31,15 +31,8 @@ SCRIPT = """
 while now=$(date +%s%N); do echo lead $OWNER $SEAFOAM_TERM $now $now >>"$BOOK"; sleep 0.01; done
 """
 
-
-@dataclass
-class Span:
-    """One process has acted with one number at least from `begin` to `end`, in ns."""
-
-    process: int
-    number: int
-    begin: int
-    end: int
+type Span = Period[int]
+"""The holder is a process id, and times are in ns."""
 
 
 @dataclass
@@ -50,7 +43,7 @@ class Machine:
     variables: dict[str, str]
     processes: dict[int, Process] = field(default_factory=dict)
     stack: contextlib.ExitStack = field(default_factory=contextlib.ExitStack)
-    _spans: dict[tuple[int, int, str], Span] = field(default_factory=dict)
+    _spans: list[Span] = field(default_factory=list)
     _bytes_read: int = 0
 
     @property
@@ -79,26 +72,25 @@ class Machine:
         return self._start(["sh", "-c", 'export OWNER=$$; exec "$@"', "sh", *lead], variables)
 
     def spans(self) -> dict[str, list[Span]]:
-        """Return the spans of each subject, ordered by number."""
+        """Return the spans of each subject, ordered by token."""
         with self.book.open("rb") as book:
             book.seek(self._bytes_read)
             lines = book.read().split(b"\n")[:-1]
         for line in lines:
             self._bytes_read += len(line) + 1
             subject, *numbers = line.decode().split()
-            process, number, before, after = map(int, numbers)
-            earlier = self._spans.get((number, process, subject))
-            begin = earlier.begin if earlier else after
-            self._spans[number, process, subject] = Span(process, number, begin, before)
+            process, token, before, after = map(int, numbers)
+            self._spans.append(Period(subject, process, token, begin=after, end=before))
+        self._spans = merged(self._spans)
         subjects = defaultdict(list)
-        for key in sorted(self._spans):
-            subjects[key[2]].append(self._spans[key])
+        for span in self._spans:
+            subjects[span.key].append(span)
         return subjects
 
     def latest(self, subject: str = "lead", after: Span | None = None) -> Span:
-        """Wait for a span with a higher number than `after`, and return the latest one."""
-        number = after.number if after else 0
-        spans = until(subject, lambda: [it for it in self.spans()[subject] if it.number > number])
+        """Wait for a span with a higher token than `after`, and return the latest one."""
+        token = after.token if after else 0
+        spans = until(subject, lambda: [it for it in self.spans()[subject] if it.token > token])
         return spans[-1]
 
     def workers(self, count: int) -> dict[str, Span]:
@@ -109,7 +101,7 @@ class Machine:
             time.sleep(0.05)
             last = {key: spans[-1] for key, spans in self.spans().items() if key in KEYS}
             active = {key: span for key, span in last.items() if span.end > begin}
-            processes = {span.process for span in active.values()}
+            processes = {span.holder for span in active.values()}
             return active if (len(active), len(processes)) == (len(KEYS), count) else {}
 
         return until(f"{count} workers", spread)
@@ -133,13 +125,8 @@ class Machine:
         return before
 
     def overlaps(self) -> list[str]:
-        """Describe the spans of one subject that overlap, or whose numbers do not rise."""
-        return [
-            f"{subject}: {one} and {other}"
-            for subject, spans in self.spans().items()
-            for one, other in itertools.pairwise(spans)
-            if one.end >= other.begin or one.number == other.number
-        ]
+        """Describe the spans of one subject that overlap, or whose tokens do not rise."""
+        return [found.text for spans in self.spans().values() for found in violations(spans)]
 
 
 @contextlib.contextmanager
@@ -202,13 +189,13 @@ def _running(made: Machine) -> Iterator[Machine]:
 
 def succession(made: Machine, spans: dict[str, Span], victim: int) -> float:
     """Kill a process, and return the milliseconds until others act on all of its subjects."""
-    lost = {subject: span for subject, span in spans.items() if span.process == victim}
+    lost = {subject: span for subject, span in spans.items() if span.holder == victim}
     killed = made.kill(victim)
     time.sleep(0.2)  # reading the book would compete with the successor for a processor
     for subject, span in lost.items():
         made.latest(subject, span)
     now = made.spans()
-    begins = (min(it.begin for it in now[key] if it.number > lost[key].number) for key in lost)
+    begins = (min(it.begin for it in now[key] if it.token > lost[key].token) for key in lost)
     return (max(begins) - killed) / 1e6
 
 
@@ -223,9 +210,9 @@ def trials(kind: str, count: int) -> Iterable[float]:
                 _ = made.command() if kind == "seafoam lead" else made.program(role)
             time.sleep(1.5)
             spans = {subject: it[-1] for subject, it in made.spans().items()}
-            others = [span.process for span in spans.values() if span.process != first]
+            others = [span.holder for span in spans.values() if span.holder != first]
             victim = others[0] if kind == "worker" else first
-            if any(span.process == victim for span in spans.values()):
+            if any(span.holder == victim for span in spans.values()):
                 yield succession(made, spans, victim)
             assert not made.overlaps(), made.overlaps()
 

@@ -56,9 +56,9 @@ def seafoam(url: str, subject: str, how: signal.Signals) -> float:
         for _ in range(2):
             made.program("all")
         settle()
-        assert made.latest().process == made.latest("mailer").process == first.process
+        assert made.latest().holder == made.latest("mailer").holder == first.holder
         sent = time.time_ns()
-        made.processes[first.process].send_signal(how)
+        made.processes[first.holder].send_signal(how)
         time.sleep(0.5)  # reading the book would compete with the successor for a processor
         return (made.latest(subject, after=first).begin - sent) / 1e9
 
@@ -92,7 +92,7 @@ def with_voters(case: str) -> float:
             return (first.begin - started) / 1e9
         made.program("lead", "--job=mailer")
         settle()
-        assert case == "holder" or made.latest().process == holder
+        assert case == "holder" or made.latest().holder == holder
         killed = made.kill(holder)
         time.sleep(2)
         moved = (made.latest("mailer", after=first).begin - killed) / 1e9
@@ -108,7 +108,7 @@ def retry(url: str) -> float:
             made.program("task", at)
         first = made.latest("run")
         settle()
-        killed = made.kill(first.process)
+        killed = made.kill(first.holder)
         time.sleep(0.5)
         return (made.latest("run", after=first).begin - killed) / 1e9
 

@@ -23,7 +23,7 @@ def test_a_job_continues_without_the_leader_and_moves_when_its_holder_is_killed(
         leading = start("a", "lead")
         start("b", "lead", "--job=mailer", SEAFOAM_LEADER_ELIGIBLE="false")
         first = made.latest("mailer")
-        assert made.latest().process == leading
+        assert made.latest().holder == leading
         start("c", "lead", "--job=mailer", "--members=3")
         made.program("lead", "--job=mailer")
         made.latest("ready")
@@ -31,11 +31,11 @@ def test_a_job_continues_without_the_leader_and_moves_when_its_holder_is_killed(
 
         killed = made.kill(leading)
         until("work after a lease", lambda: made.latest("mailer").end > killed + 4 * 10**9)
-        assert made.latest("mailer").number == first.number
+        assert made.latest("mailer").token == first.token
 
-        made.kill(first.process)
+        made.kill(first.holder)
         start("a", "lead")
-        assert made.latest("mailer", after=first).process != first.process
+        assert made.latest("mailer", after=first).holder != first.holder
         assert made.overlaps() == []
 
 
@@ -46,8 +46,8 @@ def test_a_job_leaves_a_paused_holder(tmp_path: Path) -> None:
             start(name, "lead", "--job=mailer")
         for _ in range(3):
             held = made.latest("mailer")
-            os.kill(held.process, signal.SIGSTOP)
+            os.kill(held.holder, signal.SIGSTOP)
             made.latest("mailer", after=held)
-            os.kill(held.process, signal.SIGCONT)
+            os.kill(held.holder, signal.SIGCONT)
             time.sleep(SILENCE)
         assert made.overlaps() == []

@@ -24,26 +24,26 @@ def test_the_command_runs_again_after_any_failure_of_the_leader(tmp_path: Path) 
     with hosts(tmp_path, "--stubborn", "--scatter", lease_millis=6000) as made:
         for harm in HARMS:
             harmed = made.current()
-            leader = harmed.host
+            leader = harmed.holder
             harm(made, leader)
-            span = made.after(harmed.term)
+            span = made.after(harmed.token)
             # A host that has resigned can be the only one that may lead.
-            assert span.host != leader or harm is resigned, harm.__doc__
+            assert span.holder != leader or harm is resigned, harm.__doc__
             repair(made, leader)
 
 
 def test_a_command_can_finish_when_its_host_stops(tmp_path: Path) -> None:
     with hosts(tmp_path) as made:
         first = made.after(0)
-        made.processes[first.host].terminate()
+        made.processes[first.holder].terminate()
         # By the signal, as a service manager and a shell expect.
-        assert made.processes[first.host].wait(30) == -signal.SIGTERM
-        second = made.after(first.term)
-        assert second.host != first.host
+        assert made.processes[first.holder].wait(30) == -signal.SIGTERM
+        second = made.after(first.token)
+        assert second.holder != first.holder
 
         # The system ends the command if member and guard are killed at once.
-        guard = made.guard(second.host)
-        made.processes[second.host].kill()
+        guard = made.guard(second.holder)
+        made.processes[second.holder].kill()
         os.kill(guard, signal.SIGKILL)
 
 

@@ -18,14 +18,16 @@ def test_the_will_of_a_killed_member_waits_for_all_of_its_command(tmp_path: Path
     # These processes ignore SIGTERM and outlive the member. `hosts` fails if two commands overlap.
     with hosts(tmp_path, "--stubborn", "--scatter") as made:
         first = made.after(0)
-        until("the leader has a custodian", lambda: has_custodian(made.endpoint(first.host)))
-        made.processes[first.host].kill()
-        made.after(first.term)
+        until("the leader has a custodian", lambda: has_custodian(made.endpoint(first.holder)))
+        made.processes[first.holder].kill()
+        made.after(first.token)
 
         def logs() -> str:
             return "".join(log.read_text() for log in tmp_path.glob("*.log"))
 
-        until("a custodian reports it", lambda: f"the process of {first.host} has ended" in logs())
+        until(
+            "a custodian reports it", lambda: f"the process of {first.holder} has ended" in logs()
+        )
 
 
 def has_custodian(endpoint: str) -> bool:

@@ -28,15 +28,15 @@ def test_contenders_that_resign_fork_and_are_killed_lead_one_at_a_time(tmp_path:
         forking = [made.program("lead", "--fork", SEAFOAM_LEADER_PRIORITY="1") for _ in range(3)]
         span = made.latest()
         while forking:
-            if span.process in forking:
-                forking.remove(span.process)
-                made.kill(span.process)
+            if span.holder in forking:
+                forking.remove(span.holder)
+                made.kill(span.holder)
             span = made.latest(after=span)
         for _ in range(3):
             span = made.latest(after=span)
         assert made.overlaps() == []
         pairs = itertools.pairwise(made.spans()["lead"])
-        assert min(other.number - one.number for one, other in pairs) >= 2048
+        assert min(other.token - one.token for one, other in pairs) >= 2048
 
 
 def test_the_check_finds_the_two_leaders_of_two_clusters(tmp_path: Path) -> None:
@@ -52,10 +52,10 @@ def test_a_paused_leader_is_replaced(tmp_path: Path) -> None:
         made.latest()
         os.kill(paused, signal.SIGSTOP)
         successor = made.program("lead")
-        until("the successor leads", lambda: made.latest().process == successor)
+        until("the successor leads", lambda: made.latest().holder == successor)
         os.kill(paused, signal.SIGCONT)
         made.kill(successor)
-        until("the first process leads again", lambda: made.latest().process == paused)
+        until("the first process leads again", lambda: made.latest().holder == paused)
         assert made.overlaps() == []
 
 
@@ -110,8 +110,8 @@ def test_a_paused_leader_stops_neither_the_jobs_nor_the_keys_of_others(tmp_path:
         resumed = time.time_ns()
         until("later work", lambda: made.latest("mailer").end > resumed)
         made.workers(1)
-        after = {subject: spans[-1].number for subject, spans in made.spans().items()}
-        assert {it: after[it] for it in before} == {it: span.number for it, span in before.items()}
+        after = {subject: spans[-1].token for subject, spans in made.spans().items()}
+        assert {it: after[it] for it in before} == {it: span.token for it, span in before.items()}
         assert made.overlaps() == []
 
 

@@ -140,7 +140,7 @@ def test_a_command_moves_between_processes_without_ports(
         span = made.latest()
         assert not any(map(open_ports, made.processes))
         for end in (made.terminate, made.kill):
-            end(span.process)
+            end(span.holder)
             span = made.latest(after=span)
     assert not made.overlaps()
     assert "cannot reach" not in made.log.read_text()
@@ -159,7 +159,7 @@ def test_a_frozen_process_loses_its_job_and_serves_its_next_request(
             made.program("lead", "--job=mailer")
         span = made.latest("mailer")
         for _ in range(3):
-            frozen = (function.pid, span.process)
+            frozen = (function.pid, span.holder)
             for process in frozen:
                 os.kill(process, signal.SIGSTOP)
             span = made.latest("mailer", after=span)

@@ -4,11 +4,10 @@ import json
 import signal
 import sys
 import time
-from collections import defaultdict
 from collections.abc import Iterable
-from itertools import pairwise
 
 from harness import Process
+from harness.holds import Period, violations
 
 KEYS = [f"account {number}" for number in range(24)]
 # Prints a line when it begins to work on a key, and before another process can have it.
@@ -61,8 +60,8 @@ class Worker:
         last = float(self.lines[-1].split()[0]) if self.lines else 0.0
         self.stops.append(max(killed, last + 1e-6))
 
-    def periods(self) -> list[tuple[str, float, float, int]]:
-        """Return key, begin, end and number of each period."""
+    def periods(self) -> list[Period[int]]:
+        """Return the periods, each of which ends at the next stop at the latest."""
         periods = []
         begun = dict[str, tuple[float, int]]()
         for line in [*self.lines, *(f"inf end {key}" for key in KEYS)]:
@@ -72,7 +71,9 @@ class Worker:
             elif key in begun:
                 begin, number = begun.pop(key)
                 ends = [stop for stop in self.stops if stop > begin]
-                periods.append((key, begin, min([float(at), *ends]), number))
+                periods.append(
+                    Period(key, self.process.pid, number, begin, min([float(at), *ends]))
+                )
         return periods
 
 
@@ -87,14 +88,8 @@ def check(workers: Iterable[Worker]) -> int:
 
     The processes must have ended.
     """
-    by_key = defaultdict(list)
-    for worker in workers:
-        for key, *period in worker.periods():
-            by_key[key].append(period)
-    assert len(by_key) == len(KEYS), "nobody worked on some keys"
-    for key, periods in by_key.items():
-        periods.sort()
-        for (_, end, number), (begin, _, later) in pairwise(periods):
-            assert end <= begin, f"two processes worked on {key}: {periods}"
-            assert number < later, f"the numbers of {key} do not rise: {periods}"
-    return sum(map(len, by_key.values()))
+    periods = [period for worker in workers for period in worker.periods()]
+    assert {period.key for period in periods} == set(KEYS), "nobody worked on some keys"
+    found = violations(periods)
+    assert not found, found
+    return len(periods)

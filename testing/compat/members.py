@@ -9,13 +9,13 @@ import time
 from collections.abc import Callable, Collection, Iterable, Sequence
 from contextlib import ExitStack
 from dataclasses import dataclass
-from itertools import combinations
 from pathlib import Path
 from uuid import uuid4
 
 import pytest
 
 from harness import Process, clean_environment, free_port
+from harness.holds import Period, merged, violations
 from releases import Packages
 
 SECONDS = 30.0
@@ -38,16 +38,6 @@ class Line:
     member: str
     kind: str
     words: tuple[str, ...]
-
-
-@dataclass(frozen=True)
-class Tenure:
-    """The time for which a member is known to have led in one term, in milliseconds."""
-
-    member: str
-    term: int
-    start: int
-    end: int
 
 
 def compile_member(tree: Path, library: Path, directory: Path) -> Path:
@@ -246,12 +236,12 @@ class Fleet:
         found = {name: member.ask("unreadable") for name, member in self.members.items()}
         return {name: counts for name, counts in found.items() if counts}
 
-    def leader(self, above: int = 0) -> Tenure:
+    def leader(self, above: int = 0) -> Period:
         """Wait until a running member leads in a term above this one."""
 
-        def found() -> Tenure | None:
-            now = [tenure for tenure in tenures(self.history) if tenure.term > above]
-            return next((tenure for tenure in now if tenure.member in self.members), None)
+        def found() -> Period | None:
+            now = [tenure for tenure in tenures(self.history) if tenure.token > above]
+            return next((tenure for tenure in now if tenure.holder in self.members), None)
 
         return self.wait(f"a member leads in a term above {above}", found)
 
@@ -319,30 +309,20 @@ class Member:
         self.process.close()
 
 
-def tenures(history: Iterable[Line], kind: str = "leads") -> list[Tenure]:
-    """Return who led when, in the order of terms. Other kinds of events report jobs and locks."""
-    found: dict[tuple[int, str], Tenure] = {}
-    for line in history:
-        if line.kind == kind:
-            term, start, end = map(int, line.words)
-            found[term, line.member] = Tenure(line.member, term, start, end)
-    return [found[key] for key in sorted(found)]
+def tenures(history: Iterable[Line], kind: str = "leads") -> list[Period]:
+    """Return who led when in ms, ordered by term. Other kinds of events report jobs and locks."""
+    lines = (line for line in history if line.kind == kind)
+    return merged(Period(kind, line.member, *map(int, line.words)) for line in lines)
 
 
 def wrong_leaders(history: Iterable[Line], kind: str = "leads") -> list[str]:
     """Return where two members led at one time, or a term did not rise."""
-    wrong = []
-    for one, other in combinations(tenures(history, kind), 2):
-        if one.term == other.term:
-            wrong.append(f"{one.member} and {other.member} both led in term {one.term}")
-        elif other.start < one.end:
-            wrong.append(f"{other} began before the end of {one}")
-    return wrong
+    return [violation.text for violation in violations(tenures(history, kind))]
 
 
 def wrong_holders(history: Sequence[Line]) -> list[str]:
     """Return where a job or the lock of `load.py` had two holders, or its token did not rise."""
-    return [f"{kind}: {wrong}" for kind in HOLDS for wrong in wrong_leaders(history, kind)]
+    return [wrong for kind in HOLDS for wrong in wrong_leaders(history, kind)]
 
 
 def wrong_deaths(history: Iterable[Line], killed: Collection[str] = ()) -> list[str]:

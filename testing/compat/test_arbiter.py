@@ -73,11 +73,11 @@ def test_one_node_leads_through_an_upgrade_and_a_rollback(
                 # Replacing the leader first makes each version take over from the other.
                 fleet.leader()
                 last = tenures(fleet.history)[-1]
-                name = last.member if last.member in waiting else min(waiting)
+                name = last.holder if last.holder in waiting else min(waiting)
                 waiting.remove(name)
                 fleet.members[name].leave()
-                if name == last.member:
-                    fleet.leader(above=last.term)
+                if name == last.holder:
+                    fleet.leader(above=last.token)
                 fleet.start(name, library).ask("lead", job)
                 fleet.settle()
                 for member in fleet.members.values():
@@ -109,7 +109,7 @@ def test_each_version_follows_the_other_and_takes_over_after_its_crash(
             fleet.settle()
             follower.until("missing", "", "")
             leader.kill()
-            leader, tenure = follower, fleet.leader(above=tenure.term)
+            leader, tenure = follower, fleet.leader(above=tenure.token)
         assert wrong_leaders(fleet.history) == []
 
 

@@ -19,12 +19,12 @@ def test_versions_form_one_cluster(
         if keys:
             rotate(fleet, by="b")
             talk(fleet, "d", "e")
-        fleet.members[first.member].kill()
+        fleet.members[first.holder].kill()
         fleet.settle()
-        second = fleet.leader(above=first.term)
-        assert second.member != first.member
+        second = fleet.leader(above=first.token)
+        assert second.holder != first.holder
         assert wrong_leaders(fleet.history) == []
-        assert wrong_deaths(fleet.history, killed=first.member) == []
+        assert wrong_deaths(fleet.history, killed=first.holder) == []
         # The control: without that exception, the death must be noticed.
         assert len(wrong_deaths(fleet.history)) >= len(fleet.members)
 
@@ -39,9 +39,9 @@ def test_versions_form_one_cluster_with_tcp_alone(
         fleet.settle()
         first = fleet.leader()
         talk(fleet, "a", "b")
-        fleet.members[first.member].kill()
+        fleet.members[first.holder].kill()
         fleet.settle()
-        fleet.leader(above=first.term)
+        fleet.leader(above=first.token)
         assert wrong_leaders(fleet.history) == []
         assert fleet.unreadable() == {}
 
@@ -80,14 +80,14 @@ def test_members_are_upgraded_one_by_one_and_back(
         fleet.settle()
         first = fleet.leader()
         # The leader is the last one.
-        order = sorted("abcde", key=lambda name: name == first.member)
+        order = sorted("abcde", key=lambda name: name == first.holder)
         for library, names in ((current, order), (released, order[:1])):
             for name in names:
                 fleet.members[name].leave()
                 member = fleet.start(name, library)
                 fleet.settle()
                 member.until("missing", "", "")
-        assert fleet.leader(above=first.term).term > first.term
+        assert fleet.leader(above=first.token).token > first.token
         assert wrong_leaders(fleet.history) == []
         assert wrong_deaths(fleet.history) == []
 

@@ -1,11 +1,12 @@
 """Groups with members of the last release and of the current version."""
 
+import math
 import socket
 from collections.abc import Iterable
 from dataclasses import dataclass
-from itertools import combinations
 from pathlib import Path
 
+from harness.holds import Period, violations
 from members import KEYS, Fleet, Line, Member, complaints
 
 JOBS = [f"job{number}" for number in range(24)]
@@ -237,19 +238,19 @@ def fences(fleet: Fleet) -> dict[str, int]:
 
 @dataclass
 class Shift:
-    """The time for which a member works on a job, in milliseconds. A lasting one has no end."""
+    """The time for which a member works on a job, in milliseconds. A lasting one never ends."""
 
     member: str
     job: str
     start: int
-    end: int | None = None
+    end: float = math.inf
 
 
 def shifts(history: Iterable[Line]) -> list[Shift]:
     """Return the shifts of all processes, but not those that a process left unfinished."""
     found: list[Shift] = []
     for line in history:
-        lasting = {s.job: s for s in found if s.member == line.member and s.end is None}
+        lasting = {s.job: s for s in found if s.member == line.member and s.end == math.inf}
         if line.kind == "ended":
             found = [shift for shift in found if shift not in lasting.values()]
         elif line.kind == "work":
@@ -264,7 +265,7 @@ def shifts(history: Iterable[Line]) -> list[Shift]:
 
 def workers(fleet: Fleet) -> list[tuple[str, str]]:
     """Return each job with each member that works on it."""
-    return sorted((s.job, s.member) for s in shifts(fleet.history) if s.end is None)
+    return sorted((s.job, s.member) for s in shifts(fleet.history) if s.end == math.inf)
 
 
 def divided(fleet: Fleet) -> bool:
@@ -276,18 +277,17 @@ def divided(fleet: Fleet) -> bool:
 def idle_jobs(history: Iterable[Line], since: int) -> set[str]:
     """Return the jobs that had no worker at some time, from `since` on."""
     found = shifts(history)
-    moments = {since, *(s.end for s in found if s.end is not None and s.end > since)}
+    moments = {since, *(s.end for s in found if since < s.end < math.inf)}
 
-    def worked_at(moment: int) -> set[str]:
-        return {s.job for s in found if s.start <= moment and (s.end is None or moment < s.end)}
+    def worked_at(moment: float) -> set[str]:
+        return {s.job for s in found if s.start <= moment < s.end}
 
     return {job for moment in moments for job in set(JOBS) - worked_at(moment)}
 
 
 def double_work(history: Iterable[Line]) -> list[str]:
     """Return where two members worked on one job at a time."""
-    wrong = []
-    for one, other in combinations(sorted(shifts(history), key=lambda shift: shift.start), 2):
-        if one.job == other.job and (one.end is None or one.end > other.start):
-            wrong.append(f"{one.member} had {one.job} when {other.member} got it")
-    return wrong
+    # Events of work have no token, so the order of the starts takes its place.
+    ordered = enumerate(sorted(shifts(history), key=lambda shift: shift.start))
+    periods = [Period(s.job, s.member, place, s.start, s.end) for place, s in ordered]
+    return [violation.text for violation in violations(periods)]

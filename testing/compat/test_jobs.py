@@ -69,8 +69,8 @@ class Mix:
 
     def check(self) -> None:
         assert wrong_holders(self.fleet.history) == []
-        holders = {it.member for it in tenures(self.fleet.history, "steady")}
-        holders |= {it.member for it in tenures(self.fleet.history, "moving")}
+        holders = {it.holder for it in tenures(self.fleet.history, "steady")}
+        holders |= {it.holder for it in tenures(self.fleet.history, "moving")}
         assert holders & {*OLD}
         assert holders - {*OLD}
 

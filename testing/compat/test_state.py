@@ -25,7 +25,7 @@ def test_terms_go_on_and_a_changed_list_counts(
         fleet.settle()
         first = fleet.leader()
         wanted = fleet.listed("abcd")
-        fleet.members[first.member].until("lighthouses", wanted, "")
+        fleet.members[first.holder].until("lighthouses", wanted, "")
         for member in fleet.members.values():
             member.until("get", "lighthouses", wanted)
         # On a busy machine, a released node can leave before it has written all of them.
@@ -39,7 +39,7 @@ def test_terms_go_on_and_a_changed_list_counts(
             member = fleet.start(name, current)
             assert member.ask("get", "lighthouses") == wanted
         fleet.settle()
-        assert fleet.leader(above=first.term).term > first.term
+        assert fleet.leader(above=first.token).token > first.token
         assert wrong_leaders(fleet.history) == []
         assert about(fleet) == []
 

@@ -139,7 +139,7 @@ def test_voters_keep_their_list_terms_and_claims(
             member = fleet.start(name, current, listen_ip=host, **own)
             assert member.ask("get", "lighthouses") == ",".join(addresses[:4])
         fleet.settle()
-        assert fleet.leader().term > term
+        assert fleet.leader().token > term
         # The first two releases had no claims.
         has_claims = sample.parent.name not in ("8c08920", "4a7dfba")
         expected = ("0" if has_claims else "1") * 20 + "1"

@@ -6,6 +6,8 @@ from dataclasses import dataclass, field
 from itertools import pairwise, takewhile
 from typing import Any, NamedTuple
 
+from harness.holds import Period, merged, violations
+
 EXCLUSIVE = ("job", "task", "lock")
 MAX_DELAY_S = 5.0
 """A report arrives at most this long after one with a later time, or waits do not see it."""
@@ -49,11 +51,9 @@ class History:
         return [*self._overlaps(), *self._repeated_tasks(), *self._lost_counts(), *self._disorder()]
 
     def _overlaps(self) -> Iterator[str]:
-        for kind in EXCLUSIVE:
-            for earlier, later in pairwise(self.since(0, kind)):
-                is_same_hold = (earlier.process, earlier.value) == (later.process, later.value)
-                if not is_same_hold and later.value <= earlier.value:
-                    yield f"{kind}: two holders, or the token has not grown: {earlier} {later}"
+        steps = self.since(0, *EXCLUSIVE)
+        periods = merged(Period(it.kind, it.process, it.value, it.at, it.at) for it in steps)
+        return (violation.text for violation in violations(periods))
 
     def _repeated_tasks(self) -> Iterator[str]:
         for scheduled in _repeated(it.value for it in self.since(0, "occurrence")):

@@ -8,7 +8,8 @@ from stores import TOP
 
 FAULTS = {
     "two holders": [("a", "job", 1), ("b", "job", 2), ("a", "job", 1)],
-    "token has not grown": [("a", "lock", 1), ("b", "lock", 1)],
+    "token falls": [("a", "task", 2), ("b", "task", 1)],
+    "token is used twice": [("a", "lock", 1), ("b", "lock", 1)],
     "ran twice": [("a", "occurrence", 4), ("b", "occurrence", 4)],
     "lost changes": [("a", "count", 1), ("a", "count", 2), ("b", "count", 1)],
     "message 1 of a after 1": [("b", "message", ["a", 1]), ("b", "message", ["a", 1])],

@@ -321,7 +321,7 @@ _WITHOUT_BUILDS = (
         "unit",
         "pytest testing/pods/test_history.py",
         pytest,
-        ("testing/pods/*",),
+        ("testing/pods/*", "testing/lab/harness/*"),
         _BINDINGS,
     ),
     Step("page", "unit", f"npm --prefix {_PAGE} test", node, _PAGE_FILES, _SETUP),

@@ -34,7 +34,9 @@ def test_a_good_history_has_no_problems() -> None:
 def test_two_leaders_at_one_instant_are_found() -> None:
     history = good()
     history.tenures[1] = replace(history.tenures[1], begin=at(2.9))
-    assert [each for each in problems(history) if each.startswith("two leaders for 100.0 ms")]
+    assert problems(history) == [
+        "lead: two holders: a (token 16, 1.0 to 3.0) and b (token 17, 2.9 to 6.0)"
+    ]
 
 
 def test_a_tenure_inside_of_a_long_one_is_found_behind_others() -> None:
@@ -44,14 +46,14 @@ def test_a_tenure_inside_of_a_long_one_is_found_behind_others() -> None:
         Tenure("b", 2, 17, at(10), at(11)),
         Tenure("c", 3, 18, at(8), at(8.5)),
     ]
-    assert [each for each in problems(history) if "two leaders" in each and "c (term 18)" in each]
+    assert any("c (token 18" in each for each in problems(history))
 
 
 def test_a_term_that_is_used_again_or_falls_is_found() -> None:
-    for term in (16, 15):
+    for term, text in ((16, "is used twice"), (15, "falls")):
         history = good()
         history.tenures[1] = replace(history.tenures[1], term=term)
-        assert any("does not rise" in each for each in problems(history))
+        assert any(text in each for each in problems(history))
 
 
 def test_a_token_with_two_owners_is_found() -> None:

@@ -5,7 +5,8 @@ from collections import defaultdict
 from collections.abc import Callable, Iterator
 from dataclasses import replace
 
-from rig.periods import WAKING_S, Period, awake, longest_idle, violations
+from harness.holds import Period, merged, violations
+from rig.periods import WAKING_S, awake, longest_idle
 from rig.production.conditions import CONNECTION_BUDGET
 from rig.production.history import (
     Breakdown,
@@ -40,8 +41,8 @@ SECOND_CONNECTION_S = 5.0
 
 
 def period(hold: Hold, end: float) -> Period:
-    """Return a hold as a period. Two tokens of one process count as two holders."""
-    return Period(hold.begin, end, hold.name, f"{hold.process} (token {hold.token})", hold.token)
+    """Return a hold as a period."""
+    return Period(hold.name, hold.process, hold.token, hold.begin, end)
 
 
 def _conflicts(history: History, parts: Callable[[Hold], list[Period]]) -> Iterator[Finding]:
@@ -50,7 +51,7 @@ def _conflicts(history: History, parts: Callable[[Hold], list[Period]]) -> Itera
         by_kind[hold.kind] += parts(hold)
     by_kind.pop(PLAIN, None)
     for periods in by_kind.values():
-        yield from (Finding(at, text) for at, text in violations(periods))
+        yield from (Finding(at, text) for at, text in violations(merged(periods)))
 
 
 def _absences(history: History, process: str, begin: float, end: float) -> list[float]:
