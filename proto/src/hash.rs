@@ -3,7 +3,7 @@
 //! All but one are SipHash-2-4. Each purpose has its own 16-byte ASCII key, so that equal inputs
 //! have different hashes. The keys are public: the hashes distribute and identify, but do not
 //! authenticate. Below, `lp(x)` is the length of `x` as u32 followed by `x`. Integers are little
-//! endian. `docs/internals/wire.md` specifies the same for other languages.
+//! endian.
 
 use std::hash::Hasher;
 
@@ -79,6 +79,12 @@ pub fn elector(name: &str) -> u64 {
 
 /// The hash of the election settings: SipHash-2-4 over each text with its length, key
 /// `seafoam elector1`.
+///
+/// For an election, the texts are the cluster name, the scope, `leader_lease_millis`, the sorted names of the voters,
+/// `change N` after the Nth change of the list, and `job leases` if the voters grant those. Numbers are decimal.
+///
+/// For the voters of claims, they are `claims N` after N changes, and the sorted names of the voters of all
+/// datacenters. There, 1 replaces a result of 0.
 #[must_use]
 pub fn configuration<'a>(texts: impl IntoIterator<Item = &'a str>) -> u64 {
     hash_texts(ELECTOR_KEY, &[], texts)

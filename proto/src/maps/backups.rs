@@ -1,4 +1,7 @@
 //! The members that a primary wants as its backups.
+//!
+//! A process is *lasting* if it has called `ready`, or has had the map open for 30 s. It is a *server*, which its
+//! user is unlikely to suspend, if it has called `ready`, or has used an adapter for 30 s without a terminal.
 
 use std::time::Duration;
 

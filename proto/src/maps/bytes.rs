@@ -1,4 +1,9 @@
 //! Buffers that let a value pass through the layers of a packet without a copy in each.
+//!
+//! A `set` with two backups copies a long value seven times: into the caller's open call, three frames and three
+//! rows. A `get` copies it at most twice: into a frame and the result. Receiving a frame copies it too. A row does
+//! not share the memory of its frame, because it would keep more alive than it counts against the map's capacity.
+//! `sim/tests/map_copies.rs` counts the copies.
 
 use std::ops::{Deref, Range};
 use std::sync::Arc;

@@ -3,6 +3,8 @@
 //! The wire version cannot show this, because 0.6.0 drops the packets of any other. A flag in each table exchange
 //! does. Such a node gets no table, and its own is ignored. If it is listed already, as beside a member of 0.6.0 that
 //! admits it, it stays a member and is reported.
+//!
+//! The connection of such a node is closed without a response, so that it cannot conclude that it is the first member.
 
 use std::collections::VecDeque;
 use std::net::SocketAddr;

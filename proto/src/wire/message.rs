@@ -1,4 +1,42 @@
 //! Messages: the first part of a packet, which determines its purpose.
+//!
+//! A packet begins with its header: version u8 (1), key id u16 (0: not encrypted), cluster tag u32. The message
+//! follows: kind u8, length of the fields u8, fields. A datagram has at most 65,507 bytes. A sender stays within
+//! `max_datagram_bytes`, except for a datagram that carries a voter list.
+//!
+//! `from` and `to` are short ids (u32); `to` is 0 for any instance, and other instances do not respond. A `sequence`
+//! is a u32. Messages marked with * travel on streams, all others in datagrams.
+//!
+//! | kind | message | fields |
+//! | --- | --- | --- |
+//! | 1 | PING | sequence, from, to |
+//! | 2 | ACK | sequence, from, incarnation varint |
+//! | 3 | PINGREQ | sequence, from, to, address flags u8, address of the target |
+//! | 4 | NACK | sequence, from |
+//! | 5 | GOSSIP | from |
+//! | 6 | ANNOUNCE | none; multicast, with the sender's member record without tags |
+//! | 7, 8 | SYNC_REQUEST*, SYNC_RESPONSE* | from, flags u8; DATACENTER, TOMBSTONE and MEMBER records follow |
+//! | 32, 34 | DIRECT, DIRECT_STREAM* | sequence, from, to; on a stream the sender's record; then the pieces |
+//! | 33, 35 | DIRECT_ACK, DIRECT_STREAM_ACK* | sequence, from |
+//! | 40 | CHALLENGE | quote 8 bytes, cookie 12 bytes |
+//! | 41 | HELLO | any 20 bytes |
+//! | 42 | KEYS_ASK | sequence, from, id u16 of the key to use from now on, or 0 |
+//! | 43 | KEYS_TELL | sequence, from, count u8, key ids u16, the one in use first |
+//! | 61 | WATCH_OPEN* | from, to |
+//!
+//! The pieces of a DIRECT_STREAM have up to 65,536 bytes in all.
+//!
+//! Kinds 40 to 43 are always encrypted. Kinds 9 to 15, 30, 31 and 44 to 47 are reserved. A packet of an unknown kind,
+//! or one that arrives in a datagram although it belongs on a stream or vice versa, is dropped and counted in the
+//! statistics.
+//!
+//! | bit of SYNC_REQUEST and SYNC_RESPONSE | meaning |
+//! | --- | --- |
+//! | 0 | Only in a response: both nodes use the same name, and the sender keeps it. |
+//! | 1 | The sender's table is full, and cannot add the receiver. |
+//! | 2 | The sender has seeds, and has joined through them or knows that it is the first member. |
+//! | 3 | Always set, from version 0.6.0 on. A node rejects an exchange without it. |
+//! | 4 | The request asks only for the receiver's own record and its HEARD records. The response has the bit too. |
 
 use std::net::SocketAddr;
 

@@ -1,4 +1,92 @@
 //! Records: the data that follows the message in a packet.
+//!
+//! A record is a kind u8, a length varint and a body. *Bytes* are a varint length and that many bytes. A decoder
+//! accepts longer varints than needed, but not more than 10 bytes or a value that does not fit its field.
+//!
+//! An unknown kind is skipped. A malformed record ends the packet, and the records before it stay valid. Varints have
+//! 32 bits, except for generations and start times.
+//!
+//! | kind | record | body |
+//! | --- | --- | --- |
+//! | 0 | padding | anything |
+//! | 1 | MEMBER | see "Member" below |
+//! | 2 | BROADCAST | flags u8 (bit 2 requests a receipt), address and identity, index varint, payload bytes |
+//! | 3 | DIGEST | 16 bytes: digest of the sender's table |
+//! | 4 | BEACON | short id of the voter, number varint, age varint, optionally interval varint |
+//! | 5 | RECEIPT | short id of the origin, index u32 |
+//! | 6 | LEADER | datacenter u8, term u64, sequence u32, short id of the leader, optionally lease varint |
+//! | 7 | TOMBSTONE | flags u8, address and identity, highest overridden incarnation varint, age varint (ms) |
+//! | 9, 10 | HAVE, WANT | short id of the origin, highest index u32, bits u32 |
+//! | 11 | PIECE | bytes (at most 1024): the next part of a payload |
+//! | 12 | DATACENTER | observing datacenter u8, observed one u8, count of witnesses u8, version u32, witnesses |
+//! | 13 | ASK | short id of the node that asks when its datagrams last arrived directly |
+//! | 14 | HEARD | the short id from ASK, ms since that arrival varint (highest value: never) |
+//! | 15 | NEWCOMER | as MEMBER: the sender of a SYNC_REQUEST that does not know whether its name is free |
+//! | 16, 17, 18 | | 1, 2 and 15 with a name of more than 64 characters |
+//! | 19 | REPEAT | ms between ACKs varint, number of further ACKs u8 |
+//! | 20 | WORK_DETAILS | bytes (at most 1024): the rest of a message about exclusive work, beside its piece |
+//! | 21 | TALLY | short ids of origin and receiver; varints: index before the first broadcast, last index, age |
+//! | 22 | WATCH | empty: on a PING the request for a watch connection, on its ACK the consent |
+//! | 32 | ABOUT | bytes (at most 400): the description of a process, or empty to request one |
+//!
+//! - BROADCAST: address and identity are those of the origin. The payload has at most 1024 bytes.
+//! - BEACON: numbers begin at 1. The age is in hundredths of a second, rounded up, and the interval in tenths, from 10
+//!   to 1200.
+//! - LEADER: datacenter 255 is the whole cluster. With an arbiter, that field is the member's role: 255 leads, 254 only
+//!   holds the record, 253 is the successor in a release. Short id 0 means no leader. The lease is in seconds, rounded
+//!   up, from 4 to 600.
+//! - HAVE and WANT: bit b adds the index `highest-1-b`, unless that is negative.
+//! - PIECE: before LEADER and in a table exchange, it has the id of the arbiter.
+//! - DATACENTER: an odd version means that the observed datacenter is silent.
+//! - HEARD: in a table exchange, it states the start of the sender, the loss of a member, or with id 0 the last
+//!   departure (`membership/departures.rs`).
+//! - REPEAT: on a PING it requests heartbeats, and on the ACK it promises them.
+//! - TALLY: the age is that of the last broadcast, in ms. Equal indexes name the last broadcast before the origin knew
+//!   the receiver. The origin adds the record to a PING, an ACK or a GOSSIP until the receiver sends it back.
+//! - ABOUT: the bytes are the process id varint, the start varint (Unix ms), and program, language, version and host as
+//!   UTF-8 bytes.
+//!
+//! Kind 8 is reserved, and so is 23, which version 0.6.0 still sends. A receiver may ignore all but the first eight
+//! HAVE and WANT records of a datagram. A leaving node ends its HAVE records with the index of a broadcast that does
+//! not exist, about 2^30 ahead. A receiver whose WANT asks for only that index thereby confirms that it has all real
+//! broadcasts. A DATACENTER record replaces one with a lower version. Records with equal versions merge their
+//! witnesses.
+//!
+//! At the default settings, senders omit the optional last field of BEACON and LEADER, and a value out of range
+//! counts as absent. A receiver keeps the last value that it has seen, and uses its own setting until it has seen
+//! one. A BEACON with number 0 asks the voter to send its interval.
+//!
+//! # Address and identity
+//!
+//! An address is 4 bytes in network order, or 16 if bit 0 of the preceding flags is set, and a port u16. The identity
+//! follows: name (length u8, `[A-Za-z0-9._:%\[\]-]{1,253}`), generation varint, instance id u64.
+//!
+//! If bit 1 of the flags is set, the name is absent and equals `ip:port` or `[ip]:port`, with IPv6 as in RFC 5952;
+//! only IPv4-mapped addresses are written as `[::ffff:10.0.0.7]:9999`. An encoder sets the bit whenever it can.
+//!
+//! # Member
+//!
+//! 1. Flags u8. Bit 2 marks a voter.
+//! 2. State u8. Bits 0 to 2 are the status: 0 unknown, 1 alive, 2 suspected, 3 dead, 5 left. Bits 3 to 5 count the
+//!    witnesses.
+//! 3. Address, identity, incarnation varint.
+//! 4. With flag bit 4: datacenter u8; otherwise 255 (none).
+//! 5. With bit 3: candidacy u8 (bit 0 may lead, bit 1 wants to) and priority u8; otherwise 1 and 0.
+//! 6. With bit 5: short id of the member that first stated the status; otherwise the member itself.
+//! 7. With bit 6: tags as bytes, at most 1024; otherwise the record says nothing about tags.
+//! 8. Witnesses, each a short id and its evidence u8: 0 silent, 1 hung, 2 gone.
+//!
+//! More than four witnesses, duplicates and short id 0 are rejected, because each witness shortens the timeout of a
+//! suspicion. Witnesses are ordered by strongest evidence, then by short id, and a merge keeps the first four, so all
+//! nodes get the same set. A decoder accepts any order.
+//!
+//! Tags are a version u32 (from 1), then keys and values in the order of the keys, each with a u16 length, in UTF-8.
+//! Truncated tags count as absent. The tag with the empty key lists the member's groups. The tag with the key `=`
+//! holds its metadata: `t` and the text if it is UTF-8, otherwise `b` and base64 without padding.
+//!
+//! The test vectors use other names: `handle` for short id, `run` for instance id, `poll` for PREPARE, `vote` for
+//! PROMISE, `claim` for ACCEPT, `grant` for ACCEPTED, `trial` for pre-vote, `herald` for LEADER, and `sealed` for
+//! encrypted.
 
 use super::{MAX_NAME_BYTES, WitnessSet};
 use crate::hash;

@@ -1,7 +1,26 @@
 //! The score of a member for a key. The highest score wins, and of equal scores the lowest name.
 //!
-//! All members must compute the same scores, so there is no floating point here. `docs/internals/wire.md`
-//! specifies the same for other implementations.
+//! All members must compute the same scores, so there is no floating point here.
+//!
+//! Scores are unsigned, names are compared by bytes, and `score` is [`hash::score`]. The *slot score* of a member
+//! with the weight w is computed as follows:
+//!
+//! 1. The slot is `score(key, "")` modulo 65,536.
+//! 2. d is the high 32 bits of output number slot (from 0) of SplitMix64 with the seed `score("", name)`, with the
+//!    lowest bit set.
+//! 3. z is the number of leading zeros of d. Of `d << z`, i is the bits 23 to 30, and r the bits 0 to 22. `T[i]` is
+//!    `2^32 * log2(1 + i/256)`, rounded down.
+//! 4. `L = (z + 1) * 2^32 - T[i] - ((T[i+1] - T[i]) * r >> 23)`, which approximates the negative logarithm of `d /
+//!    2^32`.
+//! 5. The slot score is `2^64 - 1 - L * floor(2^24 / w)`.
+//!
+//! For example, the key `user:17` has the slot 13210, and the name `b` with the weight 1 has the slot score
+//! 18433165542152994815. In a group, each further owner has the highest slot score among the members whose
+//! datacenters have the fewest owners so far.
+//!
+//! A group with a member of 0.6.0 uses `score` instead, as that version does. A member with the weight w then has the
+//! highest score among w names: its own name, and that name with each of the suffixes ` 1` to ` w-1`. The key
+//! `user:17` and the name `b` score 578389831892065411.
 
 use std::sync::Arc;
 
@@ -133,7 +152,7 @@ mod tests {
         }
     }
 
-    /// The numbers come from an independent implementation of `docs/internals/wire.md`.
+    /// The numbers come from an independent implementation of this module's description.
     #[test]
     fn scores_never_change() {
         let score = |scoring, weight| {

@@ -2,6 +2,22 @@
 //!
 //! Copies, offers and tallies all add to the [`Account`] of their origin, and one timer reports what stays missing.
 //! Only if the origin is gone, or this node was absent, is a loss reported without a number.
+//!
+//! If the origin is gone or unknown, that happens in these cases:
+//!
+//! - It is declared dead within 15 s of a broadcast, and does not return within 10 s.
+//! - It is gone, its broadcasts arrived only through other members, and no tally has stated the first number meant
+//!   for this node.
+//! - It has left, and a broadcast that its LEFT lists is still missing after 1 s. `lagged` then precedes the event
+//!   `left`.
+//! - This node does not know it, members offer its broadcasts, and none arrives for 10 s.
+//!
+//! A `lagged` without a number covers all earlier losses, so the node then waits 20 s for tallies, to avoid reporting
+//! a loss twice.
+//!
+//! A report also has no number if a sender restarts before the others learn that it left, or if a member exits while it
+//! or another one is cut off for about 8 s. The last broadcasts of a sender that exits while cut off from this node are
+//! reported only if another member was cut off within 5 s of the sender, and returns after more than 8 s.
 
 use std::time::Duration;
 

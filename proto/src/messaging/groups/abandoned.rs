@@ -1,6 +1,12 @@
 //! Received requests for which no caller waits any more: it has cancelled the request, its time has passed, or it is gone.
 //!
 //! The driver gets a notice, so that it stops the handler, and drops the request if no handler has begun it.
+//!
+//! If the handler still responds, the node sends a rejection instead, so a stream that was cut short never looks
+//! complete.
+//!
+//! A request carries its remaining time, and whether the caller reads a stream. A member of 0.6.0 gets neither, so it
+//! learns of no cancellation, and a request for a stream from it fails before anything is sent.
 
 use std::time::Duration;
 

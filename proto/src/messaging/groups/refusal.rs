@@ -1,4 +1,7 @@
 //! Why a request has no response: the form on the wire, and the error of the caller.
+//!
+//! `unknown_node` means that no handler has started or will start. Without a response, the caller concludes that only
+//! if it has sent nothing.
 
 use std::sync::Arc;
 

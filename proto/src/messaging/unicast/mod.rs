@@ -8,6 +8,9 @@
 //! sent something last. If no member is known at an address, the process there receives the
 //! message. A receiver that does not know the sender first asks for its table, and delivers the
 //! retransmitted message.
+//!
+//! A message to a member is for the instance that has its name at the time of `send`, so two processes never handle
+//! it.
 
 mod send_queues;
 mod stream;
