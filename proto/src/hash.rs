@@ -49,7 +49,7 @@ fn identity_input(identity: &Identity) -> Vec<u8> {
 /// `lp(name) ++ generation ++ instance id`, key `seafoam handle 1`. The result is 1 instead of 0,
 /// because 0 means "the member itself" or "unknown" in packets.
 ///
-/// Short ids can collide. They serve to ignore answers that are meant for an earlier instance and
+/// Short ids can collide. They serve to ignore responses that are meant for an earlier instance and
 /// to count witnesses. Where a collision would do harm, compare the [`Identity`].
 #[must_use]
 pub fn short_id(identity: &Identity) -> u32 {

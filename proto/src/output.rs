@@ -1,4 +1,4 @@
-//! Outputs of the engine: work for its driver, and reports for the host program.
+//! Outputs of the engine: work for its driver, and reports for the application.
 
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -28,7 +28,7 @@ pub enum Transmit {
         /// Payload.
         bytes: Vec<u8>,
     },
-    /// One TCP exchange: connect, write `request`, close the writing half, read the answer to its
+    /// One TCP exchange: connect, write `request`, close the writing half, read the response to its
     /// end, and report the result to [`crate::Engine::handle_stream`] with the same token.
     Stream {
         /// Receiver.
@@ -51,13 +51,13 @@ pub enum Transmit {
         /// Time after which the result is [`TcpProbeResult::NoAnswer`].
         timeout: Duration,
     },
-    /// Write the term of a lighthouse to disk, completely and synced, and report the result to
-    /// [`crate::Engine::handle_persisted`]. The lighthouse accepts the term only after that.
+    /// Write the term of a voter to disk, completely and synced, and report the result to
+    /// [`crate::Engine::handle_persisted`]. The voter accepts the term only after that.
     Persist {
         /// Content of the file.
         file: TermFile,
     },
-    /// Write a list of lighthouses to disk, as for [`Persist`](Self::Persist), and report the
+    /// Write a list of voters to disk, as for [`Persist`](Self::Persist), and report the
     /// result to [`crate::Engine::handle_list_persisted`]. Files must be written in the order of
     /// these outputs.
     PersistList {
@@ -92,9 +92,9 @@ pub enum TcpProbeResult {
     Accepted,
     /// The connection was refused or reset: no process is listening.
     Refused,
-    /// The connection was accepted and closed at once: a proxy has no process to connect to.
+    /// The connection was accepted and closed immediately: a proxy has no process to connect to.
     Closed,
-    /// No answer in time, or an error without information about the host.
+    /// No response in time, or an error without information about the host.
     NoAnswer,
 }
 
@@ -132,25 +132,25 @@ pub enum WatchEnd {
 pub enum StreamFailure {
     /// The peer's kernel refused or reset the connection: no process is listening.
     Refused,
-    /// No answer in time.
+    /// No response in time.
     TimedOut,
-    /// The connection was made, but the answer was cut off or exceeded its limit.
+    /// The connection was made, but the response was cut off or exceeded its limit.
     Broken,
 }
 
-/// Reports for the host program. Returned by [`crate::Engine::poll_notice`].
+/// Reports for the application. Returned by [`crate::Engine::poll_notice`].
 #[derive(Clone, PartialEq, Debug)]
 pub enum Notice {
     /// An event for all subscriptions.
     Event(Event),
-    /// Result of a ping that the host program requested.
+    /// Result of a ping that the application requested.
     Pong {
         /// Number that was passed to [`crate::Engine::ping`].
         ticket: u64,
         /// Round trip time, or `None` after a timeout.
         millis: Option<f64>,
     },
-    /// Result of a message that the host program sent.
+    /// Result of a message that the application sent.
     Sent {
         /// Number that was passed to [`crate::Engine::send`].
         ticket: u64,
@@ -219,7 +219,7 @@ pub enum Notice {
         /// Members that have not confirmed the broadcast, ordered by name.
         missing: Vec<Arc<Node>>,
     },
-    /// An event for the program's member of a group: a message, a request, or a member that joined
+    /// An event for the application's member of a group: a message, a request, or a member that joined
     /// or left.
     Group {
         /// Id of the group, which [`crate::Engine::join_group`] returned.
@@ -227,7 +227,7 @@ pub enum Notice {
         /// The event.
         event: GroupEvent,
     },
-    /// The program has merged the state of another member of a group, for the first time since it
+    /// The application has merged the state of another member of a group, for the first time since it
     /// joined.
     GroupCurrent {
         /// Id of the group.
@@ -247,18 +247,18 @@ pub enum Notice {
         ticket: u64,
         /// Number of the message in its group.
         number: u32,
-        /// Members whose program has the message, ordered by name.
+        /// Members whose application has the message, ordered by name.
         confirmed: Vec<Arc<Node>>,
         /// Members that were gone before that, ordered by name.
         missing: Vec<Arc<Node>>,
     },
-    /// The answer of one member to a request, or a part or the end of a stream.
+    /// The response of one member to a request, or a part or the end of a stream.
     GroupAnswer {
         /// Number that was passed to [`crate::Engine::ask_group`].
         ticket: u64,
-        /// The answer, or the reason why there is none. `None` if no member was asked.
+        /// The response, or the reason why there is none. `None` if no member was asked.
         event: Option<GroupEvent>,
-        /// Whether no answer follows.
+        /// Whether no response follows.
         is_last: bool,
     },
     /// The caller of a request without a reply no longer waits, or this node has given up the group. The handler
@@ -286,7 +286,7 @@ pub enum Notice {
         /// Whether the request succeeded.
         done: bool,
     },
-    /// A new list of lighthouses is in force.
+    /// A new list of voters is in force.
     Lighthouses {
         /// Entries of the list.
         lighthouses: Vec<String>,

@@ -41,7 +41,7 @@ pub(crate) enum MembershipTimer {
     EarlyPing(u32),
     /// Starts the TCP probe of such a probe.
     EarlyTcpProbe(u32),
-    /// Reports to the asking node that the target of a relayed ping has not answered.
+    /// Reports to the asking node that the target of a relayed ping has not responded.
     Nack(u32),
     /// Checks whether a suspicion has timed out.
     Suspicion(MemberId),
@@ -57,13 +57,13 @@ pub(crate) enum MembershipTimer {
     About,
     /// Announces this node by multicast.
     Announce,
-    /// Answers a multicast announcement.
+    /// Responds to a multicast announcement.
     Answer(SocketAddr),
     /// Checks again a link that may work in one direction only.
     Link(MemberId),
     /// Asks members for their keys again.
     KeySurvey(Ticket),
-    /// Requests the roles of members whose tags have no room for them.
+    /// Requests the roles of members whose tags have no capacity for them.
     Roles,
     /// Decides whether a cut has hidden a sender.
     Departures,
@@ -121,7 +121,7 @@ pub(crate) enum MessagingTimer {
     GroupCopies(PeerRef),
     /// Sends a delayed acknowledgement to a member of a group.
     GroupAck(PeerRef),
-    /// Removes old answers to members of groups.
+    /// Removes old responses to members of groups.
     GroupAnswers,
 }
 
@@ -148,9 +148,9 @@ pub(crate) enum CoordinationTimer {
     Ended,
     /// Divides the work of a group among its members.
     GroupWork(GroupId),
-    /// Lets the program take part in the work of a group again, after it has failed.
+    /// Lets the application take part in the work of a group again, after it has failed.
     GroupPause(GroupId),
-    /// Checks that a program which shares keys still reads the events of the group.
+    /// Checks that an application which shares keys still reads the events of the group.
     GroupWatchdog(GroupId),
     /// Asks the leader again for exclusive work or a job, or ends that work.
     GroupLease(u64),

@@ -11,13 +11,13 @@ use crate::time::Time;
 use crate::wire::{DecodeError, Message};
 
 impl Engine {
-    /// Answers a TCP request that was read to its end. Returns `None` if the connection is to be
-    /// closed without an answer.
+    /// Responds to a TCP request that was read to its end. Returns `None` if the connection is to be
+    /// closed without a response.
     pub fn serve_stream(&mut self, now: Time, from: SocketAddr, request: &[u8]) -> Option<Vec<u8>> {
         // With keys, the driver consumes the greeting. One that arrives here comes from a peer that
         // encrypts, although this node does not.
         if Greeting::is_one(request) {
-            self.membership.refuse_plain(now, from, DecodeError::Sealed);
+            self.membership.reject_packet(now, from, DecodeError::Sealed);
             return None;
         }
         let first = first_message(request, self.membership.ctx.cluster_tag);

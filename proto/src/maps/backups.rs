@@ -5,7 +5,7 @@
 
 use std::time::Duration;
 
-use super::feed::{Feed, PATIENCE};
+use super::feed::{ACK_TIMEOUT, Feed};
 use super::io::{MapIo, is_healthy, member};
 use super::peers::MapPeers;
 use crate::coordination::map_record::ListedCopy;
@@ -23,9 +23,9 @@ pub(super) struct Backups {
     probation_until: PagedMap<u32, Time>,
 }
 
-/// Returns whether a member is healthy, and has acknowledged something new within [`PATIENCE`].
+/// Returns whether a member is healthy, and has acknowledged something new within [`ACK_TIMEOUT`].
 pub(super) fn responds(io: &MapIo<'_>, id: u32, feed: &Feed) -> bool {
-    io.now < feed.progress_at + PATIENCE && is_healthy(io.ctx, id)
+    io.now < feed.progress_at + ACK_TIMEOUT && is_healthy(io.ctx, id)
 }
 
 impl Backups {

@@ -147,6 +147,7 @@ impl Executor<'_> {
         }
     }
 
+    /// Returns the cost of all entries after the uncommitted changes.
     fn total_cost(&self) -> u64 {
         self.uncommitted.total_cost.unwrap_or(self.replica.table.total_cost())
     }
@@ -203,6 +204,7 @@ impl Executor<'_> {
         unchanged.find(|row| row.key() != spared).cloned()
     }
 
+    /// Appends the removal of an expired or evicted row to the log.
     fn evict(&mut self, row: &Row) {
         self.work += 1;
         *self.evictions += u64::from(self.clock < row.expires()); // an expiry is no eviction

@@ -17,7 +17,7 @@ use crate::wire::fields::Sink;
 /// Length at which a packet takes no further item.
 const PACKET_BYTES: usize = 64 << 10;
 /// Time without a new acknowledgement after which a member is silent.
-pub(super) const PATIENCE: Duration = Duration::from_secs(1);
+pub(super) const ACK_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// The outcome of a call, which is certain when this version is committed and this round confirmed.
 pub(super) struct PendingResponse {
@@ -50,17 +50,22 @@ pub(super) struct Feed {
     /// When it has last acknowledged something new.
     pub(super) progress_at: Time,
     pub(super) responses: VecDeque<PendingResponse>,
+    /// Whether the member has committed a change that this primary's log lacks.
     pub(super) has_diverged: bool,
+    /// The version of the last change that was sent.
     sent_version: u64,
     sent_commit: u64,
+    /// Total length of the items that this session has sent.
     sent_bytes: u64,
     sent_state: PrimaryReport,
+    /// Whether the member was sent the end of the log after a resignation.
     pub(super) has_sent_end: bool,
     /// The round and `sent_bytes` when the member was last asked for an acknowledgement.
     asked_round: u64,
     asked_bytes: u64,
     /// The last round for which the member's own reads stand as its acknowledgement.
     own_round: u64,
+    /// Set while a snapshot is being sent.
     snapshot: Option<SnapshotPart>,
     /// Whether the window has held something back.
     is_behind: bool,
@@ -86,12 +91,13 @@ impl Feed {
         self.report = report;
     }
 
+    /// Returns the highest round that the member has acknowledged, explicitly or by its own reads.
     pub(super) fn acknowledged_round(&self) -> u64 {
         self.report.round.max(self.own_round)
     }
 
-    /// Counts reads of this member as its acknowledgement of `round`, which has no other calls. It has sent them in this
-    /// epoch, so it had not taken over when they began.
+    /// Counts reads of this member as its acknowledgement of `round`, which has no other calls. It has sent them in
+    /// this epoch, so it had not taken over when they began.
     pub(super) fn note_own_round(&mut self, round: u64) {
         // That proves nothing about an earlier round, whose calls may have begun after these were sent.
         if self.acknowledged_round() + 1 == round {
@@ -103,6 +109,7 @@ impl Feed {
         self.report.session != 0
     }
 
+    /// Returns whether the member has reported a copy, and no snapshot is being sent to it.
     pub(super) const fn has_copy(&self) -> bool {
         self.report.matched != 0 && self.snapshot.is_none()
     }

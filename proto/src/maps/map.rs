@@ -12,7 +12,7 @@ use super::primary::Primary;
 use super::register::MapRegister;
 use super::replica::Replica;
 use super::session::Session;
-use super::succession::{MapSuccession, SILENCE};
+use super::succession::{MapSuccession, PRIMARY_TIMEOUT};
 use super::watches::Watches;
 use crate::api::error::{Error, Result};
 use crate::api::map::{MapOptions, MapReply};
@@ -63,14 +63,17 @@ pub(super) struct OpenMap {
     stage: LeaveStage,
     opened: Time,
     next_tick: Time,
+    /// Earliest time of the next search for a relay to a silent primary.
     pub(super) next_route_search: Time,
     /// When the map last worked, was opened, or this process resumed.
     worked_at: Time,
+    /// Whether the log has a warning about the current outage.
     has_warned: bool,
     /// Whether this node has named its successor. The rest of the leave is for delivering that.
     has_handed_over: bool,
     /// Whether a call has failed immediately since the last read of the register.
     has_rejected_call: bool,
+    /// Number of times that this node has discarded its copy because the map started empty or lost writes.
     pub(super) resets: u64,
     /// Whether an input has arrived since the last step.
     pub(super) is_due: bool,
@@ -95,6 +98,7 @@ impl OpenMap {
         self.primary.is_some()
     }
 
+    /// Returns whether this node may become the primary or a backup: it keeps a copy and is not leaving.
     pub(super) fn can_be_listed(&self) -> bool {
         self.options.copy && self.stage == LeaveStage::Staying
     }
@@ -168,6 +172,7 @@ impl OpenMap {
         }
     }
 
+    /// Handles a packet about this map from the member with the short id `from`.
     pub(super) fn on_map_packet(
         &mut self,
         io: &mut MapIo<'_>,
@@ -229,6 +234,7 @@ impl OpenMap {
         Ok(())
     }
 
+    /// Handles the response of the map's register: adopts its record, and updates the remaining lease.
     pub(super) fn on_register_response(&mut self, io: &mut MapIo<'_>, response: Response) {
         self.check_for_pause(io);
         let basis = response.basis;
@@ -261,7 +267,9 @@ impl OpenMap {
         }
         let before = mem::replace(&mut self.register.record, record);
         // Generation 0 means that this node knew no record, so it has nothing to discard.
-        if self.register.record.generation != before.generation && before.generation != 0 {
+        let has_restarted =
+            self.register.record.generation != before.generation && before.generation != 0;
+        if has_restarted {
             self.reset(
                 io,
                 "has started empty, because all of its listed copies were lost or have left",
@@ -332,7 +340,7 @@ impl OpenMap {
         io.ctx.warn(text);
     }
 
-    /// Does everything that is due.
+    /// Does all work that is due: timers, the session, the calls of a primary, requests to the register, and watches.
     pub(super) fn step(&mut self, io: &mut MapIo<'_>) {
         self.check_for_pause(io);
         while io.has_come(self.next_tick) {
@@ -419,7 +427,7 @@ impl OpenMap {
         }
         (self.next_tick, self.worked_at, self.session.silent_since) = (io.now, io.now, io.now);
         if let Some(primary) = &mut self.primary {
-            primary.excuse_silence(io.now);
+            primary.restart_member_timeouts(io.now);
         }
         self.peers.end_poll();
     }
@@ -444,6 +452,7 @@ impl OpenMap {
         {
             replica.expire_results(clock);
         }
+        // The primary sends a heartbeat in each tick, so two ticks of silence suggest a lost packet.
         if !self.session.is_confirmed() || io.now >= self.session.silent_since + 2 * TICK {
             self.session.probe_primary();
         }
@@ -487,7 +496,7 @@ impl OpenMap {
         is_idle: bool,
     ) -> Option<MapIntent> {
         let record = &self.register.record;
-        let has_primary = io.now < self.session.silent_since + SILENCE
+        let has_primary = io.now < self.session.silent_since + PRIMARY_TIMEOUT
             && record.primary().is_some_and(|id| is_healthy(io.ctx, id));
         // During an outage, calls fail before they are queued, but they still show that the map is needed.
         let needs_map = !is_idle
@@ -496,14 +505,14 @@ impl OpenMap {
             || self.can_be_listed();
         if !is_listed && has_primary {
             // A failover is usually over by then, so it does not make all members connect to the store.
-            self.succession.next_read = io.now + SILENCE;
+            self.succession.next_read = io.now + PRIMARY_TIMEOUT;
         }
         // A copy that is listed, but has lost its entries, must let the map continue without it.
         if !is_listed && (has_primary || !needs_map) {
             return None;
         }
         // The new primary must keep a copy. It must not replace a map that a member can continue from the final log.
-        let may_restart = self.can_be_listed() && !self.peers.include_successor(io, record.epoch);
+        let may_restart = self.can_be_listed() && !self.peers.has_successor(io, record.epoch);
         if may_restart && let Some(restart) = self.succession.restart(io, record) {
             return Some(restart);
         }

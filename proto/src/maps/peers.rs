@@ -12,7 +12,7 @@ use crate::wire::Status;
 /// Time for which the smaller side lets the larger one change the record first.
 const HEAD_START: Duration = Duration::from_secs(2);
 /// Time for which a DEAD member still counts, because it may be on the other side.
-const DEAD_COUNTS: Duration = Duration::from_secs(5);
+const DEAD_PEER_KEPT: Duration = Duration::from_secs(5);
 
 #[derive(Default)]
 struct MapPeer {
@@ -52,7 +52,7 @@ impl MapPeers {
     }
 
     /// Returns whether a healthy member can continue the map after this epoch, even if no listed copy remains.
-    pub(super) fn include_successor(&self, io: &MapIo<'_>, epoch: u64) -> bool {
+    pub(super) fn has_successor(&self, io: &MapIo<'_>, epoch: u64) -> bool {
         self.peers.iter().any(|(id, peer)| peer.final_log == Some(epoch) && is_healthy(io.ctx, *id))
     }
 
@@ -90,20 +90,24 @@ impl MapPeers {
         self.peer_ids().for_each(|id| self.send_status(io, id, record, is_request));
     }
 
-    /// Removes the members that have left, or have not been healthy for [`DEAD_COUNTS`].
+    /// Removes the members that have left, or have not been healthy for [`DEAD_PEER_KEPT`].
     pub(super) fn forget_departed(&mut self, io: &MapIo<'_>) {
         self.peers.retain(|id, peer| {
             if is_healthy(io.ctx, *id) {
                 peer.healthy_at = io.now;
             }
             let may_run = member(io.ctx, *id).is_some_and(|member| member.status != Status::Left);
-            may_run && io.now < peer.healthy_at + DEAD_COUNTS
+            may_run && io.now < peer.healthy_at + DEAD_PEER_KEPT
         });
     }
 
     /// Returns whether this node may remove a silent copy from the record now. Safety does not depend on it, but a
     /// node that is cut off from all others would otherwise take the map with it.
-    pub(super) fn permit_exclusion(&mut self, io: &mut MapIo<'_>, record: &MapRecord) -> bool {
+    pub(super) fn may_exclude_silent_copy(
+        &mut self,
+        io: &mut MapIo<'_>,
+        record: &MapRecord,
+    ) -> bool {
         if self.polled_at.is_none() {
             self.peers.values_mut().for_each(|peer| peer.has_responded = false);
             self.send_status_to_all(io, record, true);
@@ -111,10 +115,11 @@ impl MapPeers {
         let polled_at = *self.polled_at.get_or_insert(io.now);
         let this_side = 1 + self.peers.values().filter(|peer| peer.has_responded).count();
         // `peers` lacks this node, so exactly half of all members is enough too.
-        2 * this_side > self.peers.len() || io.has_come(polled_at + HEAD_START)
+        let is_larger_side = 2 * this_side > self.peers.len();
+        is_larger_side || io.has_come(polled_at + HEAD_START)
     }
 
-    /// Ends the count of responding members that [`permit_exclusion`](Self::permit_exclusion) has
+    /// Ends the count of responding members that [`may_exclude_silent_copy`](Self::may_exclude_silent_copy) has
     /// begun.
     pub(super) const fn end_poll(&mut self) {
         self.polled_at = None;

@@ -8,7 +8,7 @@ use super::backups::{Backups, responds};
 use super::bytes::FramePart;
 use super::change::{CallHead, LoggedChange, MapOperation};
 use super::executor::{Executor, Uncommitted};
-use super::feed::{Due, Feed, Occasion, PATIENCE, PendingResponse};
+use super::feed::{ACK_TIMEOUT, Due, Feed, Occasion, PendingResponse};
 use super::io::{MapIo, member};
 use super::packet::{FromPrimary, MapPacket, PrimaryReport, ToPrimary};
 use super::peers::MapPeers;
@@ -29,7 +29,7 @@ const OPEN_ROUNDS: u64 = 8;
 /// Time after which the session of a silent member ends.
 const SESSION_TIMEOUT: Duration = Duration::from_secs(10);
 /// Time without a response of the register after which a backup may do better.
-const REGISTER_PATIENCE: Duration = Duration::from_secs(5);
+const REGISTER_TIMEOUT: Duration = Duration::from_secs(5);
 
 struct QueuedCall {
     head: CallHead,
@@ -41,6 +41,7 @@ pub(super) struct Primary {
     options: MapOptions,
     pub(super) is_cache: bool,
     epoch: u64,
+    /// When this node became the primary.
     since: Time,
     /// The map's clock at `since`.
     first_clock: Time,
@@ -51,14 +52,18 @@ pub(super) struct Primary {
     lease_until: Time,
     renew_at: Time,
     is_leaving: bool,
+    /// Whether this node has requested a record without copies. It then executes no further call.
     has_released: bool,
+    /// Whether this node has stopped executing calls at the end of its leave.
     has_resigned: bool,
+    /// The session of each member, by short id.
     feeds: PagedMap<u32, Feed>,
     backups: Backups,
     /// Whether the choice of the backups may be outdated.
     pub(super) needs_review: bool,
     /// Whether all required members responded at the last review.
     has_all_backups: bool,
+    /// The calls that wait to be executed.
     queue: VecDeque<QueuedCall>,
     uncommitted: Uncommitted,
     /// Rises after each step that the backups must confirm. Their acknowledgement of a round proves
@@ -66,8 +71,10 @@ pub(super) struct Primary {
     round: u64,
     /// The highest round that all required members have acknowledged.
     confirmed_round: u64,
+    /// Whether the table may have expired entries that must be removed.
     may_have_expired: bool,
     owes_heartbeat: bool,
+    /// When the changes and commits for which no call waits are sent.
     flush_at: Option<Time>,
 }
 
@@ -99,6 +106,7 @@ impl Primary {
         }
     }
 
+    /// Converts a local time to the map's clock.
     fn clock(&self, now: Time) -> Time {
         self.first_clock + now.since(self.since)
     }
@@ -107,16 +115,18 @@ impl Primary {
     /// `basis` on. The primary stops earlier, because a newcomer may start the map empty after
     /// that.
     pub(super) fn on_renewal(&mut self, io: &MapIo<'_>, basis: Time) {
-        self.lease_until = basis + self.options.lease * 4 / 5;
+        let usable_lease = self.options.lease * 4 / 5;
+        self.lease_until = basis + usable_lease;
         // A store that has lost the record must get it back within a lease of the leader.
-        self.renew_at = basis + (self.options.lease / 4).min(io.ctx.lease() * 2 / 5);
+        let renewal_interval = (self.options.lease / 4).min(io.ctx.lease() * 2 / 5);
+        self.renew_at = basis + renewal_interval;
     }
 
     /// Continues the previous primary's lease, which lasts until `end` by the map's clock. This
     /// node's estimate of that clock lags by the delay of a packet, so it subtracts a margin.
     pub(super) fn inherit_lease(&mut self, end: Time) {
         let rest = end.since(self.first_clock);
-        self.lease_until = self.since + rest.saturating_sub(PATIENCE);
+        self.lease_until = self.since + rest.saturating_sub(ACK_TIMEOUT);
     }
 
     /// Stops executing calls. Returns the record that makes a backup the primary, which the caller must adopt before
@@ -150,13 +160,15 @@ impl Primary {
             && self.confirmed_round == self.round
     }
 
+    /// Returns whether this node may execute calls: its lease is valid, and it has neither released the map nor
+    /// resigned.
     fn has_lease(&self, now: Time) -> bool {
         now < self.lease_until && !self.has_released && !self.has_resigned
     }
 
     /// Restarts the members' timeouts after a pause of this process, in which it could not read
     /// their acknowledgements.
-    pub(super) fn excuse_silence(&mut self, now: Time) {
+    pub(super) fn restart_member_timeouts(&mut self, now: Time) {
         self.feeds.values_mut().for_each(|feed| feed.progress_at = now);
     }
 
@@ -217,7 +229,12 @@ impl Primary {
                 return Ok(());
             }
         }
-        let (mut fields, clock) = (Reader::new(calls), self.clock(io.now));
+        self.queue_calls(io.now, calls)
+    }
+
+    /// Decodes the calls of a member's packet, and queues those whose deadline has not passed.
+    fn queue_calls(&mut self, now: Time, calls: &FramePart) -> Result<(), DecodeError> {
+        let (mut fields, clock) = (Reader::new(calls), self.clock(now));
         while !fields.rest().is_empty() {
             let (head, operation) = (CallHead::decode(&mut fields)?, fields.prefixed()?);
             // Each member has at most `CALLS` open calls. A call that is dropped here times out at its
@@ -285,7 +302,7 @@ impl Primary {
         let is_serving = self.has_lease(io.now) && self.has_all_backups;
         let is_cut_off = register
             .open_since()
-            .is_some_and(|since| io.now >= since + REGISTER_PATIENCE.min(self.options.lease / 4));
+            .is_some_and(|since| io.now >= since + REGISTER_TIMEOUT.min(self.options.lease / 4));
         let mut feeds = mem::take(&mut self.feeds);
         for (&id, feed) in feeds.iter_mut() {
             // `ready` returns in a wanted backup only once it is listed, so that it can take over. That call
@@ -346,10 +363,9 @@ impl Primary {
     fn execute_queue(&mut self, io: &mut MapIo<'_>, replica: &mut Replica) -> bool {
         // After the lease, a newcomer may have started the map empty. Before the barrier is
         // committed, a retried call would not find its result, and would be applied twice.
-        if !self.has_lease(io.now)
-            || replica.committed() < self.barrier
-            || self.round >= self.confirmed_round + OPEN_ROUNDS
-        {
+        let may_execute = self.has_lease(io.now) && replica.committed() >= self.barrier;
+        let has_too_many_rounds = self.round >= self.confirmed_round + OPEN_ROUNDS;
+        if !may_execute || has_too_many_rounds {
             return false;
         }
         let (clock, version_before, queued_before) =
@@ -392,8 +408,9 @@ impl Primary {
         }
         let has_progressed =
             self.queue.len() < queued_before || replica.last_version() > version_before;
-        if has_progressed
-            && replica.last_version() == version_before
+        // A round with only the reads of one member needs no acknowledgement from that member.
+        let has_only_read = has_progressed && replica.last_version() == version_before;
+        if has_only_read
             && let Some(feed) = only_caller.and_then(|caller| self.feeds.get_mut(&caller))
         {
             feed.note_own_round(self.round + 1);
@@ -415,9 +432,8 @@ impl Primary {
     ) -> Option<MapIntent> {
         // Calls stop with the request for the release: a newcomer can start the map empty before
         // this node learns that it has succeeded.
-        if self.has_released
-            || (may_release && record.copies.len() == 1 && !self.expects_successor(io, peers))
-        {
+        let is_last_copy = || record.copies.len() == 1 && !self.expects_successor(io, peers);
+        if self.has_released || (may_release && is_last_copy()) {
             self.has_released = true;
             return Some(MapIntent::Change(Vec::new()));
         }
@@ -440,7 +456,7 @@ impl Primary {
         let is_outdated = record.copies.len() != 1 + wanted.len() || !wanted.iter().all(is_listed);
         if !drops_successor
             && is_outdated
-            && (self.has_all_backups || peers.permit_exclusion(io, record))
+            && (self.has_all_backups || peers.may_exclude_silent_copy(io, record))
             && wanted.iter().all(|copy| is_listed(copy) || is_complete(copy))
         {
             return Some(MapIntent::Change([&[ListedCopy::local(io.ctx)], &wanted[..]].concat()));
@@ -461,7 +477,7 @@ impl Primary {
         let has_session = |id| self.feeds.get(&id).is_some_and(Feed::has_session);
         // Early in an epoch, a member may not have begun its session, which shows whether it wants a copy.
         self.feeds.keys().any(|id| self.may_keep_copy(io, *id))
-            || (io.now < self.since + PATIENCE
+            || (io.now < self.since + ACK_TIMEOUT
                 && peers.peer_ids().any(|id| may_run(io, id) && !has_session(id)))
     }
 

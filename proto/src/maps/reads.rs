@@ -7,7 +7,7 @@ use super::arguments::{check_key, check_prefix};
 use super::io::{MapIo, is_healthy, member};
 use super::map::OpenMap;
 use super::row::Row;
-use super::succession::SILENCE;
+use super::succession::PRIMARY_TIMEOUT;
 use super::table::Table;
 use crate::api::error::{Error, Result};
 use crate::api::map::{MapEntry, MapInfo};
@@ -79,6 +79,7 @@ impl OpenMap {
         })
     }
 
+    /// Returns the entry of the local copy, without a call to the primary.
     pub(super) fn peek_entry(&self, now: Time, key: &str) -> Result<Option<MapEntry>> {
         let (table, clock) = check_key(key).and_then(|()| self.local_table(now))?;
         Ok(table
@@ -87,6 +88,7 @@ impl OpenMap {
             .map(|row| row.to_entry(clock)))
     }
 
+    /// Returns up to [`SLICE`] local entries with this prefix whose keys follow `after`.
     pub(super) fn page_after(&self, now: Time, prefix: &str, after: &str) -> Result<MapPage> {
         let (table, clock) = check_prefix(prefix).and_then(|()| self.local_table(now))?;
         let rows: Vec<Row> =
@@ -110,7 +112,7 @@ impl OpenMap {
             copies: self.register.record.copies.iter().map(|copy| name_of(ctx, copy)).collect(),
             has_copy: self.session.replica.is_some(),
             resets: self.resets,
-            problem: (!self.works(now)).then(|| self.obstacle(ctx, now)),
+            problem: (!self.works(now)).then(|| self.outage_reason(ctx, now)),
             may_be_held: self.may_be_held(ctx, follows_outage),
         }
     }
@@ -127,16 +129,16 @@ impl OpenMap {
 
     /// Returns whether the primary has recently reported that it serves calls.
     pub(super) fn works(&self, now: Time) -> bool {
-        self.session.latest.state.is_serving && now < self.session.silent_since + SILENCE
+        self.session.latest.state.is_serving && now < self.session.silent_since + PRIMARY_TIMEOUT
     }
 
     /// Returns a sentence with the state of the map and its reason.
     pub(super) fn describe(&self, io: &MapIo<'_>, state: &str) -> String {
-        format!("the map {:?} {state}: {}", self.register.name, self.obstacle(io.ctx, io.now))
+        format!("the map {:?} {state}: {}", self.register.name, self.outage_reason(io.ctx, io.now))
     }
 
     /// Returns the most likely reason why calls do not complete, for errors and the log.
-    fn obstacle(&self, ctx: &Context, now: Time) -> String {
+    fn outage_reason(&self, ctx: &Context, now: Time) -> String {
         let (session, copies) = (&self.session, &self.register.record.copies);
         let primary = copies.first().map(|copy| name_of(ctx, copy)).unwrap_or_default();
         if self.works(now) {
@@ -158,7 +160,7 @@ impl OpenMap {
             format!("its copies cannot be changed or confirmed: {trouble}")
         } else if session.is_confirmed()
             && !copies.is_empty()
-            && now < session.silent_since + SILENCE
+            && now < session.silent_since + PRIMARY_TIMEOUT
         {
             format!("its primary {primary} waits for a backup, the arbiter or the voters")
         } else if copies.iter().any(|copy| is_healthy(ctx, copy.id)) {

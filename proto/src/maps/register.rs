@@ -29,6 +29,7 @@ pub(super) struct MapRegister {
     pub(super) record: MapRecord,
     lease: Duration,
     open: Option<OpenRequest>,
+    /// Earliest time of the next request, after one has failed.
     not_before: Time,
     /// Why the last request has failed or takes long.
     pub(super) trouble: Option<String>,
@@ -78,6 +79,7 @@ impl MapRegister {
             .is_some_and(|open| matches!(open.request.intent, MapIntent::Restart { .. }))
     }
 
+    /// Returns whether a new request may be submitted now.
     pub(super) fn accepts_request(&self, io: &mut MapIo<'_>) -> bool {
         self.open.is_none() && io.has_come(self.not_before)
     }
@@ -118,6 +120,7 @@ impl MapRegister {
         self.access(io, access);
     }
 
+    /// Queues an access to the map's register, whose key is the hash of the map's name.
     fn access(&self, io: &mut MapIo<'_>, access: RegisterAccess) {
         io.out.accesses.push_back((io.map, hash::claim(&format!("map {}", self.name)), access));
     }

@@ -7,7 +7,7 @@ use super::bytes::{Body, FramePart};
 use super::io::{MapIo, TICK, is_healthy};
 use super::map::OpenMap;
 use super::packet::MapPacket;
-use super::succession::SILENCE;
+use super::succession::PRIMARY_TIMEOUT;
 use crate::wire::DecodeError;
 use crate::wire::fields::Sink;
 
@@ -60,7 +60,7 @@ impl OpenMap {
             .retain(|(_, to), relay| is_healthy(io.ctx, *to) && is_healthy(io.ctx, *relay));
         if let Some(primary) = self.silent_primary(io).filter(|_| io.now >= self.next_route_search)
         {
-            self.next_route_search = io.now + SILENCE;
+            self.next_route_search = io.now + PRIMARY_TIMEOUT;
             io.out.relays.remove(&(io.map, primary));
             let (record, me) = (&self.register.record, io.ctx.short_id());
             for backup in record.backups().filter(|id| *id != me) {
@@ -72,7 +72,7 @@ impl OpenMap {
     /// Routes the packets for a silent primary through `relay`, unless they already have a relay.
     pub(super) fn on_relay_offer(&mut self, io: &mut MapIo<'_>, relay: u32) {
         if let Some(primary) = self.silent_primary(io) {
-            self.next_route_search = io.now + SILENCE;
+            self.next_route_search = io.now + PRIMARY_TIMEOUT;
             io.out.relays.get_or_insert_with((io.map, primary), || relay);
             self.session.probe_primary();
         }
@@ -81,6 +81,6 @@ impl OpenMap {
     /// Returns the primary if it is a healthy member but silent, which suggests a broken link.
     fn silent_primary(&self, io: &MapIo<'_>) -> Option<u32> {
         let primary = self.register.record.primary().filter(|id| is_healthy(io.ctx, *id));
-        primary.filter(|_| io.now >= self.session.silent_since + SILENCE)
+        primary.filter(|_| io.now >= self.session.silent_since + PRIMARY_TIMEOUT)
     }
 }

@@ -20,8 +20,9 @@ pub(super) struct Replica {
     /// The backlog, and then the uncommitted changes.
     log: VecDeque<LoggedChange>,
     /// The version before the first change of the log.
-    forgotten: u64,
-    forgotten_epoch: u64,
+    base_version: u64,
+    base_epoch: u64,
+    /// The version of the last change that the table has.
     committed: u64,
     backlog_bytes: usize,
     uncommitted_bytes: usize,
@@ -30,7 +31,7 @@ pub(super) struct Replica {
 impl Replica {
     /// Creates a copy without entries whose log begins after this version.
     pub(super) fn empty_at(version: u64, epoch: u64) -> Self {
-        Self { forgotten: version, forgotten_epoch: epoch, committed: version, ..Self::default() }
+        Self { base_version: version, base_epoch: epoch, committed: version, ..Self::default() }
     }
 
     pub(super) const fn committed(&self) -> u64 {
@@ -38,7 +39,7 @@ impl Replica {
     }
 
     pub(super) fn last_version(&self) -> u64 {
-        self.forgotten + self.log.len() as u64
+        self.base_version + self.log.len() as u64
     }
 
     pub(super) const fn uncommitted_bytes(&self) -> usize {
@@ -47,16 +48,16 @@ impl Replica {
 
     /// Returns whether the log lacks a change after this version.
     pub(super) const fn has_gap_after(&self, version: u64) -> bool {
-        version < self.forgotten
+        version < self.base_version
     }
 
     pub(super) fn change_at(&self, version: u64) -> Option<&LoggedChange> {
-        self.log.get(usize::try_from(version.checked_sub(self.forgotten + 1)?).ok()?)
+        self.log.get(usize::try_from(version.checked_sub(self.base_version + 1)?).ok()?)
     }
 
     /// Returns the epoch of a change. Its version must be in the log, or directly precede it.
     pub(super) fn epoch_at(&self, version: u64) -> u64 {
-        self.change_at(version).map_or(self.forgotten_epoch, |change| change.epoch)
+        self.change_at(version).map_or(self.base_epoch, |change| change.epoch)
     }
 
     /// Returns whether another copy has committed a change that this one provably lacks. Only a store that has lost
@@ -107,7 +108,7 @@ impl Replica {
             && let Some(oldest) = self.log.pop_front()
         {
             self.backlog_bytes -= oldest.cost();
-            (self.forgotten, self.forgotten_epoch) = (self.forgotten + 1, oldest.epoch);
+            (self.base_version, self.base_epoch) = (self.base_version + 1, oldest.epoch);
         }
     }
 

@@ -30,8 +30,9 @@ pub(super) struct Session {
     postponed: Vec<u64>,
     pub(super) calls: OpenCalls,
     primary: Option<u32>,
-    /// The next packet.
+    /// The head of the next packet to the primary.
     report: ToPrimary,
+    /// Whether a packet must be sent even without calls.
     owes_report: bool,
     /// The version of the last change that this session has brought.
     position: u64,
@@ -49,7 +50,8 @@ impl Session {
     pub(super) fn map_clock(&self, now: Time) -> Option<Time> {
         let ClockSample { clock, at } = self.sample?;
         let elapsed = now.0.saturating_sub(at.0);
-        Some(Time(clock.0 + elapsed - elapsed / 1000)) // the local clock may be faster than the primary's
+        let max_drift = elapsed / 1000; // the local clock may be faster than the primary's
+        Some(Time(clock.0 + elapsed - max_drift))
     }
 
     pub(super) const fn is_loading(&self) -> bool {
@@ -61,6 +63,7 @@ impl Session {
         self.latest.session == self.report.session
     }
 
+    /// Returns whether this is the primary's first packet in the present session.
     pub(super) const fn is_first_packet(&self, head: &FromPrimary) -> bool {
         head.session == self.report.session && !self.is_confirmed()
     }
@@ -83,11 +86,11 @@ impl Session {
         (self.has_final_log, self.report.has_resigned) = (false, false);
         self.report.epoch = epoch;
         (self.report.wants_copy, self.report.reads_own_copy) = (wants_copy, wants_copy);
-        self.begin_anew(io);
+        self.restart_session(io);
     }
 
     /// Begins a new session with the same primary, and sends all open calls again.
-    fn begin_anew(&mut self, io: &mut MapIo<'_>) {
+    fn restart_session(&mut self, io: &mut MapIo<'_>) {
         discard(io, self.loading.take());
         let session = self.report.session + 1;
         self.report = ToPrimary { session, index: 0, received_bytes: 0, round: 0, ..self.report };
@@ -102,9 +105,10 @@ impl Session {
         self.calls.send_all_again();
     }
 
+    /// Begins a new session if the primary has rejected the present one.
     pub(super) fn on_unknown_session(&mut self, io: &mut MapIo<'_>, session: u64) {
         if session == self.report.session {
-            self.begin_anew(io);
+            self.restart_session(io);
         }
     }
 
@@ -164,7 +168,7 @@ impl Session {
         }
         // A packet was lost, or overtaken on another route.
         if head.offset != self.report.received_bytes {
-            self.begin_anew(io);
+            self.restart_session(io);
             return Ok(());
         }
         // A delayed packet must not set the clock back.
@@ -174,7 +178,7 @@ impl Session {
         (self.latest, self.silent_since) = (head, io.now);
         let mut fields = Reader::new(items);
         while let Ok(kind) = fields.u8() {
-            self.apply_item(io, kind, &mut fields).inspect_err(|_| self.begin_anew(io))?;
+            self.apply_item(io, kind, &mut fields).inspect_err(|_| self.restart_session(io))?;
         }
         self.report.received_bytes += items.len() as u64;
         self.report.round = head.round;

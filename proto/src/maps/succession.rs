@@ -17,18 +17,22 @@ use crate::support::paged::PagedMap;
 use crate::time::Time;
 use crate::wire::Status;
 
-/// Time without a packet after which the primary counts as failed. The primary is less patient, so that it stays if
-/// only the link between the two is broken.
-pub(super) const SILENCE: Duration = Duration::from_millis(1500);
+/// Time without a packet after which the primary counts as failed. The primary has a shorter timeout, so that it stays
+/// if only the link between the two is broken.
+pub(super) const PRIMARY_TIMEOUT: Duration = Duration::from_millis(1500);
 /// Time for which the second backup leaves the takeover to the first.
-const TURN: Duration = Duration::from_millis(500);
+const TURN_DELAY: Duration = Duration::from_millis(500);
+/// Interval between two reads of the register, and the timeout of a TCP probe.
 const READ_INTERVAL: Duration = Duration::from_secs(1);
+/// Longest gap between two reads over which an expired lease keeps counting.
+const MAX_READ_GAP: Duration = READ_INTERVAL.saturating_mul(3);
 
 /// The evidence about one record.
 #[derive(Default)]
 pub(super) struct MapSuccession {
     /// Since when a takeover has been due.
     due_since: Option<Time>,
+    /// When the register first responded.
     first_read: Option<Time>,
     pub(super) next_read: Time,
     /// The rest of the lease at the last read.
@@ -52,7 +56,7 @@ impl MapSuccession {
         let gap = self
             .expired_at
             .map(|at| now.since(at))
-            .filter(|gap| held.is_zero() && *gap < 3 * READ_INTERVAL);
+            .filter(|gap| held.is_zero() && *gap < MAX_READ_GAP);
         self.expired_for = gap.map_or(Duration::ZERO, |gap| self.expired_for + gap);
         (self.held, self.expired_at) = (Some(held), held.is_zero().then_some(now));
         self.first_read.get_or_insert(now);
@@ -75,7 +79,7 @@ impl MapSuccession {
     ) -> Option<MapIntent> {
         let (me, primary) = (io.ctx.short_id(), record.primary()?);
         let has_failed =
-            !is_healthy(io.ctx, primary) || io.has_come(session.silent_since + SILENCE);
+            !is_healthy(io.ctx, primary) || io.has_come(session.silent_since + PRIMARY_TIMEOUT);
         if !has_failed {
             peers.end_poll();
             if !session.latest.state.wants_successor {
@@ -85,10 +89,12 @@ impl MapSuccession {
         }
         // Backups take turns in the order of the list, so that they do not compete for the
         // register.
-        let ahead =
+        let earlier_backups =
             record.backups().take_while(|id| *id != me).filter(|id| is_healthy(io.ctx, *id));
-        let turn = *self.due_since.get_or_insert(io.now) + TURN * ahead.count() as u32;
-        if (has_failed && !peers.permit_exclusion(io, record)) || !io.has_come(turn) {
+        let turn =
+            *self.due_since.get_or_insert(io.now) + TURN_DELAY * earlier_backups.count() as u32;
+        let awaits_larger_side = has_failed && !peers.may_exclude_silent_copy(io, record);
+        if awaits_larger_side || !io.has_come(turn) {
             return None;
         }
         // Only listed copies are known to have all committed changes, so no other one is added.
@@ -135,9 +141,9 @@ impl MapSuccession {
         }
         // Silent copies may be behind a partition, where they serve until the lease expires. After an outage, they also
         // need time to reconnect, and a new node needs time to find them.
-        let reprieve = if io.local.follows_outage { 3 * lease } else { lease };
+        let grace_period = if io.local.follows_outage { 3 * lease } else { lease };
         let are_silent = !others().any(|copy| is_healthy(ctx, copy.id));
-        (are_silent && self.expired_for >= reprieve).then_some(Duration::ZERO)
+        (are_silent && self.expired_for >= grace_period).then_some(Duration::ZERO)
     }
 
     /// Returns whether other members have had time to report a final log, or a record that the

@@ -18,6 +18,8 @@ use crate::wire::fields::{Reader, Sink};
 
 /// Number of changes and entries that all watches of a map examine in one step.
 const STEP: usize = 16 * SLICE;
+/// Number of copied bytes that count as one examined change in [`STEP`].
+const BYTES_PER_CHANGE: usize = 64;
 /// Maximum number of watches that read ahead, and the time after their last call for which they do.
 const IDLE_WATCHES: usize = 64;
 const IDLE_TIME: Duration = Duration::from_secs(600);
@@ -43,6 +45,8 @@ impl Cursor {
         out
     }
 
+    /// Decodes a cursor of the application. Empty bytes are the cursor of a new watch. Returns `None` if it is
+    /// malformed.
     fn decode(bytes: &[u8]) -> Option<Self> {
         let mut fields = Reader::new(bytes);
         let mut cursor = Self::default();
@@ -139,6 +143,7 @@ impl OpenWatch {
         }
     }
 
+    /// Returns the batch for the application, with the cursor after it.
     fn take_changes(&mut self, clock: Time) -> MapChanges {
         self.reported = self.cursor.encode();
         let events = std::mem::take(&mut self.batch).events.into_iter();
@@ -220,8 +225,7 @@ impl Watches {
             watch.read_log(replica, &mut work);
             watch.read_existing_entries(replica);
             if !watch.batch.events.is_empty() {
-                // Copying the events counts towards the step too, at 64 bytes for one examined change.
-                work += watch.batch.bytes / 64;
+                work += watch.batch.bytes / BYTES_PER_CHANGE;
                 io.complete_call(ticket, Ok(MapReply::Changes(watch.take_changes(clock))));
                 completed.push(ticket);
             }

@@ -105,7 +105,7 @@ impl Membership {
                 self.report_absence(layers, now, since);
             }
         } else if !was_known_before
-            && self.absence.last_loss.take().is_some_and(|lost| lost > since)
+            && self.absence.last_loss.take().is_some_and(|lost_at| lost_at > since)
         {
             self.report_departure(layers, now, now);
         }

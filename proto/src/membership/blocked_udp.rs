@@ -11,7 +11,7 @@ use crate::support::sorted::SortedMap;
 use crate::time::Time;
 
 /// Number of probes that must fail after the member was heard over TCP. A process that is paused
-/// right after an exchange fails fewer before it answers again or is dead.
+/// right after an exchange fails fewer before it responds again or is dead.
 const FAILURES_BEFORE_WARNING: u32 = 3;
 
 /// Members that were heard over TCP while their probes failed, at most [`limits::BLOCKED`].

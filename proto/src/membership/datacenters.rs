@@ -10,7 +10,7 @@
 //! If all members are in one datacenter, or in none, this module does nothing.
 //!
 //! - A bridge sends one PING to another datacenter in each probe interval, to its datacenters in
-//!   turn. The target is a bridge, or any member after a PING without an answer.
+//!   turn. The target is a bridge, or any member after a PING without a response.
 //! - It sends each update and broadcast three times for each datacenter that it connects to, at
 //!   most `max(8, int(2.5 ln d + 0.5))` times in all, for d datacenters. Those of a third
 //!   datacenter it sends only if that has fewer than five healthy members, or if d is five or more.
@@ -20,7 +20,7 @@
 //!
 //! - With fewer than five healthy members, a datacenter has too few witnesses, so the bridges of
 //!   the others probe and judge after them. They also suspect a member that failed three probes in
-//!   a row while others there answered.
+//!   a row while others there responded.
 //! - The neighbours of a member may have removed it from their tables. So a node probes the member
 //!   itself if the verdict is 10 s late, and probes up to three members that a received table does
 //!   not list.
@@ -36,7 +36,7 @@
 //! - The event `datacenter` (lost) comes first, then `status` DEAD for each member listed before
 //!   the report. No member is accused, so none has to refute. The event also comes if two or more
 //!   members died one by one and none is left, unless the last one left.
-//! - The bridges ping one lost member a second. When one answers, `datacenter` (back) follows and
+//! - The bridges ping one lost member a second. When one responds, `datacenter` (back) follows and
 //!   tables are exchanged. Members that their own datacenter lists as ALIVE return with their old
 //!   incarnation.
 //! - Only a response shows that both directions work, so both sides report a one-way cut. If a third
@@ -64,13 +64,17 @@ use crate::wire::{
 pub(super) const BRIDGES: usize = 3;
 /// A datacenter with fewer healthy members has too few witnesses. The bridges of other datacenters
 /// then probe its members as well.
-pub(super) const SMALL: usize = 5;
+pub(super) const MIN_SELF_MONITORING: usize = 5;
 /// Number of probes in a row that must fail before a bridge reports a datacenter as silent.
 pub(super) const MIN_FAILED_PROBES: u32 = 3;
+/// Versions wrap around. One that is ahead by less than this is newer (RFC 1982).
+const HALF_VERSION_RANGE: u32 = 0x8000_0000;
+/// Number of times that a bridge sends an update for each datacenter that it connects to.
+const TRANSMISSIONS_PER_DATACENTER: u16 = 3;
 
 /// State of another datacenter.
 #[derive(Default)]
-pub(super) struct View {
+pub(super) struct DatacenterState {
     /// When a member there last responded.
     pub(super) heard: Time,
     /// The sender of the last packet from there. After a failed probe, it is the next target,
@@ -84,6 +88,7 @@ pub(super) struct View {
     pub(super) version: u32,
     /// When the version changed.
     pub(super) changed: Time,
+    /// The members of this datacenter that report it as silent.
     pub(super) witnesses: WitnessSet,
     /// Whether enough witnesses agree that it is lost.
     pub(super) lost: bool,
@@ -91,9 +96,9 @@ pub(super) struct View {
     pub(super) is_published_as_lost: bool,
 }
 
-impl View {
+impl DatacenterState {
     /// Returns the member to probe next, if a probe has failed and that member has sent a packet since.
-    fn take_speaker(&mut self, members: &Members) -> Option<MemberId> {
+    fn take_last_sender(&mut self, members: &Members) -> Option<MemberId> {
         let id = self.speaker.take().filter(|_| self.failed > 0)?;
         members.get(id)?.is_healthy().then_some(id)
     }
@@ -107,7 +112,7 @@ impl View {
 /// State of all other datacenters, at most 255.
 #[derive(Default)]
 pub(super) struct Datacenters {
-    pub(super) views: SortedMap<u8, View>,
+    pub(super) views: SortedMap<u8, DatacenterState>,
     /// Datacenters for which this node is a bridge, with its position among the three.
     bridged: Vec<(u8, usize)>,
     /// The bridges in each of those datacenters.
@@ -123,8 +128,9 @@ pub(super) struct Datacenters {
 }
 
 impl Datacenters {
-    pub(super) fn view(&mut self, number: u8) -> &mut View {
-        self.views.get_or_insert_with(number, View::default)
+    /// Returns the state of another datacenter, and creates it on first use.
+    pub(super) fn view(&mut self, number: u8) -> &mut DatacenterState {
+        self.views.get_or_insert_with(number, DatacenterState::default)
     }
 
     /// Returns whether this node is a bridge to a datacenter.
@@ -158,6 +164,7 @@ impl Membership {
         self.ctx.members.groups.len() > 1
     }
 
+    /// Returns whether a member is in this node's datacenter.
     pub(super) fn is_near(&self, member: &Member) -> bool {
         member.datacenter == self.ctx.settings.datacenter
     }
@@ -190,12 +197,12 @@ impl Membership {
         let groups = &self.ctx.members.groups;
         let bridged_count = self.datacenters.bridged.len() as u16; // at most 255
         let must_forward = home == self.ctx.settings.datacenter
-            || groups.len() >= SMALL
-            || groups.healthy(home) < SMALL;
+            || groups.len() >= MIN_SELF_MONITORING
+            || groups.healthy(home) < MIN_SELF_MONITORING;
         if bridged_count == 0 || !must_forward || !self.is_split() {
             return 0;
         }
-        (bridged_count * 3).min(retransmit_limit(groups.len()))
+        (bridged_count * TRANSMISSIONS_PER_DATACENTER).min(retransmit_limit(groups.len()))
     }
 
     /// Updates the datacenters for which this node is a bridge, and the bridges there.
@@ -259,7 +266,7 @@ impl Membership {
             self.datacenters.turn = (self.datacenters.turn + 1) % bridged_count;
             let turn = self.datacenters.turn;
             let Some((number, _)) = self.datacenters.bridged.get(turn).copied() else { break };
-            let speaker = self.datacenters.view(number).take_speaker(&self.ctx.members);
+            let speaker = self.datacenters.view(number).take_last_sender(&self.ctx.members);
             if let Some(id) = speaker.or_else(|| self.target_across(number)) {
                 // The only member of a datacenter is probed like a member of this one, because no
                 // other member there can report its death.
@@ -288,7 +295,7 @@ impl Membership {
         };
         let healthy = |id: &MemberId| self.ctx.members.get(*id).is_some_and(Member::is_healthy);
         let mut candidates: Vec<_> = candidates.into_iter().filter(healthy).collect();
-        let busy = self.being_probed(ProbeKind::CrossDatacenter);
+        let busy = self.targets_of_probes(ProbeKind::CrossDatacenter);
         // Prefer members without a probe in progress, because each has at most one of this kind.
         if candidates.iter().any(|id| !busy.contains(id)) {
             candidates.retain(|id| !busy.contains(id));
@@ -350,7 +357,7 @@ impl Membership {
 
     /// Returns the position at which a bridge confirms a suspicion in another datacenter: after the
     /// members there, ordered by a hash of the datacenters.
-    pub(super) fn far_rank(&self, suspect: &Member) -> usize {
+    pub(super) fn remote_confirmer_rank(&self, suspect: &Member) -> usize {
         let weight = |number: u8| {
             let [a, b, c, d] = suspect.short_id.to_le_bytes();
             hash::score(&[number, a, b, c, d], &suspect.identity.name)
@@ -380,26 +387,27 @@ impl Membership {
         if self.ctx.members.groups.healthy(number) < 2 {
             return; // a single member is suspected like one of this datacenter
         }
-        let patience = (self.probe_interval() * 2 + self.ctx.settings.suspicion_floor()) * 2;
+        let member_timeout = self.probe_interval() * 2 + self.ctx.settings.suspicion_floor();
+        let silence_timeout = member_timeout * 2;
         // This node may itself be isolated.
-        let patience = if self.is_isolated(now) {
-            self.isolation_timeout(SELF).max(patience)
+        let silence_timeout = if self.is_isolated(now) {
+            self.isolation_timeout(SELF).max(silence_timeout)
         } else {
-            patience
+            silence_timeout
         };
         let me = self.ctx.short_id();
         let view = self.datacenters.view(number);
         let since = view.heard.max(view.bridge_since.unwrap_or(now));
         let is_silent_for_long =
-            self.ctx.ran_since(now, since) >= patience && view.failed >= MIN_FAILED_PROBES;
+            self.ctx.ran_since(now, since) >= silence_timeout && view.failed >= MIN_FAILED_PROBES;
         let is_postponed = now < self.no_verdict_until;
-        let has_new_member = || now.since(self.last_join_in(number)) < patience;
+        let has_new_member = || now.since(self.last_join_in(number)) < silence_timeout;
         if !is_silent_for_long || is_postponed || has_new_member() {
             return;
         }
         let view = self.datacenters.view(number);
         if !view.is_silent() {
-            if now.since(view.changed) < patience {
+            if now.since(view.changed) < silence_timeout {
                 return; // another member has just withdrawn the report
             }
             self.raise_datacenter_version(now, number);
@@ -427,6 +435,7 @@ impl Membership {
         self.enqueue_datacenter_record(now, number);
     }
 
+    /// Gossips this datacenter's report about the datacenter `number`.
     fn enqueue_datacenter_record(&mut self, now: Time, number: u8) {
         let times = self.retransmits();
         self.datacenters.reports.begin(usize::from(number), times);
@@ -460,7 +469,7 @@ impl Membership {
         let is_news = match ahead {
             // The same version can only add witnesses. One up to half the range ahead is newer.
             0 => view.is_silent() && view.witnesses.merge(&witnesses),
-            1..0x8000_0000 => {
+            1..HALF_VERSION_RANGE => {
                 (view.version, view.changed) = (record.version, now);
                 view.witnesses = witnesses;
                 view.lost &= view.is_silent();
@@ -487,7 +496,7 @@ impl Membership {
         let has_enough_witnesses = self.is_silence_confirmed(number) == Some(true);
         if has_enough_witnesses
             && !self.datacenters.is_lost(number)
-            && self.accused(number).next().is_some()
+            && self.members_in_report(number).next().is_some()
         {
             self.datacenters.view(number).lost = true;
             self.lose(layers, now, number);
@@ -502,7 +511,7 @@ impl Membership {
 
     /// Returns the members to which the report of silence applies. Members that joined later are
     /// not among them.
-    fn accused(&self, number: u8) -> impl Iterator<Item = (MemberId, &Member)> {
+    fn members_in_report(&self, number: u8) -> impl Iterator<Item = (MemberId, &Member)> {
         let reported_at =
             self.datacenters.views.get(&number).map_or(Time::ZERO, |view| view.changed);
         self.ctx
@@ -525,7 +534,7 @@ impl Membership {
     /// Marks a datacenter as lost. Publishes one event for the datacenter, then the status of each
     /// member.
     fn lose(&mut self, layers: &mut impl Layers, now: Time, number: u8) {
-        let members = self.accused(number);
+        let members = self.members_in_report(number);
         let members: Vec<_> =
             members.map(|(id, member)| (id, member.status, member.incarnation)).collect();
         let view = self.datacenters.view(number);
@@ -556,7 +565,7 @@ impl Membership {
         let (before, incarnation) = (public_status(member.status), member.incarnation);
         let separated = self.separated_since(id);
         self.set_status(layers, now, id, Status::Alive, incarnation, 0);
-        self.settle_named(id);
+        self.replace_placeholders(id);
         self.probe_soon(id);
         self.note_reconnected(now);
         self.note_return(layers, now, id, separated);
@@ -601,7 +610,7 @@ const FANOUT: usize = 3;
 
 impl Membership {
     /// Starts to send a member's record to other datacenters, if that is this node's task.
-    pub(super) fn pass_across(&mut self, id: MemberId) {
+    pub(super) fn enqueue_across(&mut self, id: MemberId) {
         let home = self
             .ctx
             .members
@@ -613,7 +622,8 @@ impl Membership {
         }
     }
 
-    fn has_news_across(&self, layers: &impl Layers) -> bool {
+    /// Returns whether member updates, broadcasts or an announcement wait to be sent to other datacenters.
+    fn has_updates_across(&self, layers: &impl Layers) -> bool {
         let backlog = layers.backlog();
         !self.datacenters.across.is_empty()
             || backlog.far > 0
@@ -622,7 +632,7 @@ impl Membership {
 
     /// Sends one datagram to each of a few other datacenters while updates wait for them.
     pub(super) fn gossip_across(&mut self, layers: &mut impl Layers, now: Time) {
-        if !self.has_news_across(layers) {
+        if !self.has_updates_across(layers) {
             return;
         }
         self.find_bridges(now);
@@ -633,7 +643,7 @@ impl Membership {
             layers.clear_backlog(true);
         }
         for to in targets {
-            if !self.has_news_across(layers) {
+            if !self.has_updates_across(layers) {
                 break;
             }
             self.send_gossip(layers, now, to);

@@ -1,4 +1,4 @@
-//! Finding members: seeds, addresses added by the program, and unknown senders.
+//! Finding members: seeds, addresses added by the application, and unknown senders.
 
 use std::collections::VecDeque;
 use std::net::SocketAddr;
@@ -19,18 +19,21 @@ use crate::support::token_bucket::TokenBucket;
 use crate::time::Time;
 
 /// Minimum interval between two table exchanges with an unknown sender.
-const ASK_PAUSE: Duration = Duration::from_secs(1);
+const UNKNOWN_SENDER_INTERVAL: Duration = Duration::from_secs(1);
 /// Number of addresses that are remembered for this interval.
-pub(super) const ASKED: usize = 1024;
+pub(super) const MAX_REMEMBERED_ADDRESSES: usize = 1024;
 /// First interval between attempts to reach an added address. It doubles each time.
-const FIRST_PAUSE: Duration = Duration::from_millis(500);
+const FIRST_RETRY_INTERVAL: Duration = Duration::from_millis(500);
 /// Maximum interval between these attempts.
-const NAMED_PAUSE: Duration = Duration::from_secs(10);
+const MAX_RETRY_INTERVAL: Duration = Duration::from_secs(10);
+/// Maximum number of characters of an unknown name that an error quotes.
+const QUOTED_CHARS: usize = 80;
 /// Maximum number of multicast announcements that are answered per second.
-const ANSWERS_PER_SECOND: u32 = 2;
+const RESPONSES_PER_SECOND: u32 = 2;
 /// Maximum rate of immediate responses to announcements from this host.
-const LOCAL_ANSWERS_PER_SECOND: u32 = 10;
-/// Expected number of members that contact a seed in one interval, if that only serves to find another part of the cluster.
+const LOCAL_RESPONSES_PER_SECOND: u32 = 10;
+/// Expected number of members that contact a seed in one interval, if that only serves to find another part of the
+/// cluster.
 const CONTACTING_MEMBERS: u64 = 10;
 /// Flag of SYNC_REQUEST and SYNC_RESPONSE: the sender has seeds, and no longer waits for them.
 const SEEDS_SETTLED: u8 = 4;
@@ -46,24 +49,31 @@ enum SeedSearch {
     SettledByMember,
 }
 
-/// A node that the program added and that has not answered yet.
+/// A node that the application added and that has not responded yet.
 #[derive(Clone, Debug)]
-pub(super) struct Named {
+pub(super) struct AddedNode {
     /// All addresses of the host name. Empty if it has not been resolved yet.
     pub(super) addresses: Vec<SocketAddr>,
     resend: Retransmit,
+    /// The UNKNOWN placeholder that the application sees.
     pub(super) node: Node,
 }
 
 /// State of the search for members.
 pub(super) struct Discovery {
-    pub(super) named: SortedMap<Arc<str>, Named>,
+    /// The nodes that the application has added and that have not responded yet, by the text that it passed.
+    pub(super) named: SortedMap<Arc<str>, AddedNode>,
+    /// Changes of those placeholders that the driver has yet to copy to the application's view.
     pub(super) changes: VecDeque<Change>,
+    /// Rate limit for new members.
     pub(super) admissions: TokenBucket,
+    /// When this node last requested the table of each unknown sender.
     pub(super) asked: SortedMap<SocketAddr, Time>,
-    /// Short ids of the nodes that last answered at addresses that no healthy member advertises.
+    /// Short ids of the nodes that last responded at addresses that no healthy member advertises.
     aliases: SortedMap<SocketAddr, u32>,
+    /// Rate limit for responses to multicast announcements.
     pub(super) answers: TokenBucket,
+    /// Rate limit for immediate responses to announcements from this host.
     pub(super) local_answers: TokenBucket,
     /// Interval until the next announcement of a node that knows no other member.
     pub(super) announce_pause: Duration,
@@ -86,11 +96,11 @@ impl Discovery {
             ),
             asked: SortedMap::new(),
             aliases: SortedMap::new(),
-            answers: TokenBucket::new(now, ANSWERS_PER_SECOND, ANSWERS_PER_SECOND),
+            answers: TokenBucket::new(now, RESPONSES_PER_SECOND, RESPONSES_PER_SECOND),
             local_answers: TokenBucket::new(
                 now,
-                LOCAL_ANSWERS_PER_SECOND,
-                LOCAL_ANSWERS_PER_SECOND,
+                LOCAL_RESPONSES_PER_SECOND,
+                LOCAL_RESPONSES_PER_SECOND,
             ),
             announce_pause: FIRST_ANNOUNCE_PAUSE,
             announce_due: true,
@@ -101,7 +111,7 @@ impl Discovery {
 }
 
 impl Membership {
-    /// Contacts the addresses of a seed, as every member does again and again. Returns whether one leads to a
+    /// Contacts the addresses of a seed, as every member does periodically. Returns whether one leads to a
     /// healthy member.
     ///
     /// Only a few members contact a load balancer that has led to a member, or a member that is dead
@@ -113,12 +123,13 @@ impl Membership {
         addresses: &[SocketAddr],
     ) -> bool {
         let members = self.ctx.members.healthy() as u64;
+        let has_explored_address = addresses.iter().any(|at| self.is_explored(*at));
         let is_chosen = members <= CONTACTING_MEMBERS
-            || !addresses.iter().any(|at| self.is_explored(*at))
+            || !has_explored_address
             || self.ctx.below(members) < CONTACTING_MEMBERS;
         let due = addresses.iter().copied().filter(|at| is_chosen || !self.is_explored(*at));
-        let (aliases, others): (Vec<_>, Vec<_>) =
-            due.partition(|at| self.healthy_at(*at).is_none() && self.knows_at(*at));
+        let is_alias = |at: &SocketAddr| self.healthy_at(*at).is_none() && self.knows_at(*at);
+        let (aliases, others): (Vec<_>, Vec<_>) = due.partition(is_alias);
         self.contact(admission, now, &others);
         // A member is likely to respond there again, so tables travel only if a stranger does.
         for address in aliases {
@@ -229,15 +240,15 @@ impl Membership {
         self.syncs.under_way.values().any(|to| *to == address)
     }
 
-    /// Returns the name of the member that uses an address or last answered there.
+    /// Returns the name of the member that uses an address or last responded there.
     pub(crate) fn name_at(&self, address: SocketAddr) -> Option<Arc<str>> {
-        let id = self.healthy_at(address).or_else(|| self.answered_at(address))?;
+        let id = self.healthy_at(address).or_else(|| self.responder_at(address))?;
         self.ctx.members.get(id).map(|member| Arc::clone(&member.identity.name))
     }
 
     /// Returns whether a healthy member other than this node uses `address`.
     pub(crate) fn knows_at(&self, address: SocketAddr) -> bool {
-        let found = self.healthy_at(address).or_else(|| self.answered_at(address));
+        let found = self.healthy_at(address).or_else(|| self.responder_at(address));
         found.is_some_and(|id| self.is_healthy_other(id))
     }
 
@@ -247,9 +258,9 @@ impl Membership {
         self.ctx.members.by_address(address).filter(is_healthy)
     }
 
-    /// Returns the member that last answered at an address that no healthy member advertises. It
+    /// Returns the member that last responded at an address that no healthy member advertises. It
     /// has several addresses or ports, or a device on the path rewrites them.
-    fn answered_at(&self, address: SocketAddr) -> Option<MemberId> {
+    fn responder_at(&self, address: SocketAddr) -> Option<MemberId> {
         self.ctx.members.by_short_id(*self.discovery.aliases.get(&address)?)
     }
 
@@ -265,7 +276,7 @@ impl Membership {
             return; // a load balancer leads to other members too
         }
         // Dropping all is harmless: the next exchange with an address restores its alias.
-        if self.discovery.aliases.len() >= ASKED {
+        if self.discovery.aliases.len() >= MAX_REMEMBERED_ADDRESSES {
             self.discovery.aliases.clear();
         }
         self.discovery.aliases.insert(at, speaker);
@@ -286,13 +297,13 @@ impl Membership {
         }
         // Each datagram of the sender leads here, and an exchange costs two whole tables.
         let asked = &mut self.discovery.asked;
-        if asked.get(&from).is_some_and(|at| now.since(*at) < ASK_PAUSE) {
+        if asked.get(&from).is_some_and(|at| now.since(*at) < UNKNOWN_SENDER_INTERVAL) {
             self.ctx.stats.dropped_rate_limited += 1;
             return;
         }
-        if asked.len() >= ASKED {
-            asked.retain(|_, at| now.since(*at) < ASK_PAUSE);
-            if asked.len() >= ASKED {
+        if asked.len() >= MAX_REMEMBERED_ADDRESSES {
+            asked.retain(|_, at| now.since(*at) < UNKNOWN_SENDER_INTERVAL);
+            if asked.len() >= MAX_REMEMBERED_ADDRESSES {
                 self.ctx.stats.dropped_rate_limited += 1;
                 return;
             }
@@ -301,7 +312,7 @@ impl Membership {
         self.sync_with(admission, now, from);
     }
 
-    /// Adds a node that the program named. Returns the healthy member that is already there, or
+    /// Adds a node that the application named. Returns the healthy member that is already there, or
     /// else an UNKNOWN placeholder. The addresses in `resolved` are then contacted until a member
     /// responds.
     pub(crate) fn add_node(
@@ -314,7 +325,7 @@ impl Membership {
         let known = resolved.iter().filter_map(|address| self.ctx.members.by_address(*address));
         let mut known = known.filter_map(|id| self.ctx.members.snapshot(id, 0));
         if let Some(node) = known.find(Node::is_healthy) {
-            self.drop_named(address);
+            self.drop_placeholder(address);
             return Ok(node);
         }
         // An UNKNOWN entry would hide the member with this name, possibly this node itself.
@@ -337,9 +348,10 @@ impl Membership {
             );
             return Err(Error::busy(text));
         }
-        let node = self.named_node(now, address, resolved.first().copied());
-        let resend = Retransmit::doubling(FIRST_PAUSE, NAMED_PAUSE).starting_at(now + FIRST_PAUSE);
-        let named = Named { addresses: resolved.to_vec(), resend, node: node.clone() };
+        let node = self.placeholder(now, address, resolved.first().copied());
+        let resend = Retransmit::doubling(FIRST_RETRY_INTERVAL, MAX_RETRY_INTERVAL)
+            .starting_at(now + FIRST_RETRY_INTERVAL);
+        let named = AddedNode { addresses: resolved.to_vec(), resend, node: node.clone() };
         self.discovery.changes.push_back(Change::Put { node: node.clone(), heard: now });
         self.discovery.named.insert(address.into(), named);
         self.arm_retry(now);
@@ -348,7 +360,7 @@ impl Membership {
     }
 
     /// Returns the placeholder for an added address at which no member has responded yet.
-    fn named_node(&self, now: Time, address: &str, resolved: Option<SocketAddr>) -> Node {
+    fn placeholder(&self, now: Time, address: &str, resolved: Option<SocketAddr>) -> Node {
         let port = |text: &str| text.rsplit_once(':').and_then(|(_, port)| port.parse().ok());
         Node {
             name: address.into(),
@@ -371,36 +383,35 @@ impl Membership {
     }
 
     /// Removes the placeholder of a node that the application has added, and returns it.
-    fn drop_named(&mut self, text: &str) -> Option<Node> {
+    fn drop_placeholder(&mut self, text: &str) -> Option<Node> {
         let named = self.discovery.named.remove(text)?;
         match self.ctx.members.by_name(text) {
-            Some(id) => self.ctx.members.mark(id), // it stood behind the named address
+            Some(id) => self.ctx.members.mark(id), // the placeholder has hidden this member
             None => self.discovery.changes.push_back(Change::Remove { name: text.into() }),
         }
         Some(named.node)
     }
 
-    /// Removes the added address, or the added text that equals its name, once a member has
-    /// answered.
-    pub(super) fn settle_named(&mut self, id: MemberId) {
+    /// Removes the placeholders that have a member's name or address, now that the member has responded.
+    pub(super) fn replace_placeholders(&mut self, id: MemberId) {
         let Some(member) = self.ctx.members.existing(id) else {
             return;
         };
         let (name, address) = (Arc::clone(&member.identity.name), member.address());
-        let named = self.drop_named(&name).is_some();
+        let named = self.drop_placeholder(&name).is_some();
         // No event reports the removal of a placeholder, so one describes the member instead.
-        if self.drop_named_at(address) || named {
+        if self.drop_placeholders_at(address) || named {
             self.emit_node(id);
         }
     }
 
     /// Removes all added nodes with this address. Returns whether there was one.
-    pub(super) fn drop_named_at(&mut self, address: SocketAddr) -> bool {
+    pub(super) fn drop_placeholders_at(&mut self, address: SocketAddr) -> bool {
         let named = self.discovery.named.iter();
         let found = named.filter(|(_, named)| named.addresses.contains(&address));
         let texts: Vec<_> = found.map(|(text, _)| Arc::clone(text)).collect();
         for text in &texts {
-            self.drop_named(text);
+            self.drop_placeholder(text);
         }
         !texts.is_empty()
     }
@@ -413,7 +424,7 @@ impl Membership {
         now: Time,
         node: &str,
     ) -> Result<Node> {
-        if let Some(named) = self.drop_named(node) {
+        if let Some(named) = self.drop_placeholder(node) {
             return Ok(named);
         }
         let id = self.find(node)?;
@@ -424,7 +435,7 @@ impl Membership {
         }
         let snapshot = self.ctx.members.snapshot(id, 0).ok_or_else(|| self.unknown(node))?;
         layers.on_event(self, now, MembershipEvent::Forgotten(&snapshot.name));
-        self.bury(layers, now, id);
+        self.remove_with_tombstone(layers, now, id);
         Ok(snapshot)
     }
 
@@ -442,12 +453,14 @@ impl Membership {
         Ok(())
     }
 
+    /// Returns the member with this name or address, or the error `unknown_node`.
     pub(crate) fn find(&self, node: &str) -> Result<MemberId> {
         self.ctx.members.find(node).ok_or_else(|| self.unknown(node))
     }
 
+    /// Returns the error `unknown_node` for a name or address.
     pub(crate) fn unknown(&self, node: &str) -> Error {
-        let short: String = node.chars().take(80).collect();
+        let short: String = node.chars().take(QUOTED_CHARS).collect();
         Error::new(
             ErrorCode::UnknownNode,
             format!(
@@ -458,7 +471,7 @@ impl Membership {
     }
 
     /// Contacts the added nodes that are due.
-    pub(super) fn retry_named(&mut self, admission: &mut dyn Admission, now: Time) {
+    pub(super) fn retry_added_nodes(&mut self, admission: &mut dyn Admission, now: Time) {
         let mut due = Vec::new();
         for named in self.discovery.named.values_mut() {
             if !named.addresses.is_empty() && named.resend.fire(now) {
@@ -469,7 +482,7 @@ impl Membership {
     }
 
     /// Returns whether a table exchange is in progress with an address that no healthy member uses, such as a seed
-    /// that has not answered yet.
+    /// that has not responded yet.
     pub(crate) fn awaits_seed(&self) -> bool {
         self.syncs.under_way.values().any(|to| !self.knows_at(*to))
     }

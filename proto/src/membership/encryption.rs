@@ -55,7 +55,7 @@ impl Membership {
         greeting.check(self.ring(), self.ctx.cluster_tag).is_ok()
     }
 
-    /// Counts a stream that was refused, and logs the reason once a minute.
+    /// Counts a stream that was rejected, and logs the reason once a minute.
     pub(crate) fn refuse_stream(
         &mut self,
         now: Time,

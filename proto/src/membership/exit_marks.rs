@@ -29,7 +29,7 @@ const MAX_EXIT_REPORTS: usize = 64;
 /// processes that start together would otherwise open n² while their host is busiest.
 const EARLY_MARKS: usize = 64;
 /// Time without a new member on this host after which a node looks for further marks.
-const CALM: Duration = Duration::from_secs(5);
+const QUIET_PERIOD: Duration = Duration::from_secs(5);
 /// Time after which it does so even if members keep joining, as recycled workers do.
 const MAX_DEFERRAL: Duration = Duration::from_secs(30);
 /// Number of such lookups per probe interval.
@@ -40,7 +40,9 @@ const LATE_MARKS: usize = 8;
 pub struct ExitMark {
     member: MemberId,
     instance: u64,
+    /// The number in the mark's name.
     number: u64,
+    /// Whether the last lookup has found the mark.
     was_seen: bool,
 }
 
@@ -57,10 +59,13 @@ pub(crate) struct ExitMarks {
     is_enabled: bool,
     /// The marks of the healthy members that may be on this host.
     known: SortedMap<MemberId, ExitMark>,
+    /// The members whose marks the driver must look for next.
     due: PagedSet<MemberId>,
-    /// Further members that may be on this host. Their lookups begin at `calm_from` or `overdue_from`.
+    /// Further members that may be on this host. Their lookups begin at `quiet_from` or `overdue_from`.
     deferred: PagedSet<MemberId>,
-    calm_from: Time,
+    /// When no member will have joined on this host for [`QUIET_PERIOD`].
+    quiet_from: Time,
+    /// When the oldest deferred lookup reaches [`MAX_DEFERRAL`].
     overdue_from: Time,
     /// Members whose marks are gone, but whose last messages may still be unread.
     draining: PagedSet<MemberId>,
@@ -117,16 +122,16 @@ impl Membership {
             self.exit_marks.deferred.remove(&id);
             return;
         };
-        let ExitMarks { known, deferred, calm_from, overdue_from, .. } = &mut self.exit_marks;
+        let ExitMarks { known, deferred, quiet_from, overdue_from, .. } = &mut self.exit_marks;
         // This instance already has its lookup, or a place among the deferred ones.
         if known.get(&id).is_some_and(|mark| mark.instance == instance) || deferred.contains(&id) {
             return;
         }
         known.remove(&id);
-        let was_calm = now >= *calm_from;
-        *calm_from = now + CALM;
-        // A join after a calm period is no part of a mass start, so its lookup is not deferred.
-        if was_calm || known.len() < EARLY_MARKS {
+        let was_quiet = now >= *quiet_from;
+        *quiet_from = now + QUIET_PERIOD;
+        // A join after a quiet period is no part of a mass start, so its lookup is not deferred.
+        if was_quiet || known.len() < EARLY_MARKS {
             self.look_for_mark(id);
         } else {
             if deferred.is_empty() {
@@ -138,7 +143,7 @@ impl Membership {
 
     /// Looks for some of the deferred marks. Must be called once per probe interval.
     pub(super) fn exit_marks_tick(&mut self, now: Time) {
-        if now < self.exit_marks.calm_from.min(self.exit_marks.overdue_from) {
+        if now < self.exit_marks.quiet_from.min(self.exit_marks.overdue_from) {
             return;
         }
         for _ in 0..LATE_MARKS {
@@ -147,6 +152,7 @@ impl Membership {
         }
     }
 
+    /// Schedules the first lookup of a member's mark.
     fn look_for_mark(&mut self, id: MemberId) {
         let Some(member) = self.ctx.members.get(id) else { return };
         let mark = self.exit_mark(id, member.identity.instance);
@@ -193,7 +199,7 @@ impl Membership {
         self.suspect(layers, now, id, Evidence::Gone);
         self.ctx.members.update(id, |member| {
             if let Some(report) = &mut member.fault_state().report {
-                (report.own_failed, report.own_hint) = (true, Hint::Gone);
+                (report.own_probe_failed, report.own_hint) = (true, Hint::Gone);
             }
         });
         // `suspect` may already have declared the death.

@@ -24,14 +24,14 @@ const INCARNATION_MARGIN: u32 = 1024;
 /// Number of members of each other datacenter to which the forgetting node sends the tombstone.
 const RECEIVERS_PER_DATACENTER: usize = 3;
 /// Age up to which a new tombstone is gossiped even if it removes nothing here.
-const NEWS_AGE: Duration = Duration::from_secs(60);
+const MAX_GOSSIP_AGE: Duration = Duration::from_secs(60);
 
 struct ForgetEntry {
     /// The tombstone with its age at `received`.
     tombstone: Tombstone,
     received: Time,
     /// Number of transmissions left.
-    left: u16,
+    transmissions_left: u16,
 }
 
 impl ForgetEntry {
@@ -68,15 +68,15 @@ impl Forgotten {
         })
     }
 
-    /// Stores a tombstone, to be transmitted `left` times. If the table is full, the oldest one is
+    /// Stores a tombstone, to be transmitted `transmissions_left` times. If the table is full, the oldest one is
     /// dropped.
-    fn insert(&mut self, now: Time, tombstone: Tombstone, left: u16) {
+    fn insert(&mut self, now: Time, tombstone: Tombstone, transmissions_left: u16) {
         let name = Arc::clone(&tombstone.identity.name);
         self.remove(&name);
-        if left > 0 {
+        if transmissions_left > 0 {
             self.queue.push_back(Arc::clone(&name));
         }
-        self.entries.insert(name, ForgetEntry { tombstone, received: now, left });
+        self.entries.insert(name, ForgetEntry { tombstone, received: now, transmissions_left });
         if self.entries.len() > limits::TOMBSTONES {
             let oldest = self.entries.iter().max_by_key(|(_, entry)| entry.age(now));
             if let Some(name) = oldest.map(|(name, _)| Arc::clone(name)) {
@@ -87,7 +87,7 @@ impl Forgotten {
 
     /// Removes the tombstone of a name.
     pub(super) fn remove(&mut self, name: &str) {
-        if self.entries.remove(name).is_some_and(|entry| entry.left > 0) {
+        if self.entries.remove(name).is_some_and(|entry| entry.transmissions_left > 0) {
             self.queue.retain(|other| **other != *name);
         }
     }
@@ -111,9 +111,9 @@ impl Forgotten {
             if !packet.push(&entry.record(now)) {
                 return;
             }
-            entry.left -= 1;
+            entry.transmissions_left -= 1;
             if let Some(name) = self.queue.pop_front()
-                && entry.left > 0
+                && entry.transmissions_left > 0
             {
                 self.queue.push_back(name);
             }
@@ -128,7 +128,7 @@ impl Forgotten {
     pub(super) fn end_gossip(&mut self) {
         for name in self.queue.drain(..) {
             if let Some(entry) = self.entries.get_mut(&name) {
-                entry.left = 0;
+                entry.transmissions_left = 0;
             }
         }
     }
@@ -219,8 +219,8 @@ impl Membership {
             return;
         }
         // An old tombstone that removes nothing here has most likely reached all members.
-        let is_news = age < NEWS_AGE || member.is_some();
-        self.accept_tombstone(layers, now, tombstone, source.gossips && is_news);
+        let is_worth_gossiping = age < MAX_GOSSIP_AGE || member.is_some();
+        self.accept_tombstone(layers, now, tombstone, source.gossips && is_worth_gossiping);
     }
 
     /// Stores a tombstone and removes its member. A member that is healthy here stays until the

@@ -1,4 +1,4 @@
-//! A full member table. The node that refuses a member logs it, and tells the refused node by a flag
+//! A full member table. The node that rejects a member logs it, and tells the rejected node by a flag
 //! in the messages of table exchanges. Otherwise that node would list the others, and never learn why
 //! they do not list it.
 
@@ -12,8 +12,8 @@ use crate::support::token_bucket::WarningLimit;
 use crate::time::Time;
 use crate::wire::MemberRecord;
 
-/// Flag of SYNC_REQUEST and SYNC_RESPONSE: the sender's table has no room for the receiver.
-pub(super) const NO_ROOM: u8 = 2;
+/// Flag of SYNC_REQUEST and SYNC_RESPONSE: the sender's table has no capacity for the receiver.
+pub(super) const TABLE_FULL: u8 = 2;
 /// Minimum interval between two warnings that another node rejects this one.
 const WARNING_INTERVAL: Duration = Duration::from_secs(60);
 
@@ -22,7 +22,7 @@ const WARNING_INTERVAL: Duration = Duration::from_secs(60);
 pub(super) struct FullTable {
     /// The warning about a rejected member.
     warning: WarningLimit,
-    /// When another node last refused this one, and the reason.
+    /// When another node last rejected this one, and the reason.
     refusal: Option<(Time, Arc<str>)>,
 }
 
@@ -34,7 +34,7 @@ impl Membership {
             && members.iter().all(|(id, member)| id == SELF || member.is_healthy())
     }
 
-    /// Warns that a new member was refused, because the table is full.
+    /// Warns that a new member was rejected, because the table is full.
     pub(super) fn warn_of_full_table(&mut self, now: Time, refused: &MemberRecord) {
         if !self.full_table.warning.take(now) {
             return;
@@ -47,24 +47,24 @@ impl Membership {
         self.ctx.warn(text);
     }
 
-    /// Returns [`NO_ROOM`] if the full table has just rejected the node with the short id `asker`,
+    /// Returns [`TABLE_FULL`] if the full table has just rejected the node with the short id `asker`,
     /// and otherwise 0.
-    pub(super) fn room_flag_for(&self, asker: Option<u32>) -> u8 {
+    pub(super) fn full_flag_for(&self, asker: Option<u32>) -> u8 {
         let is_refused = asker.is_some_and(|asker| self.ctx.members.by_short_id(asker).is_none());
-        if is_refused && self.has_no_room() { NO_ROOM } else { 0 }
+        if is_refused && self.has_no_room() { TABLE_FULL } else { 0 }
     }
 
-    /// Returns [`NO_ROOM`] if the full table would reject the unknown node at an address, and
+    /// Returns [`TABLE_FULL`] if the full table would reject the unknown node at an address, and
     /// otherwise 0.
-    pub(super) fn room_flag_at(&self, address: SocketAddr) -> u8 {
+    pub(super) fn full_flag_at(&self, address: SocketAddr) -> u8 {
         let is_unknown = self.ctx.members.by_address(address).is_none();
-        if is_unknown && self.has_no_room() { NO_ROOM } else { 0 }
+        if is_unknown && self.has_no_room() { TABLE_FULL } else { 0 }
     }
 
     /// Warns, at most once a minute, if the flags of a table exchange show that its sender rejects
     /// this node.
-    pub(super) fn note_room(&mut self, now: Time, speaker: u32, from: SocketAddr, flags: u8) {
-        if flags & NO_ROOM == 0 || speaker == self.ctx.short_id() {
+    pub(super) fn note_full_flag(&mut self, now: Time, speaker: u32, from: SocketAddr, flags: u8) {
+        if flags & TABLE_FULL == 0 || speaker == self.ctx.short_id() {
             return;
         }
         let last = self.full_table.refusal.as_ref().map(|(at, _)| *at);
@@ -81,7 +81,7 @@ impl Membership {
         self.full_table.refusal = Some((now, reason.into()));
     }
 
-    /// Returns when another node last refused this one, because its table was full, and the reason as text.
+    /// Returns when another node last rejected this one, because its table was full, and the reason as text.
     pub(crate) fn refusal(&self) -> Option<(Time, Arc<str>)> {
         self.full_table.refusal.clone()
     }

@@ -30,14 +30,14 @@ const CROWDED_DATAGRAMS: usize = 4;
 /// more than two.
 const MANY_BROADCASTS: usize = 32;
 /// Interval between the later rounds of an update.
-const LATER_ROUNDS: Duration = Duration::from_millis(100);
+const LATER_ROUND_INTERVAL: Duration = Duration::from_millis(100);
 /// Delay before the second round of an update. The first round misses about one member in four.
-const SECOND_ROUND: Duration = Duration::from_millis(40);
+const SECOND_ROUND_DELAY: Duration = Duration::from_millis(40);
 /// Percentage of each datagram that is reserved for broadcasts while any wait, so that neither they
 /// nor member updates starve.
 const BROADCAST_SHARE: usize = 40;
 
-/// Shortest member record. With less room in a datagram, no update fits.
+/// Shortest member record. With less capacity in a datagram, no update fits.
 const MIN_RECORD_BYTES: usize = 20;
 /// Number of updates that may be too long for the rest of a datagram before it counts as full. Without
 /// this limit, each datagram would try the whole queue.
@@ -116,14 +116,15 @@ impl Membership {
             let pause = if layers.backlog().total > MANY_BROADCASTS {
                 GOSSIP_INTERVAL
             } else if was_first_round {
-                SECOND_ROUND
+                SECOND_ROUND_DELAY
             } else {
-                LATER_ROUNDS
+                LATER_ROUND_INTERVAL
             };
             self.ctx.schedule_gossip_at(now + pause);
         }
     }
 
+    /// Returns whether any record waits to be gossiped within this datacenter.
     fn has_updates(&self, layers: &impl Layers) -> bool {
         !self.ctx.updates.is_empty()
             || layers.backlog().near > 0
@@ -179,7 +180,7 @@ impl Membership {
         self.send_with(layers, now, to, &message, attached);
     }
 
-    /// Sends one member's record to a node at once.
+    /// Sends one member's record to a node immediately.
     pub(crate) fn send_update(
         &mut self,
         layers: &mut impl Layers,
@@ -202,8 +203,8 @@ impl Membership {
         Attachments { link, repeat, watch, first, digest, piggyback, is_response }: Attachments,
     ) {
         let receiver = self.ctx.members.by_address(to);
-        let healthy = receiver.and_then(|id| self.ctx.members.get(id));
-        let healthy = healthy.filter(|member| member.is_healthy());
+        let member = receiver.and_then(|id| self.ctx.members.get(id));
+        let healthy = member.filter(|member| member.is_healthy());
         // A member gets only the broadcasts since it joined.
         let joined = healthy.map_or(Time::ZERO, Member::joined);
 
@@ -222,7 +223,7 @@ impl Membership {
             if receiver.is_none() {
                 record.tags = None;
             }
-            self.push_news(layers, &mut packet, &record, joined);
+            self.push_update(layers, &mut packet, &record, joined);
         }
         if watch {
             packet.push(&Record::Watch);
@@ -254,12 +255,12 @@ impl Membership {
     }
 
     /// Returns the record of a member that fits into a datagram, without its tags if they are too
-    /// long. The status must spread at once; the tags follow by a table exchange.
+    /// long. The status must spread immediately; the tags follow by a table exchange.
     pub(crate) fn update_about(&self, id: MemberId) -> Option<MemberRecord> {
         let mut record = self.ctx.members.get(id)?.record();
-        let most = self.ctx.settings.max_datagram_bytes as usize;
-        let room = most.saturating_sub(MIN_PACKET_BYTES);
-        let fits = |record| member_record_len(record).is_some_and(|length| length <= room);
+        let max_bytes = self.ctx.settings.max_datagram_bytes as usize;
+        let capacity = max_bytes.saturating_sub(MIN_PACKET_BYTES);
+        let fits = |record| member_record_len(record).is_some_and(|length| length <= capacity);
         if record.tags.is_some() && !fits(&record) {
             record.tags = None;
         }
@@ -268,7 +269,7 @@ impl Membership {
 
     /// Adds a member's record to a datagram, and the list of its last broadcasts if it has left.
     /// Returns whether the record fitted. `since` is when the receiver joined.
-    fn push_news(
+    fn push_update(
         &self,
         layers: &impl Layers,
         packet: &mut PacketWriter<'_>,
@@ -282,7 +283,8 @@ impl Membership {
         pushed
     }
 
-    /// Adds waiting member updates to a datagram, for this datacenter or for another one.
+    /// Adds waiting member updates to a datagram. With `far`, they come from the queue for other datacenters. `since`
+    /// is when the receiver joined.
     fn write_updates(
         &mut self,
         layers: &mut impl Layers,
@@ -306,7 +308,8 @@ impl Membership {
             let Some(record) = self.update_about(id) else {
                 continue;
             };
-            if packet.remaining() > reserved_bytes && self.push_news(layers, packet, &record, since)
+            if packet.remaining() > reserved_bytes
+                && self.push_update(layers, packet, &record, since)
             {
                 sent.push(id);
             } else if !sent.is_empty() {

@@ -21,6 +21,8 @@ use crate::wire::{Record, Status};
 /// once in two probe intervals by the previous one on the ring, and as often by others. With this
 /// interval, a death is noticed as early in the median.
 const INTERVAL_TENTHS: u32 = 14;
+/// Longest interval of heartbeats that a node accepts, in tenths of its probe interval.
+const MAX_INTERVAL_TENTHS: u64 = 20;
 /// Number of heartbeats that follow one PING. The next PING measures the ping time again.
 const HEARTBEATS_PER_PING: u8 = 64;
 /// The next PING is due when no more than this number of promised heartbeats remain.
@@ -58,7 +60,7 @@ struct Watcher {
     /// Time by which the next heartbeat was promised.
     due: Time,
     /// Number of heartbeats still to be sent.
-    left: u8,
+    remaining: u8,
 }
 
 /// The member that this node watches.
@@ -105,10 +107,11 @@ impl Membership {
     /// Returns the request that goes with the PING of a probe, if its target is to be watched.
     pub(super) fn heartbeat_request(&self, layers: &impl Layers, probe: &Probe) -> Option<Repeat> {
         let successor = self.probing.successor.and_then(|(_, successor)| successor);
-        let asks = probe.kind == ProbeKind::Periodic
+        let wants_heartbeats = probe.kind == ProbeKind::Periodic
             && probe.target == successor
             && self.is_at_rest(layers);
-        asks.then_some(Repeat { millis: self.rest_interval_millis(), times: HEARTBEATS_PER_PING })
+        wants_heartbeats
+            .then_some(Repeat { millis: self.rest_interval_millis(), times: HEARTBEATS_PER_PING })
     }
 
     /// Whether heartbeats of this member are expected, so that it need not be pinged. Shortly
@@ -196,17 +199,20 @@ impl Membership {
     ) -> Option<Repeat> {
         let Repeat { millis, times } = self.heartbeats.received.take()?;
         let short_id = self.ctx.members.get_healthy(id)?.short_id;
-        let own = self.rest_interval_millis();
+        let own_millis = self.rest_interval_millis();
         // `millis` is `INTERVAL_TENTHS` tenths of the member's probe interval, and the member
         // ignores heartbeats that are more than two such intervals apart (`begin_watch`). It keeps
         // pinging then.
-        if u64::from(own) * u64::from(INTERVAL_TENTHS) > u64::from(millis) * 20 {
+        let is_too_rare = u64::from(own_millis) * u64::from(INTERVAL_TENTHS)
+            > u64::from(millis) * MAX_INTERVAL_TENTHS;
+        if is_too_rare {
             return None;
         }
-        let promise = Repeat { millis: millis.max(own), times };
-        let (interval, left) = (promise.interval(), times);
+        let promise = Repeat { millis: millis.max(own_millis), times };
+        let (interval, remaining) = (promise.interval(), times);
         let due = now + interval;
-        self.heartbeats.watcher = Some(Watcher { id, short_id, sequence, interval, due, left });
+        self.heartbeats.watcher =
+            Some(Watcher { id, short_id, sequence, interval, due, remaining });
         Some(promise)
     }
 
@@ -222,14 +228,18 @@ impl Membership {
             return;
         };
         let member = self.ctx.members.instance(watcher.id, watcher.short_id);
-        let to =
-            member.filter(|member| member.is_healthy() && watcher.left > 0).map(Member::address);
+        let to = member
+            .filter(|member| member.is_healthy() && watcher.remaining > 0)
+            .map(Member::address);
         let Some(to) = to else {
             self.heartbeats.watcher = None;
             return;
         };
         self.send_ack(layers, now, to, watcher.sequence, Some(watcher.id), Attachments::default());
-        self.heartbeats.watcher =
-            Some(Watcher { left: watcher.left - 1, due: now + watcher.interval, ..watcher });
+        self.heartbeats.watcher = Some(Watcher {
+            remaining: watcher.remaining - 1,
+            due: now + watcher.interval,
+            ..watcher
+        });
     }
 }

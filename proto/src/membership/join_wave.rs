@@ -1,4 +1,4 @@
-//! Many joins within seconds.
+//! Handles a *wave*: many joins within seconds.
 //!
 //! Gossip sends each join `2.5 ln n` times to each member, and each datagram of an unknown sender causes a
 //! table exchange. During a wave of joins, a node in a large cluster or with little processor time does
@@ -26,11 +26,11 @@ use crate::timers::MembershipTimer;
 const MIN_JOINS: usize = 128;
 /// Time in which the joins of a whole wave stop counting as recent. A late timer counts for as
 /// long.
-const FADING: Duration = Duration::from_secs(2);
+const JOIN_WINDOW: Duration = Duration::from_secs(2);
 /// Age up to which a process in the first table of a node counts as a join.
 const RECENT_MILLIS: u64 = 5000;
 /// Delay of a timer that shows a lack of processor time. The timers of Windows are up to 16 ms late.
-const LATE: Duration = Duration::from_millis(20);
+const OVERLOAD_DELAY: Duration = Duration::from_millis(20);
 /// Size of the table from which requests are faster than gossip.
 const LARGE_TABLE: usize = 320;
 /// Interval between two requests for the table, for each member in it.
@@ -40,8 +40,8 @@ const MIN_INTERVAL: Duration = Duration::from_millis(250);
 /// Upper bound of that interval, and the interval of a node that is short of processor time.
 const MAX_INTERVAL: Duration = Duration::from_secs(2);
 /// Time without a new process after which the wave has passed.
-const CALM_MILLIS: u64 = 500;
-/// Number of intervals after which a node stops to wait, even if joins go on or the seed does not answer.
+const QUIET_MILLIS: u64 = 500;
+/// Number of intervals after which a node stops to wait, even if joins go on or the seed does not respond.
 const MAX_INTERVALS: u8 = 8;
 
 /// The recent joins in this node's datacenter.
@@ -52,59 +52,67 @@ pub(super) struct JoinWave {
     /// Whether the seed is a replacement that has not responded yet. Its first table is incomplete.
     is_seed_new: bool,
     /// Until when this node counts as the seed of others, whom only it may know.
-    serves_until: Time,
+    is_seed_until: Time,
     /// When all joins so far stop counting as recent. There is a wave while this is more than
-    /// [`FADING`] ahead.
-    fades: Time,
+    /// [`JOIN_WINDOW`] ahead.
+    drains_at: Time,
     /// Until when this node counts as short of processor time.
-    late_until: Time,
-    /// Generation of the youngest member.
-    youngest: u64,
+    overloaded_until: Time,
+    /// The highest generation, which is a start time in milliseconds, among the members that have joined.
+    latest_start_millis: u64,
     /// Wall clock time of the last request for the seed's table.
     requested_millis: u64,
     /// Number of further requests. It is 0 once the seed's table has shown that the wave has passed.
-    requests: u8,
+    requests_left: u8,
 }
 
 impl JoinWave {
-    /// Notes that timers run at `now` which were due at `deadline`.
+    /// Marks this node as overloaded if timers that were due at `deadline` run late.
     pub(super) fn note_timers(&mut self, now: Time, deadline: Time) {
-        if now.since(deadline) >= LATE {
-            self.late_until = now + FADING;
+        if now.since(deadline) >= OVERLOAD_DELAY {
+            self.overloaded_until = now + JOIN_WINDOW;
         }
     }
 
     /// Notes that an unknown node has requested the table.
     pub(super) fn note_newcomer(&mut self, now: Time) {
-        self.serves_until = now + FADING;
+        self.is_seed_until = now + JOIN_WINDOW;
     }
 
     /// Returns whether this node is the seed of others, and has the processor time to announce them.
-    fn announces(&self, now: Time) -> bool {
-        self.late_until <= now && now < self.serves_until
+    fn gossips_own_newcomers(&self, now: Time) -> bool {
+        self.overloaded_until <= now && now < self.is_seed_until
     }
 
-    /// Handles a table that this node has requested. The first one selects the seed, and a later
-    /// one of the seed can show that the wave has passed.
-    pub(super) fn note_table(&mut self, now: Time, from: u32, is_first: bool, has_news: bool) {
-        let is_calm = self.youngest.saturating_add(CALM_MILLIS) < self.requested_millis;
-        if is_first {
+    /// Handles a table that this node has requested from the member `from`. The sender of the first table becomes the
+    /// seed. A later table of the seed ends the requests if it changed nothing, or if no process has started recently.
+    pub(super) fn note_table(
+        &mut self,
+        now: Time,
+        from: u32,
+        is_first_table: bool,
+        has_changed_table: bool,
+    ) {
+        let have_joins_stopped =
+            self.latest_start_millis.saturating_add(QUIET_MILLIS) < self.requested_millis;
+        if is_first_table {
             self.seed = Some(from);
         } else if self.seed == Some(from) {
             // The first table of a replacement lacks newcomers that have not contacted it yet.
             let was_seed_new = std::mem::take(&mut self.is_seed_new);
-            let is_complete = !was_seed_new && !self.announces(now);
-            if is_complete && (is_calm || !has_news) {
-                self.requests = 0;
+            let is_complete = !was_seed_new && !self.gossips_own_newcomers(now);
+            if is_complete && (have_joins_stopped || !has_changed_table) {
+                self.requests_left = 0;
             }
         }
     }
 
-    /// Counts a join in a leaky bucket: each one postpones `fades` by its share of a wave.
+    /// Counts a join in a leaky bucket: each one postpones `drains_at` by its share of a wave.
     fn count_join(&mut self, now: Time, generation: u64, members: usize) {
         let joins_per_wave = MIN_JOINS.max(members / 2) as u32;
-        self.fades = (self.fades.max(now) + FADING / joins_per_wave).min(now + FADING * 2);
-        self.youngest = self.youngest.max(generation);
+        self.drains_at =
+            (self.drains_at.max(now) + JOIN_WINDOW / joins_per_wave).min(now + JOIN_WINDOW * 2);
+        self.latest_start_millis = self.latest_start_millis.max(generation);
     }
 }
 
@@ -124,7 +132,7 @@ impl Membership {
             // The seed has known it since its start, so the broadcasts from then on are meant for it.
             let head_start = HeadStart::from_millis(age_millis);
             self.ctx.members.update(id, |member| member.head_start = head_start);
-            self.pass_across(id);
+            self.enqueue_across(id);
         } else if gossips {
             self.enqueue_update(now, id);
         }
@@ -133,26 +141,29 @@ impl Membership {
     /// Returns whether this node waits for the end of a wave. It begins to wait if there is one.
     pub(super) fn waits_for_wave(&mut self, now: Time) -> bool {
         self.follow_wave(now);
-        self.is_in_wave() && !self.join_wave.announces(now)
+        self.is_in_wave() && !self.join_wave.gossips_own_newcomers(now)
     }
 
     /// Begins to request the seed's table if there is a wave.
     pub(super) fn follow_wave(&mut self, now: Time) {
-        let JoinWave { fades, late_until, .. } = self.join_wave;
-        let has_many_joins = fades > now + FADING;
-        let is_gossip_costly = now < late_until || self.ctx.members.healthy() >= LARGE_TABLE;
+        let JoinWave { drains_at, overloaded_until, .. } = self.join_wave;
+        let has_many_joins = drains_at > now + JOIN_WINDOW;
+        let is_gossip_costly = now < overloaded_until || self.ctx.members.healthy() >= LARGE_TABLE;
         if has_many_joins && is_gossip_costly && !self.is_in_wave() && self.wave_seed().is_some() {
-            self.join_wave.requests = MAX_INTERVALS;
+            self.join_wave.requests_left = MAX_INTERVALS;
             self.schedule_table_request(now);
         }
     }
 
+    /// Returns whether this node currently polls its seed's table instead of gossiping joins.
     fn is_in_wave(&self) -> bool {
         self.ctx.timers.when(MembershipTimer::JoinWave).is_some()
     }
 
+    /// Sets the timer for the next request of the seed's table. The interval grows with the size of the table.
     fn schedule_table_request(&mut self, now: Time) {
-        let shortest = if now < self.join_wave.late_until { MAX_INTERVAL } else { MIN_INTERVAL };
+        let shortest =
+            if now < self.join_wave.overloaded_until { MAX_INTERVAL } else { MIN_INTERVAL };
         let interval =
             (INTERVAL_PER_MEMBER * self.ctx.members.healthy() as u32).clamp(shortest, MAX_INTERVAL);
         self.ctx.timers.arm(now + interval, MembershipTimer::JoinWave);
@@ -160,9 +171,9 @@ impl Membership {
 
     /// Replaces a seed that is gone or has not responded for an interval, and requests the next table.
     pub(super) fn join_wave_timer(&mut self, layers: &mut impl Layers, now: Time) {
-        let is_late = now < self.join_wave.late_until;
+        let is_overloaded = now < self.join_wave.overloaded_until;
         // With late timers, a missing response may be this node's own fault.
-        let is_silent = |(_, address)| !is_late && self.syncs.is_under_way(address);
+        let is_silent = |(_, address)| !is_overloaded && self.syncs.is_under_way(address);
         if self.wave_seed().is_none_or(is_silent) {
             self.replace_seed(layers, now);
         }
@@ -184,16 +195,16 @@ impl Membership {
 
     /// Requests the table of the seed, or stops to wait if the wave has passed or there is no seed.
     fn request_seed_table(&mut self, admission: &mut dyn Admission, now: Time) {
-        let keeps_waiting = self.join_wave.requests > 0 && self.leaving.is_none();
+        let keeps_waiting = self.join_wave.requests_left > 0 && self.leaving.is_none();
         let Some((_, seed)) = self.wave_seed().filter(|_| keeps_waiting) else {
-            self.join_wave.fades = now;
+            self.join_wave.drains_at = now;
             return self.ctx.timers.disarm(MembershipTimer::JoinWave);
         };
-        self.join_wave.requests -= 1;
+        self.join_wave.requests_left -= 1;
         // A node that is short of processor time runs one exchange at a time.
-        if now >= self.join_wave.late_until || !self.syncs.any_under_way() {
+        if now >= self.join_wave.overloaded_until || !self.syncs.any_under_way() {
             self.join_wave.requested_millis = self.ctx.wall_millis(now);
-            if self.join_wave.announces(now) {
+            if self.join_wave.gossips_own_newcomers(now) {
                 // Only this node may know its own newcomers, so it sends its whole table.
                 self.sync_with(admission, now, seed);
             } else {
@@ -212,7 +223,7 @@ impl Membership {
         }
         let next = self.near_others().find(|(id, _)| Some(*id) > failed);
         // A replacement needs two requests. With the longest interval, gossip is faster.
-        let next = next.filter(|_| now >= self.join_wave.late_until);
+        let next = next.filter(|_| now >= self.join_wave.overloaded_until);
         self.join_wave.seed = next.map(|(_, member)| member.short_id);
         self.join_wave.is_seed_new = true;
     }

@@ -1,4 +1,4 @@
-//! Key rotation: the calls of the application, and the queries and answers of members.
+//! Key rotation: the calls of the application, and the queries and responses of members.
 
 use std::net::SocketAddr;
 use std::time::Duration;
@@ -77,7 +77,7 @@ impl Membership {
         }
     }
 
-    /// Handles the answer of a member to the query of this node.
+    /// Handles the response of a member to the query of this node.
     pub(super) fn on_keys_answer(
         &mut self,
         layers: &mut impl Layers,

@@ -20,11 +20,11 @@ use crate::time::Time;
 use crate::timers::MembershipTimer;
 use crate::wire::{KeyIds, Message};
 
-/// Maximum number of members that are asked at once.
+/// Maximum number of members that are asked concurrently.
 const BATCH: usize = 64;
 /// Interval between two batches.
 const BATCH_INTERVAL: Duration = Duration::from_millis(50);
-/// Interval after which a member is asked again if its answer is missing or not the expected one.
+/// Interval after which a member is asked again if its response is missing or not the expected one.
 const RESEND: Duration = Duration::from_millis(400);
 /// Maximum number of member names in one part of an error text.
 const NAMES_SHOWN: usize = 8;
@@ -60,7 +60,7 @@ struct RunningSurvey {
 struct Asked {
     /// When the member is asked again.
     due: Time,
-    /// The last answer.
+    /// The last response.
     ids: Option<KeyIds>,
 }
 
@@ -108,7 +108,7 @@ impl KeyRotation {
         self.last_sequence
     }
 
-    /// Asks the members whose answer is missing. Reports the outcome as [`Notice::Keys`] if the
+    /// Asks the members whose response is missing. Reports the outcome as [`Notice::Keys`] if the
     /// survey is complete or its time has passed.
     ///
     /// Returns a key if every member has it and this node must encrypt with it now. The caller then
@@ -155,7 +155,7 @@ impl KeyRotation {
         }
     }
 
-    /// Stores the answer of a member. Returns the ticket of the survey if that was the last missing
+    /// Stores the response of a member. Returns the ticket of the survey if that was the last missing
     /// answer; the caller then calls [`advance`](Self::advance).
     pub(crate) fn on_answer(
         &mut self,
@@ -178,7 +178,7 @@ impl KeyRotation {
 }
 
 impl RunningSurvey {
-    /// Returns the members that have not given the expected answer.
+    /// Returns the members that have not given the expected response.
     ///
     /// This includes SUSPECTED members. Such a member may recover at any time, and it could not
     /// read the packets of the others if they had switched to a key that it does not have.
@@ -250,7 +250,7 @@ impl RunningSurvey {
         report
     }
 
-    /// Returns the outcome of a survey that ends while answers are missing.
+    /// Returns the outcome of a survey that ends while responses are missing.
     fn timed_out(
         &self,
         ctx: &Context,
@@ -315,7 +315,7 @@ mod tests {
         (ctx, rotation, ring)
     }
 
-    /// The member answers with these keys. Returns true if that was the last missing answer.
+    /// The member responds with these keys. Returns true if that was the last missing response.
     fn answer(ctx: &Context, rotation: &mut KeyRotation, name: &str, keys: &[Key]) -> bool {
         let (sequence, member) = (rotation.last_sequence, ctx.members.by_name(name));
         let ids = keys.iter().map(|key| key.id().0).collect();

@@ -177,7 +177,7 @@ pub(crate) trait Layers {
     /// Returns whether anything needs [`MembershipEvent::CutEnded`], which costs table exchanges.
     fn has_groups(&self) -> bool;
 
-    /// Returns whether [`delays_exit`](Self::delays_exit) can depend on the leaves of lighthouses.
+    /// Returns whether [`delays_exit`](Self::delays_exit) can depend on the leaves of voters.
     fn may_delay_exit(&self, now: Time) -> bool;
 
     /// Returns true to postpone the end of this node's leave until the next [`Membership::check_leave_progress`].

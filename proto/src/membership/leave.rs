@@ -22,14 +22,14 @@ const FANOUT: usize = 5;
 /// Number of acknowledgements that complete the leave, or all members in a smaller cluster.
 const ENOUGH_ACKS: usize = 3;
 /// Number of attempts, of three datagrams each, after which the node no longer waits for a member.
-const TRIES: u8 = 3;
+const MAX_ATTEMPTS: u8 = 3;
 
 /// Upper bound of an attempt's ping timeout. Late acknowledgements count, so slow members do not
 /// matter.
 const MAX_PING_TIMEOUT: Duration = Duration::from_millis(250);
 /// Time for which the node waits for table exchanges, which can add a member that must be told. It equals the
 /// time for a silent member. Seeds and stored peers often name hosts that no longer exist.
-const SYNC_TIMEOUT: Duration = MAX_PING_TIMEOUT.saturating_mul(2 * TRIES as u32);
+const SYNC_TIMEOUT: Duration = MAX_PING_TIMEOUT.saturating_mul(2 * MAX_ATTEMPTS as u32);
 
 /// A leave in progress.
 #[derive(Debug, Default)]
@@ -37,23 +37,25 @@ pub(super) struct Leaving {
     /// The state of each member that was sent the LEFT, by short id: the number of failed attempts,
     /// or `None` after an acknowledgement.
     attempts: SortedMap<u32, Option<u8>>,
+    /// Until when the leave waits for table exchanges in progress.
     awaits_syncs_until: Time,
     /// Whether the delivery of messages has used up the timeout. A member that has acknowledged no
     /// message must not delay the announcement too.
     is_late: bool,
+    /// Whether [`Notice::Left`] has been emitted.
     done: bool,
 }
 
 impl Leaving {
     /// Returns the number of failed attempts, or `None` if the member need not be told again.
-    fn tries(&self, short_id: u32) -> Option<u8> {
-        let tries = self.attempts.get(&short_id).copied().unwrap_or(Some(0));
-        tries.filter(|tries| *tries < TRIES)
+    fn failed_attempts(&self, short_id: u32) -> Option<u8> {
+        let failed_attempts = self.attempts.get(&short_id).copied().unwrap_or(Some(0));
+        failed_attempts.filter(|failed_attempts| *failed_attempts < MAX_ATTEMPTS)
     }
 
     /// Returns the number of members that have acknowledged the leave.
     fn acknowledgements(&self) -> usize {
-        self.attempts.values().filter(|tries| tries.is_none()).count()
+        self.attempts.values().filter(|failed_attempts| failed_attempts.is_none()).count()
     }
 }
 
@@ -89,10 +91,9 @@ impl Membership {
         self.check_leave_progress(layers, now);
     }
 
-    /// Tells members that have not acknowledged the leave yet, those with the fewest attempts
-    /// first. Among equal ones, lighthouses can come first, and then the members of this
-    /// datacenter.
-    fn announce_leaving_to(&mut self, layers: &mut impl Layers, now: Time, most: usize) {
+    /// Sends the LEFT to at most `max_count` members that have not acknowledged it, those with the fewest attempts
+    /// first. Among equal ones, voters can come first, and then the members of this datacenter.
+    fn announce_leaving_to(&mut self, layers: &mut impl Layers, now: Time, max_count: usize) {
         let Some(leaving) = self.leaving.as_ref().filter(|leaving| !leaving.done) else { return };
         let probes = self.probing.waiting.values().filter(|probe| probe.kind == ProbeKind::Leave);
         let in_flight: Vec<_> = probes.map(|probe| probe.short_id).collect();
@@ -102,14 +103,15 @@ impl Membership {
             .filter_map(|(id, other)| {
                 // Voters that leave together must learn of each other before they exit.
                 let is_urgent = other.is_lighthouse && layers.may_delay_exit(now);
-                let priority = (leaving.tries(other.short_id)?, !is_urgent, !self.is_near(other));
+                let priority =
+                    (leaving.failed_attempts(other.short_id)?, !is_urgent, !self.is_near(other));
                 Some((priority, id, other.short_id, other.address()))
             })
             .collect();
         // The sort is stable, so members of equal priority stay in random order.
         self.ctx.shuffle(&mut others);
         others.sort_by_key(|(priority, ..)| *priority);
-        for (_, id, short_id, address) in others.into_iter().take(most) {
+        for (_, id, short_id, address) in others.into_iter().take(max_count) {
             let timeout = self.timeout_of(Some(id)).min(MAX_PING_TIMEOUT);
             let to = Addressee { member: Some(id), short_id, address };
             self.begin_probe(layers, now, to, timeout, ProbeKind::Leave);
@@ -138,15 +140,19 @@ impl Membership {
         probe: &Probe,
     ) {
         if let Some(target) = probe.target {
-            self.keep_late(sequence, target, probe);
+            self.keep_for_late_ack(sequence, target, probe);
         }
         let Some(leaving) = &mut self.leaving else { return };
-        if let Some(tries) = leaving.attempts.get_or_insert_with(probe.short_id, || Some(0)) {
+        if let Some(failed_attempts) =
+            leaving.attempts.get_or_insert_with(probe.short_id, || Some(0))
+        {
             match probe.evidence {
                 // A paused process receives the datagram when it resumes. A connection can also be
                 // accepted by a proxy whose process has ended.
-                Evidence::Silent | Evidence::Hung => *tries = tries.saturating_add(1),
-                Evidence::Gone => *tries = TRIES,
+                Evidence::Silent | Evidence::Hung => {
+                    *failed_attempts = failed_attempts.saturating_add(1);
+                }
+                Evidence::Gone => *failed_attempts = MAX_ATTEMPTS,
             }
         }
         self.check_leave_progress(layers, now);
@@ -162,7 +168,7 @@ impl Membership {
             // A late leave waits only for its first acknowledgement, and for no suspected member.
             let is_worth_waiting =
                 !is_late || (acknowledgements == 0 && other.status == Status::Alive);
-            leaving.tries(other.short_id).is_some() && is_worth_waiting
+            leaving.failed_attempts(other.short_id).is_some() && is_worth_waiting
         });
         let awaits_syncs =
             !is_late && self.syncs.any_under_way() && now < leaving.awaits_syncs_until;

@@ -52,6 +52,7 @@ impl Membership {
         }
     }
 
+    /// Replaces this node's tags by `map`, which includes the metadata, gossips them and emits the event `node`.
     fn publish_tags(&mut self, now: Time, map: &BTreeMap<String, String>) {
         self.update_self(now, |me| {
             me.tags = Tags::own(me.tags.version(), map, &me.tags.groups().text);
@@ -117,13 +118,13 @@ impl Membership {
         let (Some(bytes), Some(member)) = (&record.tags, self.ctx.members.get(id)) else {
             return;
         };
-        let (theirs, ours) = (version_of(Some(bytes)), member.tags.version());
-        if theirs < ours {
+        let (received_version, known_version) = (version_of(Some(bytes)), member.tags.version());
+        if received_version < known_version {
             return self.send_correction(layers, now, source, id);
         }
         let tags = Tags::of(Some(bytes));
         // Malformed tags decode as missing, and must not replace valid ones.
-        if theirs == ours || tags.bytes().is_none() {
+        if received_version == known_version || tags.bytes().is_none() {
             return;
         }
         let is_visible_change =
@@ -143,20 +144,20 @@ impl Membership {
         }
     }
 
-    /// Returns at most `most` members on other hosts. Members that are not healthy count only if no
+    /// Returns at most `max_count` members on other hosts. Members that are not healthy count only if no
     /// healthy one is there.
-    pub(crate) fn others(&self, most: usize) -> Others {
+    pub(crate) fn others(&self, max_count: usize) -> Others {
         let own = self.ctx.me().address.ip();
         let is_elsewhere = |ip: IpAddr| ip != own && !ip.is_loopback();
         let all = || {
             let others = self.ctx.members.iter().filter(|(id, _)| *id != SELF);
             others.filter(|(_, member)| is_elsewhere(member.address().ip()))
         };
-        let healthy = all().filter(|(_, member)| member.is_healthy()).take(most);
+        let healthy = all().filter(|(_, member)| member.is_healthy()).take(max_count);
         let mut addresses: Vec<_> = healthy.map(|(_, member)| member.address()).collect();
         let is_reached = !addresses.is_empty();
         if !is_reached {
-            addresses.extend(all().take(most).map(|(_, member)| member.address()));
+            addresses.extend(all().take(max_count).map(|(_, member)| member.address()));
         }
         Others { addresses, is_reached }
     }
@@ -256,7 +257,7 @@ impl Membership {
         self.enqueue_update(now, SELF);
     }
 
-    /// Takes a generation above this one. The process and its instance id stay the same.
+    /// Raises this node's generation above `generation`, which also changes its short id. The instance id stays.
     pub(crate) fn rise_above(&mut self, generation: u64) {
         self.ctx.members.update(SELF, |me| {
             me.identity.generation = generation.saturating_add(1);

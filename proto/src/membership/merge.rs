@@ -92,7 +92,7 @@ impl Membership {
         };
         let Some(member) = self.ctx.members.existing(id) else { return };
         match instance_rank(&record.identity).cmp(&instance_rank(&member.identity)) {
-            Ordering::Less => self.answer_older_instance(layers, now, id, record, source),
+            Ordering::Less => self.handle_older_instance(layers, now, id, record, source),
             // A wall clock that was set back gives a new process a lower generation than one that
             // has ended. The end of that earlier process must not end the running one, which soon
             // learns that it must raise its generation. If the running one is really the older
@@ -115,7 +115,7 @@ impl Membership {
 
     /// Handles a record of an older instance than the one in the table. It may be a running process
     /// whose clock was set back, which must learn which generation it has to exceed.
-    fn answer_older_instance(
+    fn handle_older_instance(
         &mut self,
         layers: &mut impl Layers,
         now: Time,
@@ -141,10 +141,10 @@ impl Membership {
     /// never be replaced, and its name would be blocked. The bound moves with time, so the real node
     /// overrides even a false record just below it.
     pub(super) fn is_plausible(&mut self, now: Time, identity: &Identity) -> bool {
-        let is_far =
+        let is_in_far_future =
             identity.generation > self.ctx.wall_millis(now).saturating_add(MAX_CLOCK_LEAD_MILLIS);
-        self.ctx.stats.dropped_malformed += u64::from(is_far);
-        !is_far
+        self.ctx.stats.dropped_malformed += u64::from(is_in_far_future);
+        !is_in_far_future
     }
 
     /// Adds a member that is not in the table. DEAD and LEFT records of unknown names are ignored.
@@ -177,7 +177,7 @@ impl Membership {
         let id = self.ctx.members.insert(member);
         self.forgotten.remove(&record.identity.name);
         self.descriptions.on_new_member(&mut self.ctx, now);
-        self.settle_named(id);
+        self.replace_placeholders(id);
         self.probe_soon(id);
         self.probe_shared_address(layers, now, record.address);
         self.emit_status(layers, now, id, NodeStatus::Unknown);
@@ -188,7 +188,7 @@ impl Membership {
         }
     }
 
-    /// Returns whether the table has room for another member and the rate limit allows it. The
+    /// Returns whether the table has capacity for another member and the rate limit allows it. The
     /// table that a joining node asked for is not rate-limited: it would receive the missing
     /// members as updates later and gossip all of them.
     fn admit(
@@ -199,12 +199,12 @@ impl Membership {
         source: UpdateSource,
     ) -> bool {
         let full = self.ctx.members.len() >= self.ctx.settings.max_members as usize;
-        let has_room = !full || self.evict(layers, now);
+        let has_capacity = !full || self.evict(layers, now);
         let is_first_table = !source.gossips;
-        if !has_room {
+        if !has_capacity {
             self.warn_of_full_table(now, record);
         }
-        if !has_room || !(is_first_table || self.discovery.admissions.take(now)) {
+        if !has_capacity || !(is_first_table || self.discovery.admissions.take(now)) {
             self.ctx.stats.members_refused += 1;
             return false;
         }
@@ -219,7 +219,7 @@ impl Membership {
         let Some((id, _)) = gone.min_by_key(|(_, member)| member.heard) else {
             return false;
         };
-        self.bury(layers, now, id);
+        self.remove_with_tombstone(layers, now, id);
         true
     }
 
@@ -280,7 +280,7 @@ impl Membership {
         self.member_changed(layers, now, id);
         self.repeat_pings(now, id);
         self.probe_shared_address(layers, now, record.address);
-        self.settle_named(id);
+        self.replace_placeholders(id);
         self.probe_soon(id);
         self.emit_status(layers, now, id, before);
         if old_address != record.address {
@@ -308,12 +308,12 @@ impl Membership {
         if record.incarnation < incarnation {
             return self.correct_accusation(layers, now, id, record, source);
         }
-        let newer = record.incarnation > incarnation;
+        let has_higher_incarnation = record.incarnation > incarnation;
         match record.status {
             Status::Unknown => {}
             Status::Alive => {
                 // Only a higher incarnation refutes, and LEFT is final for an instance.
-                if newer && status != Status::Left {
+                if has_higher_incarnation && status != Status::Left {
                     self.accept_alive(layers, now, id, record, *source);
                 } else if self.is_restored_by_record(id) {
                     // The loss of its datacenter accused nobody, so the member has not refuted.
@@ -325,7 +325,7 @@ impl Membership {
                 if status.is_healthy() {
                     self.ctx.members.update(id, |member| member.incarnation = record.incarnation);
                     self.learn_suspicion(layers, now, id, record.witnesses, record.source);
-                } else if newer && status == Status::Dead {
+                } else if has_higher_incarnation && status == Status::Dead {
                     // The member has refuted its death and is suspected again.
                     self.accept_alive(layers, now, id, record, *source);
                     self.learn_suspicion(layers, now, id, record.witnesses, record.source);
@@ -369,7 +369,7 @@ impl Membership {
         }
         if before == NodeStatus::Dead {
             self.ctx.members.update(id, |member| member.timeouts = 0); // they count the outage
-            self.settle_named(id);
+            self.replace_placeholders(id);
             self.probe_soon(id);
             self.note_reconnected(now);
         }
@@ -530,7 +530,7 @@ impl Membership {
     pub(super) fn enqueue_update(&mut self, now: Time, id: MemberId) {
         let times = self.retransmits();
         self.ctx.updates.begin(id, times);
-        self.pass_across(id);
+        self.enqueue_across(id);
         self.ctx.members.mark(id);
         self.ctx.schedule_gossip(now);
     }

@@ -123,7 +123,7 @@ pub(crate) struct Membership {
     pub(crate) name_taken: bool,
     pub(crate) own_name: name_conflict::OwnName,
     /// The warnings about packets of another cluster, key and version.
-    refusal_warnings: [WarningLimit; 3],
+    rejection_warnings: [WarningLimit; 3],
     shared_address_warning: WarningLimit,
 }
 
@@ -192,7 +192,7 @@ impl Membership {
             established: false,
             name_taken: false,
             own_name: name_conflict::OwnName::new(settings.wait_for_name),
-            refusal_warnings: Default::default(),
+            rejection_warnings: Default::default(),
             shared_address_warning: Default::default(),
         }
     }

@@ -22,7 +22,7 @@ use crate::wire::{Carrier, MemberRecord, Message, Packet, PacketWriter, Record};
 pub(super) const FIRST_ANNOUNCE_PAUSE: Duration = Duration::from_secs(1);
 /// Upper bound to which this interval doubles.
 const LONGEST_ANNOUNCE_PAUSE: Duration = Duration::from_secs(60);
-/// Number of members that answer an announcement.
+/// Number of members that respond to an announcement.
 const ANSWERERS: usize = 3;
 /// Factor by which that number grows with each further announcement of a node that is still unknown.
 const WIDENING: usize = 8;
@@ -36,16 +36,16 @@ pub(super) struct Announcers(SortedMap<u64, Announcer>);
 struct Announcer {
     /// When its last announcement was counted.
     counted: Time,
-    /// Number of members that are selected to answer it.
+    /// Number of members that are selected to respond to it.
     answerers: usize,
     is_answered: bool,
 }
 
 impl Announcers {
-    /// Counts an announcement, and returns the number of members that are selected to answer it.
+    /// Counts an announcement, and returns the number of members that are selected to respond to it.
     ///
     /// A node announces itself again if no selected member has heard it, so the selection widens. Each further
-    /// member answers only once, because some nodes can never join.
+    /// member responds only once, because some nodes can never join.
     fn count(&mut self, now: Time, instance: u64) -> usize {
         if self.0.len() >= MAX_ANNOUNCERS && !self.0.contains_key(&instance) {
             self.0.clear();
@@ -60,7 +60,7 @@ impl Announcers {
         if announcer.is_answered { ANSWERERS } else { announcer.answerers }
     }
 
-    fn note_answer(&mut self, instance: u64) {
+    fn note_response(&mut self, instance: u64) {
         if let Some(announcer) = self.0.get_mut(&instance) {
             announcer.is_answered = true;
         }
@@ -111,7 +111,7 @@ impl Membership {
         self.ctx.timers.arm(now + pause, MembershipTimer::Announce);
     }
 
-    /// Sends an announcement at once, because the host has a new interface or another address.
+    /// Sends an announcement immediately, because the host has a new interface or another address.
     pub(crate) fn announce_again(&mut self, now: Time) {
         if self.ctx.settings.multicast_enabled {
             self.discovery.announce_due = true;
@@ -202,7 +202,7 @@ impl Membership {
         // its turn above.
         let is_selected = rank < answerers || (is_nearest && !is_immediate);
         if is_selected && self.discovery.answers.take(now) {
-            self.announcers.note_answer(instance);
+            self.announcers.note_response(instance);
             let micros = u64::from(self.ctx.settings.heartbeat_millis) * 1000;
             let delay = Duration::from_micros(self.ctx.below(micros));
             // Two hosts behind different NAT devices may advertise the same address. The source

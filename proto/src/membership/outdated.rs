@@ -76,6 +76,18 @@ impl Membership {
                 && sender.is_some_and(|sender| Duration::from_millis(age(sender)) >= NEWCOMER);
             return false;
         }
+        self.reject_outdated(now, address, from, sender);
+        true
+    }
+
+    /// Remembers the outdated node with the short id `from`. This node then closes if it is new, and otherwise warns.
+    fn reject_outdated(
+        &mut self,
+        now: Time,
+        address: SocketAddr,
+        from: u32,
+        sender: Option<Identity>,
+    ) {
         let name = sender.map_or_else(
             || format!("the node at {}", address.ip()),
             |sender| sender.name.to_string(),
@@ -94,7 +106,6 @@ impl Membership {
         } else if warnings.take(now) {
             self.ctx.warn(&*reason);
         }
-        true
     }
 
     /// Returns why this node must close, once.

@@ -32,6 +32,8 @@ use crate::wire::{Evidence, MemberRecord, Message, Status};
 pub(crate) const MAX_INTRODUCTIONS: usize = 64;
 /// Number of relays that are asked to ping an unresponsive member.
 const RELAYS: usize = 3;
+/// Number of times that a probe retransmits its PING.
+const RETRANSMISSIONS: u32 = 2;
 /// The digest of the member table travels with the pings of one probe interval in this many. It is a
 /// multiple of [`TURN_AT_REST`], so that there is a ping at rest.
 const DIGEST_EVERY: u64 = 2 * TURN_AT_REST;
@@ -43,12 +45,16 @@ const CHANGED_INTERVALS: u32 = 10;
 const LATE_INTERVALS: u32 = 8;
 /// Maximum number of times that the timeout of an unresponsive member is doubled.
 const MAX_DOUBLINGS: u32 = 4;
+/// ACKs that are less than their PINGs' interval divided by this number apart count as simultaneous.
+const BURST_DIVISOR: u32 = 8;
+/// Share of the ping timeout after which a relay sends its NACK.
+const NACK_SHARE: f64 = 0.8;
 /// At rest, the next member in turn is probed in one probe interval of this many.
 const TURN_AT_REST: u64 = 5;
 
 /// Upper bound of a ping's timeout, unless the settings ask for more. A probe takes twice this time
 /// at most, and its member is not probed again meanwhile.
-const LONGEST_TIMEOUT: Duration = Duration::from_secs(5);
+const MAX_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// The purpose of a probe.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -86,8 +92,8 @@ pub(crate) enum ProbeKind {
 }
 
 impl ProbeKind {
-    /// Whether a missing answer makes the target suspected.
-    pub(super) const fn judges(self) -> bool {
+    /// Whether a missing response makes the target suspected.
+    pub(super) const fn can_raise_suspicion(self) -> bool {
         matches!(self, Self::Periodic | Self::CrossDatacenter | Self::Confirm)
     }
 
@@ -114,8 +120,8 @@ pub(super) struct Probe {
     /// The time from which the timeouts count. It is earlier than `sent` if a heartbeat was late.
     pub(super) begun: Time,
     pub(super) timeout: Duration,
-    /// Number of retransmissions of the PING so far, at most 2.
-    pub(super) repeats: u32,
+    /// Number of retransmissions of the PING so far, at most [`RETRANSMISSIONS`].
+    pub(super) retransmissions: u32,
     /// Number of relays that were asked.
     pub(super) relays: u32,
     /// Number of NACKs that the relays have sent.
@@ -124,7 +130,7 @@ pub(super) struct Probe {
     /// target.
     pub(super) asked: [u32; RELAYS],
     pub(super) nacked: u8,
-    /// What a missing answer will mean, as far as the TCP probe has shown.
+    /// What a missing response will mean, as far as the TCP probe has shown.
     pub(super) evidence: Evidence,
     /// Result of the TCP probe, as `why` reports it. Unlike `evidence`, it distinguishes a timeout
     /// (`Silent`) from a missing result (`None`).
@@ -132,7 +138,7 @@ pub(super) struct Probe {
     /// The target's own host refused the TCP connection; it was not a proxy that closed it.
     pub(super) refused: bool,
     /// The probe was started again after a time in which this node was isolated.
-    pub(super) again: bool,
+    pub(super) was_restarted: bool,
 }
 
 impl Probe {
@@ -145,7 +151,7 @@ impl Probe {
             sent: now,
             begun: now,
             timeout,
-            repeats: 0,
+            retransmissions: 0,
             relays: 0,
             nacks: 0,
             asked: [0; RELAYS],
@@ -153,62 +159,67 @@ impl Probe {
             evidence: Evidence::Silent,
             hint: Hint::None,
             refused: false,
-            again: false,
+            was_restarted: false,
         }
     }
 
     /// Returns the same probe without its progress.
     pub(super) fn restarted(&self, now: Time) -> Self {
         let to = Addressee { member: self.target, short_id: self.short_id, address: self.address };
-        Self { again: true, ..Self::new(self.kind, to, now, self.timeout) }
+        Self { was_restarted: true, ..Self::new(self.kind, to, now, self.timeout) }
     }
 
-    /// Returns whether the answer to this probe gives no valid round-trip time.
+    /// Returns whether the response to this probe gives no valid round-trip time.
     ///
-    /// All repetitions of a ping carry the same sequence number, so an answer may belong to any of
+    /// All repetitions of a ping carry the same sequence number, so a response may belong to any of
     /// them (Karn and Partridge, SIGCOMM 1987). This matters when a member returns after an outage:
     /// the first ping was lost, and the time since then would make all later timeouts for this
     /// member too long.
     pub(super) fn is_ambiguous(&self) -> bool {
-        self.kind == ProbeKind::Reconnect && self.repeats > 0
+        self.kind == ProbeKind::Reconnect && self.retransmissions > 0
     }
 }
 
 /// A ping that timed out, kept for late acknowledgements.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Late {
+pub(super) struct TimedOutPing {
     pub(super) target: MemberId,
     pub(super) short_id: u32,
     pub(super) sent: Time,
     /// Interval between the ping and its first repetition.
     interval: Duration,
     /// Time of the first acknowledgement that came from the target's own address.
-    answered: Option<Time>,
+    first_ack_at: Option<Time>,
     /// Whether that acknowledgement promised heartbeats. They have the same sequence number, but no
     /// promise.
-    promises: bool,
+    promises_heartbeats: bool,
     /// The ping carried this node's LEFT.
     pub(super) leaves: bool,
 }
 
-impl Late {
+impl TimedOutPing {
     /// Returns the ping time if this acknowledgement shows that the link is slow.
     ///
     /// A ping that timed out was repeated, so several acknowledgements follow. A slow link delivers
     /// them at the intervals of the pings. A process that was paused sends them all at once when it
     /// resumes, and the time until then says nothing about the next pings.
     fn ping_time(&self, now: Time) -> Option<Duration> {
-        let first = self.answered?;
-        (now.since(first) >= self.interval / 8).then(|| first.since(self.sent))
+        let first = self.first_ack_at?;
+        let are_spread_out = now.since(first) >= self.interval / BURST_DIVISOR;
+        are_spread_out.then(|| first.since(self.sent))
     }
 }
 
 /// State of the failure detector.
 #[derive(Default)]
 pub(super) struct Probing {
+    /// The probes in progress, by sequence number.
     pub(super) waiting: Ordered<u32, Probe>,
-    pub(super) late: Ordered<u32, Late>,
+    /// The probes that have ended but can still get an ACK, by sequence number.
+    pub(super) late: Ordered<u32, TimedOutPing>,
+    /// Sequence number of the last probe.
     pub(super) sequence: u32,
+    /// Number of probe intervals since the start.
     intervals: u64,
     /// The digest at the last probe interval, and the number of intervals in which every ping still
     /// carries it.
@@ -279,7 +290,7 @@ impl Membership {
         self.update_watch_connections(now);
     }
 
-    /// The configured interval.
+    /// Returns the configured probe interval.
     pub(super) fn probe_interval(&self) -> Duration {
         from_millis(self.ctx.settings.heartbeat_millis)
     }
@@ -320,14 +331,14 @@ impl Membership {
         } else {
             self.probing.digest = digest;
             self.probing.digest_intervals = CHANGED_INTERVALS;
-            self.syncs.hurry(now, self.ctx.members.healthy());
+            self.syncs.reset_backoff(now, self.ctx.members.healthy());
         }
     }
 
     /// Returns the next member in round-robin order. A member with a probe in progress is skipped,
     /// so that many unresponsive members do not delay the others.
     fn next_in_turn(&mut self) -> Option<MemberId> {
-        let busy = self.being_probed(ProbeKind::Periodic);
+        let busy = self.targets_of_probes(ProbeKind::Periodic);
         // First the rest of this round, and then a new one.
         for _ in 0..2 {
             while let Some(id) = self.probing.order.pop() {
@@ -344,7 +355,7 @@ impl Membership {
     }
 
     /// Returns the members that a probe of this kind is in progress for.
-    pub(super) fn being_probed(&self, kind: ProbeKind) -> Vec<MemberId> {
+    pub(super) fn targets_of_probes(&self, kind: ProbeKind) -> Vec<MemberId> {
         let probes = self.probing.waiting.values().filter(|probe| probe.kind == kind);
         probes.filter_map(|probe| probe.target).collect()
     }
@@ -386,7 +397,7 @@ impl Membership {
         self.probing.order.insert(place as usize, id);
     }
 
-    /// The ping times of a datacenter.
+    /// Returns the ping times of a datacenter, and creates their entry on first use.
     fn history_of(&mut self, datacenter: u8) -> &mut PingHistory {
         let frontload = from_millis(self.ctx.settings.frontload_millis());
         self.histories.get_or_insert_with(datacenter, || PingHistory::shared(frontload))
@@ -410,7 +421,7 @@ impl Membership {
         let factor = self.awareness.factor() << doublings;
         let timeout = Duration::from_secs_f64(millis / 1000.0);
         let configured_millis = min_millis.max(self.ctx.settings.frontload_millis());
-        (timeout * factor).min(LONGEST_TIMEOUT.max(from_millis(configured_millis)))
+        (timeout * factor).min(MAX_TIMEOUT.max(from_millis(configured_millis)))
     }
 
     /// Starts a probe, unless one of the same kind is in progress.
@@ -429,7 +440,7 @@ impl Membership {
         if self.probing.waiting.values().any(same) {
             return;
         }
-        if kind.judges() {
+        if kind.can_raise_suspicion() {
             self.ctx.stats.probes_sent += 1;
         }
         let timeout = self.timeout_of(Some(id));
@@ -521,8 +532,8 @@ impl Membership {
             && !self.is_restored_by_response(id)
     }
 
-    /// Continues a probe. It repeats the ping after half its timeout and after the whole timeout,
-    /// then also asks relays, and ends after twice the timeout.
+    /// Continues a probe. It retransmits the PING after half its timeout, and again after the whole timeout. Most kinds
+    /// end after twice the timeout.
     pub(super) fn probe_timer(&mut self, layers: &mut impl Layers, now: Time, sequence: u32) {
         let Some(mut probe) = self.probing.waiting.get(sequence).copied() else {
             return;
@@ -544,28 +555,44 @@ impl Membership {
             self.end_probe(layers, now, sequence, &probe);
             return;
         }
-        if probe.repeats < 2 {
-            probe.repeats += 1;
-            let (is_last, kind) = (probe.repeats == 2, probe.kind);
-            // These have no TCP probe, which otherwise starts the tunnel.
-            if is_last && matches!(kind, ProbeKind::Link | ProbeKind::User { .. }) {
-                self.doubt_udp(now, probe.address);
-            }
-            self.send_ping(layers, now, sequence, &probe);
-            if is_last && (kind.is_routine() || kind == ProbeKind::Link) {
-                self.ask_relays(layers, now, sequence, &mut probe);
-            }
-            // The TCP probe starts earlier if a call waits for the result.
-            let starts_tcp_probe = if is_last { kind.is_routine() } else { kind.delivers_record() };
-            if starts_tcp_probe {
-                self.start_tcp_probe(sequence, &probe);
-            }
+        if probe.retransmissions < RETRANSMISSIONS {
+            self.retransmit_probe(layers, now, sequence, &mut probe);
         }
         self.probing.waiting.insert(sequence, probe);
-        let next = if probe.repeats < 2 { probe.begun + probe.timeout } else { ends };
+        let next = if probe.retransmissions < RETRANSMISSIONS {
+            probe.begun + probe.timeout
+        } else {
+            ends
+        };
         self.ctx.timers.arm(next.max(now), MembershipTimer::ProbeTimeout(sequence));
     }
 
+    /// Retransmits the PING of a probe. Depending on its kind, it also asks relays and starts the TCP probe.
+    fn retransmit_probe(
+        &mut self,
+        layers: &mut impl Layers,
+        now: Time,
+        sequence: u32,
+        probe: &mut Probe,
+    ) {
+        probe.retransmissions += 1;
+        let (is_last, kind) = (probe.retransmissions == RETRANSMISSIONS, probe.kind);
+        // These have no TCP probe, which otherwise starts the tunnel.
+        if is_last && matches!(kind, ProbeKind::Link | ProbeKind::User { .. }) {
+            self.doubt_udp(now, probe.address);
+        }
+        self.send_ping(layers, now, sequence, probe);
+        if is_last && (kind.is_routine() || kind == ProbeKind::Link) {
+            self.ask_relays(layers, now, sequence, probe);
+        }
+        // The TCP probe starts earlier if a call waits for the result.
+        let starts_tcp_probe = if is_last { kind.is_routine() } else { kind.delivers_record() };
+        if starts_tcp_probe {
+            self.start_tcp_probe(sequence, probe);
+        }
+    }
+
+    /// Returns the mean round-trip time to the target of a probe, or zero if the target is not a member.
     fn mean_ping_of(&self, probe: &Probe) -> Duration {
         probe.target.map_or(Duration::ZERO, |id| self.ctx.members.mean_ping(id))
     }
@@ -587,6 +614,7 @@ impl Membership {
         let target_datacenter = probe.target.and_then(|id| self.far_of(id));
         // To reach another datacenter, prefer relays in a third one: they may have a route that
         // this node lacks.
+        // The lowest rank is asked first. For a target in this datacenter, that is a relay here.
         let rank = |member: &Member| match target_datacenter {
             Some(target_datacenter) if member.datacenter == target_datacenter => 2,
             Some(_) => u8::from(self.is_near(member)),
@@ -619,7 +647,7 @@ impl Membership {
         // The other kinds run on, because a call, a leave or another member waits for their result.
         let is_obsolete = |probe: &Probe| {
             probe.target == Some(id)
-                && (probe.kind.judges()
+                && (probe.kind.can_raise_suspicion()
                     || matches!(probe.kind, ProbeKind::Reconnect | ProbeKind::Link))
         };
         for (sequence, _) in self.probing.waiting.take_out(is_obsolete) {
@@ -635,7 +663,7 @@ impl Membership {
         now: Time,
         pause: Duration,
     ) {
-        for sequence in self.probing.waiting.keys_of(|probe| probe.kind.judges()) {
+        for sequence in self.probing.waiting.keys_of(|probe| probe.kind.can_raise_suspicion()) {
             let timer = MembershipTimer::ProbeTimeout(sequence);
             if let Some(probe) = self.probing.waiting.get_mut(sequence)
                 && let Some(due) = self.ctx.timers.when(timer)
@@ -650,7 +678,9 @@ impl Membership {
 
     /// Retransmits the PINGs of the failure detector's probes that only wait for their timeout.
     pub(super) fn repeat_last_pings(&mut self, layers: &mut impl Layers, now: Time) {
-        let is_ending = |probe: &Probe| probe.kind.judges() && probe.repeats == 2;
+        let is_ending = |probe: &Probe| {
+            probe.kind.can_raise_suspicion() && probe.retransmissions == RETRANSMISSIONS
+        };
         for sequence in self.probing.waiting.keys_of(is_ending) {
             if let Some(probe) = self.probing.waiting.get(sequence).copied() {
                 self.send_ping(layers, now, sequence, &probe);
@@ -663,7 +693,7 @@ impl Membership {
         for (sequence, probe) in self.probing.waiting.take_out(is_selected) {
             self.ctx.timers.disarm(MembershipTimer::ProbeTimeout(sequence));
             if let Some(target) = probe.target {
-                self.keep_late(sequence, target, &probe);
+                self.keep_for_late_ack(sequence, target, &probe);
             }
         }
     }
@@ -681,9 +711,9 @@ impl Membership {
         }
     }
 
-    /// Answers a ping. Only a known member gets more than the bare acknowledgement, so that nobody
+    /// Responds to a ping. Only a known member gets more than the bare acknowledgement, so that nobody
     /// can make this node send more data to a third party than it received.
-    pub(super) fn answer_ping(
+    pub(super) fn respond_to_ping(
         &mut self,
         layers: &mut impl Layers,
         now: Time,
@@ -766,19 +796,22 @@ impl Membership {
         // The member responds, so its earlier probes must not raise a suspicion. One with a long
         // timeout could still run for many seconds.
         self.drop_probes(|other| {
-            other.short_id == probe.short_id && other.sent < probe.sent && other.kind.judges()
+            other.short_id == probe.short_id
+                && other.sent < probe.sent
+                && other.kind.can_raise_suspicion()
         });
         if let Some(id) = probe.target {
             // The time of a relayed ACK includes the detour.
             let is_measurable = from == probe.address && !probe.is_ambiguous();
             let in_time = self.is_in_time(&probe, round_trip);
             let ping_time = (is_measurable && in_time).then_some(round_trip);
-            self.note_answer(layers, now, id, short_id, ping_time);
+            self.note_response(layers, now, id, short_id, ping_time);
             if is_measurable && !in_time {
                 // The ACKs to the retransmitted PINGs will show whether the link is slow.
-                self.keep_late(sequence, id, &probe);
+                self.keep_for_late_ack(sequence, id, &probe);
                 if let Some(late) = self.probing.late.get_mut(sequence) {
-                    (late.answered, late.promises) = (Some(now), self.heartbeats.has_promise());
+                    (late.first_ack_at, late.promises_heartbeats) =
+                        (Some(now), self.heartbeats.has_promise());
                 }
             }
             self.note_path(layers, now, id, &probe, from);
@@ -786,6 +819,18 @@ impl Membership {
             self.begin_watch(now, id, sequence, short_id);
             self.connect_if_agreed(now, &probe);
         }
+        self.complete_probe(layers, now, &probe, short_id, round_trip);
+    }
+
+    /// Passes the success of a probe to the component that has started it. `short_id` is that of the responder.
+    fn complete_probe(
+        &mut self,
+        layers: &mut impl Layers,
+        now: Time,
+        probe: &Probe,
+        short_id: u32,
+        round_trip: Duration,
+    ) {
         match probe.kind {
             ProbeKind::Periodic => self.awareness.better(),
             ProbeKind::Introduction => layers.on_event(
@@ -806,8 +851,8 @@ impl Membership {
         }
     }
 
-    /// Returns whether an answer came as soon as expected. The time of a later one is measured only
-    /// if [`Late::ping_time`] confirms it. After failed probes, the timeout is longer than expected.
+    /// Returns whether a response came as soon as expected. The time of a later one is measured only
+    /// if [`TimedOutPing::ping_time`] confirms it. After failed probes, the timeout is longer than expected.
     fn is_in_time(&self, probe: &Probe, round_trip: Duration) -> bool {
         let min_timeout = from_millis(self.ctx.settings.min_ping_time_millis);
         let member = probe.target.and_then(|id| self.ctx.members.get(id));
@@ -815,9 +860,9 @@ impl Membership {
         round_trip <= min_timeout || (!has_failed && round_trip <= probe.timeout)
     }
 
-    /// Records that a member answered, either itself or through a relay. A relayed answer has no
+    /// Records that a member responded, either itself or through a relay. A relayed response has no
     /// round-trip time.
-    fn note_answer(
+    fn note_response(
         &mut self,
         layers: &mut impl Layers,
         now: Time,
@@ -868,13 +913,20 @@ impl Membership {
 
     /// Keeps a ping that timed out, so that late acknowledgements can be matched. Drops the oldest
     /// one if there are too many.
-    pub(super) fn keep_late(&mut self, sequence: u32, target: MemberId, probe: &Probe) {
+    pub(super) fn keep_for_late_ack(&mut self, sequence: u32, target: MemberId, probe: &Probe) {
         let max_probes = self.most_probes();
         while self.probing.late.len() >= max_probes && self.probing.late.pop_first().is_some() {}
         let leaves = probe.kind == ProbeKind::Leave;
         let (short_id, sent, interval) = (probe.short_id, probe.sent, probe.timeout / 2);
-        let late =
-            Late { target, short_id, sent, interval, answered: None, promises: false, leaves };
+        let late = TimedOutPing {
+            target,
+            short_id,
+            sent,
+            interval,
+            first_ack_at: None,
+            promises_heartbeats: false,
+            leaves,
+        };
         self.probing.late.insert(sequence, late);
     }
 
@@ -895,25 +947,25 @@ impl Membership {
             return;
         }
         let is_direct = self.is_direct(late.target, from);
-        let promises = self.heartbeats.has_promise();
-        if late.answered.is_some() {
+        let promises_heartbeats = self.heartbeats.has_promise();
+        if late.first_ack_at.is_some() {
             // A heartbeat repeats the sequence number much later, and would look like a slow link.
-            let is_heartbeat = late.promises && !promises;
+            let is_heartbeat = late.promises_heartbeats && !promises_heartbeats;
             match late.ping_time(now).filter(|_| is_direct && !is_heartbeat) {
-                Some(time) => self.note_answer(layers, now, late.target, short_id, Some(time)),
+                Some(time) => self.note_response(layers, now, late.target, short_id, Some(time)),
                 None => self.probing.late.insert(sequence, late),
             }
             return;
         }
         // The entry stays for a second ACK. The time of a relayed one would include the detour.
         if is_direct {
-            let late = Late { answered: Some(now), promises, ..late };
+            let late = TimedOutPing { first_ack_at: Some(now), promises_heartbeats, ..late };
             self.probing.late.insert(sequence, late);
         }
         self.ctx.stats.acks_late += 1;
-        self.note_answer(layers, now, late.target, short_id, None);
+        self.note_response(layers, now, late.target, short_id, None);
         if is_direct {
-            self.links.on_direct_answer(&mut self.ctx, now, late.target);
+            self.links.on_direct_response(&mut self.ctx, now, late.target);
         }
         if late.leaves {
             self.on_leave_acknowledged(layers, now, short_id);
@@ -947,7 +999,7 @@ impl Membership {
         // longer if this node is unhealthy or has measured a slow target, so the minimum timeout
         // counts.
         let min_timeout = from_millis(self.ctx.settings.min_ping_time_millis);
-        let at = now + min_timeout.min(timeout).mul_f64(0.8);
+        let at = now + min_timeout.min(timeout).mul_f64(NACK_SHARE);
         self.ctx.timers.arm(at, MembershipTimer::Nack(self.probing.sequence));
     }
 
@@ -962,7 +1014,7 @@ impl Membership {
         }
     }
 
-    /// Pings the process that answers at an address.
+    /// Pings the process that responds at an address.
     pub(crate) fn ping(
         &mut self,
         layers: &mut impl Layers,
@@ -976,7 +1028,7 @@ impl Membership {
         self.begin_ping(layers, now, to, Ticket(ticket), timeout)
     }
 
-    /// Pings a member by its name: another process at the member's address does not answer, a new process of the same
+    /// Pings a member by its name: another process at the member's address does not respond, a new process of the same
     /// name does.
     pub(crate) fn ping_member(
         &mut self,
@@ -1036,7 +1088,8 @@ impl Membership {
             is_user_ping && probe.target == Some(id) && probe.short_id != 0
         };
         for (sequence, probe) in self.probing.waiting.take_out(is_ping_by_name) {
-            let probe = Probe { short_id, address, sent: now, begun: now, repeats: 0, ..probe };
+            let probe =
+                Probe { short_id, address, sent: now, begun: now, retransmissions: 0, ..probe };
             self.probing.waiting.insert(sequence, probe);
             self.ctx.timers.arm(now, MembershipTimer::ProbeTimeout(sequence));
         }
@@ -1059,10 +1112,10 @@ impl Membership {
     ) {
         match probe.kind {
             ProbeKind::Periodic | ProbeKind::CrossDatacenter => {
-                self.end_detection(layers, now, sequence, probe);
+                self.evaluate_failed_probe(layers, now, sequence, probe);
             }
             ProbeKind::Confirm => {
-                self.end_detection(layers, now, sequence, probe);
+                self.evaluate_failed_probe(layers, now, sequence, probe);
                 self.probe_again(now, probe);
             }
             ProbeKind::Reconnect => {
@@ -1074,7 +1127,7 @@ impl Membership {
             // A round without any response says nothing about the link, but a late one still can.
             ProbeKind::Link => {
                 if let Some(id) = probe.target {
-                    self.keep_late(sequence, id, probe);
+                    self.keep_for_late_ack(sequence, id, probe);
                 }
             }
             ProbeKind::Introduction => layers.on_event(
@@ -1096,8 +1149,14 @@ impl Membership {
     }
 
     /// Decides what a failed probe means. It raises a suspicion only if another member was heard
-    /// meanwhile, or the target's own host answered; otherwise this node may be isolated.
-    fn end_detection(&mut self, layers: &mut impl Layers, now: Time, sequence: u32, probe: &Probe) {
+    /// meanwhile, or the target's own host responded; otherwise this node may be isolated.
+    fn evaluate_failed_probe(
+        &mut self,
+        layers: &mut impl Layers,
+        now: Time,
+        sequence: u32,
+        probe: &Probe,
+    ) {
         let Some(id) = probe.target else { return };
         if self.ctx.members.instance(id, probe.short_id).is_none() {
             return;
@@ -1106,7 +1165,7 @@ impl Membership {
         if probe.evidence == Evidence::Silent && probe.kind == ProbeKind::Periodic {
             layers.on_event(self, now, MembershipEvent::Silent(id));
         }
-        self.keep_late(sequence, id, probe);
+        self.keep_for_late_ack(sequence, id, probe);
         self.ctx.members.update(id, |member| {
             member.note_ping(None);
             member.timeouts = member.timeouts.saturating_add(1);
@@ -1147,7 +1206,7 @@ impl Membership {
         }
     }
 
-    /// Probes a few more members at once. If a process has ended and no other member was heard,
+    /// Probes a few more members concurrently. If a process has ended and no other member was heard,
     /// others may have ended with it, and one probe per interval would find that out slowly.
     fn probe_others(&mut self, layers: &mut impl Layers, now: Time) {
         let others = self.near_others().filter(|(_, member)| member.status == Status::Alive);
@@ -1178,7 +1237,7 @@ impl Membership {
         if self.hides_name(now) || self.leaving.is_some() {
             return;
         }
-        let mut in_flight = self.being_probed(ProbeKind::Introduction);
+        let mut in_flight = self.targets_of_probes(ProbeKind::Introduction);
         for id in members {
             if in_flight.len() < MAX_INTRODUCTIONS && !in_flight.contains(id) {
                 in_flight.push(*id);

@@ -14,7 +14,12 @@ use crate::wire::Status;
 
 impl Membership {
     /// Removes a member and leaves a tombstone for its instance.
-    pub(super) fn bury(&mut self, layers: &mut impl Layers, now: Time, id: MemberId) {
+    pub(super) fn remove_with_tombstone(
+        &mut self,
+        layers: &mut impl Layers,
+        now: Time,
+        id: MemberId,
+    ) {
         if let Some(member) = self.take_out(layers, now, id) {
             self.ctx.members.add_tombstone(&member.identity, now);
         }
@@ -90,7 +95,7 @@ impl Membership {
         let left = left.map(|(id, member)| (id, member.since + limits::LEFT_LISTED));
         let (gone, listed): (Vec<_>, Vec<_>) = left.partition(|(_, until)| *until <= now);
         for (id, _) in gone {
-            self.bury(layers, now, id);
+            self.remove_with_tombstone(layers, now, id);
         }
         if let Some(first) = listed.into_iter().map(|(_, until)| until).min() {
             self.ctx.timers.arm_once(first, MembershipTimer::Reap);

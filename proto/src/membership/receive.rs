@@ -78,15 +78,15 @@ impl Membership {
         }
         match Packet::decode(bytes, self.ctx.cluster_tag, Carrier::Datagram) {
             Ok(packet) => self.handle_packet(layers, now, from, packet),
-            Err(error) => self.refuse_plain(now, from, error),
+            Err(error) => self.reject_packet(now, from, error),
         }
     }
 
-    /// Counts a refused packet. Warns once a minute about each reason that suggests a mistake in the
+    /// Counts a packet that could not be decoded. Warns once a minute about each reason that suggests a mistake in the
     /// configuration.
-    pub(crate) fn refuse_plain(&mut self, now: Time, from: SocketAddr, error: DecodeError) {
+    pub(crate) fn reject_packet(&mut self, now: Time, from: SocketAddr, error: DecodeError) {
         self.count_refused(error);
-        let [cluster, key, version] = &mut self.refusal_warnings;
+        let [cluster, key, version] = &mut self.rejection_warnings;
         let (warning, reason) = match error {
             DecodeError::ForeignCluster => (cluster, "with another cluster_name"),
             DecodeError::Sealed => (key, "with encryption, but this node has no key"),
@@ -147,7 +147,7 @@ impl Membership {
                 self.handle_records(layers, now, origin, records);
                 let is_member = known.is_some_and(|id| self.speaks_at(id, from));
                 let link = self.links.on_ping(&mut self.ctx, now, is_member);
-                self.answer_ping(layers, now, origin, sequence, to, link);
+                self.respond_to_ping(layers, now, origin, sequence, to, link);
             }
             Message::Ack { sequence, from: short_id, incarnation } => {
                 self.handle_records(layers, now, origin, records);
@@ -342,7 +342,7 @@ impl Membership {
         &mut self,
         answer: &Result<Vec<u8>, StreamFailure>,
     ) -> Option<Vec<u8>> {
-        // A node closes the connection without an answer if the asker is not its member.
+        // A node closes the connection without a response if the asker is not its member.
         let bytes = answer.as_ref().ok().filter(|bytes| !bytes.is_empty())?;
         let error = match from_stream(self.ctx.cluster_tag, bytes) {
             Ok((Message::ReportTell { .. }, payload)) => return Some(payload),

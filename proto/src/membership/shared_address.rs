@@ -1,4 +1,4 @@
-//! Several members with the same address. If a new process answers there, the earlier one has
+//! Several members with the same address. If a new process responds there, the earlier one has
 //! ended. A TCP probe cannot show this, because the new process accepts the connection.
 
 use std::net::SocketAddr;
@@ -21,7 +21,7 @@ const MAX_MEMBERS_AT_ADDRESS: usize = 4;
 
 impl Membership {
     /// Handles a member that appears at an address. If other healthy members have the same address,
-    /// a few nodes probe all of them at once, because only one process can answer.
+    /// a few nodes probe all of them concurrently, because only one process can respond.
     pub(super) fn probe_shared_address(
         &mut self,
         layers: &mut impl Layers,
@@ -53,7 +53,7 @@ impl Membership {
         sender: u32,
     ) {
         let is_for_other_instance = |probe: &Probe| {
-            probe.address == from && probe.short_id != sender && probe.kind.judges()
+            probe.address == from && probe.short_id != sender && probe.kind.can_raise_suspicion()
         };
         if !self.probing.waiting.values().any(is_for_other_instance) {
             return;

@@ -1,7 +1,7 @@
 //! The gauges of membership, and the sizes of its tables.
 
 use super::Membership;
-use super::discovery::ASKED;
+use super::discovery::MAX_REMEMBERED_ADDRESSES;
 use crate::api::stats::Stats;
 use crate::limits;
 use crate::wire::Status;
@@ -38,7 +38,7 @@ impl Membership {
             ("forgotten members", self.forgotten.len(), limits::TOMBSTONES),
             ("outdated nodes", self.outdated.len(), super::outdated::REMEMBERED),
             ("descriptions", self.descriptions.len(), members),
-            ("addresses asked", self.discovery.asked.len(), ASKED),
+            ("addresses asked", self.discovery.asked.len(), MAX_REMEMBERED_ADDRESSES),
             ("updates", self.ctx.updates.len(), members),
             ("members to gossip to", self.gossip.order.len(), members),
             ("members to probe", self.probing.order.len(), members),

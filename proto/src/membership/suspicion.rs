@@ -4,7 +4,7 @@
 use std::time::Duration;
 
 use super::Membership;
-use super::datacenters::{BRIDGES, SMALL};
+use super::datacenters::{BRIDGES, MIN_SELF_MONITORING};
 use super::layers::Layers;
 use super::members::suspicion::Suspicion;
 use super::members::{MemberId, SELF, public_status};
@@ -35,16 +35,16 @@ fn confirmations_wanted(healthy: usize) -> usize {
 /// `max(F, M - (M - F) ln(c + 1) / ln(K + 1))`, with c of K expected confirmations.
 pub(super) fn suspicion_timeout(
     confirmations: usize,
-    wanted: usize,
+    required: usize,
     floor: Duration,
     longest: Duration,
     health_factor: u32,
 ) -> Duration {
     let longest = longest.max(floor);
-    let time = if confirmations >= wanted {
+    let time = if confirmations >= required {
         floor
     } else {
-        let share = ((confirmations + 1) as f64).ln() / ((wanted + 1) as f64).ln();
+        let share = ((confirmations + 1) as f64).ln() / ((required + 1) as f64).ln();
         longest - (longest - floor).mul_f64(share)
     };
     (time.max(floor) * health_factor).min(longest)
@@ -54,7 +54,7 @@ pub(super) fn suspicion_timeout(
 ///
 /// A witness that replaces an equal one in a full set changes no timeout. After an exit it still
 /// counts: that timeout is so short that the additional copies speed up the verdict.
-fn is_news(earlier: &WitnessSet, later: &WitnessSet) -> bool {
+fn is_worth_gossiping(earlier: &WitnessSet, later: &WitnessSet) -> bool {
     later.len() > earlier.len()
         || later.count(Evidence::Hung) > earlier.count(Evidence::Hung)
         || later.count(Evidence::Gone) > 0
@@ -68,24 +68,24 @@ fn single_witness(short_id: u32, evidence: Evidence) -> WitnessSet {
 /// three probe intervals if that is longer. It must exceed the longest pause between two heartbeats
 /// by the duration of an indirect probe.
 const MIN_ISOLATION: Duration = Duration::from_millis(1500);
-/// From this silence on, an isolated node suspects members that do not answer. The limit is four
+/// From this silence on, an isolated node suspects members that do not respond. The limit is four
 /// probe intervals if that is longer.
 const MIN_ISOLATED_SUSPICION: Duration = Duration::from_secs(2);
 /// Interval at which a postponed decision is checked again.
 const RECHECK_INTERVAL: Duration = Duration::from_millis(100);
 /// Time before the end of the suspicion timeout at which the suspected member is told again of the
 /// suspicion.
-const FINAL_SUSPICIONS: Duration = Duration::from_millis(300);
+const REMINDER_PERIOD: Duration = Duration::from_millis(300);
 /// Interval between these messages.
-const FINAL_INTERVAL: Duration = Duration::from_millis(40);
+const REMINDER_INTERVAL: Duration = Duration::from_millis(40);
 /// In this last part, every observer tells the suspected member itself, because its refutation
 /// would no longer arrive through others in time.
-const OWN_SUSPICION: Duration = Duration::from_millis(80);
-/// Number of members that probe a suspected member at once to confirm the suspicion. A hash of
+const LAST_REMINDER_PERIOD: Duration = Duration::from_millis(80);
+/// Number of members that probe a suspected member immediately to confirm the suspicion. A hash of
 /// suspect and observer selects them.
 const CONFIRMERS: usize = 5;
 /// Number of further groups of that size that probe it later if confirmations are missing.
-const ESCALATIONS: u32 = 8;
+const LATER_CONFIRMER_ROUNDS: u32 = 8;
 
 impl Membership {
     /// Raises or confirms a suspicion after a failed probe of this node.
@@ -102,7 +102,7 @@ impl Membership {
             self.ctx.stats.suspicions_raised += 1;
         }
         self.merge_suspicion(layers, now, id, witnesses, me);
-        self.ctx.members.update_suspicion(id, |suspicion| suspicion.own_failed = true);
+        self.ctx.members.update_suspicion(id, |suspicion| suspicion.own_probe_failed = true);
         self.suspicion_timer(layers, now, id);
     }
 
@@ -132,10 +132,10 @@ impl Membership {
         let suspicion = Suspicion {
             since: now,
             witnesses,
-            own_failed: true,
+            own_probe_failed: true,
             deadline,
             private: true,
-            claimed: false,
+            is_reported_dead: false,
         };
         self.ctx.members.update(id, |member| member.fault_state().suspicion = Some(suspicion));
         self.ctx.timers.arm(deadline, MembershipTimer::Suspicion(id));
@@ -143,7 +143,7 @@ impl Membership {
     }
 
     /// Ends a time of isolation, because a member was heard. Withdraws the suspicions that this
-    /// node raised alone, and declares nobody dead until the others had time to answer.
+    /// node raised alone, and declares nobody dead until the others had time to respond.
     pub(super) fn end_isolation(&mut self, layers: &mut impl Layers, now: Time) {
         self.restart_probes(now);
         self.no_verdict_until = now + self.ctx.settings.suspicion_floor();
@@ -167,7 +167,8 @@ impl Membership {
     /// never end.
     fn restart_probes(&mut self, now: Time) {
         self.links.restart();
-        let needs_restart = |probe: &Probe| probe.kind.judges() && !probe.again;
+        let needs_restart =
+            |probe: &Probe| probe.kind.can_raise_suspicion() && !probe.was_restarted;
         let open = self.probing.waiting.values().filter(|probe| needs_restart(probe));
         let open: Vec<_> = open.copied().collect();
         self.drop_probes(needs_restart);
@@ -217,7 +218,8 @@ impl Membership {
     /// dead.
     pub(crate) fn monitors(&self, id: MemberId) -> bool {
         self.far_of(id).is_none_or(|number| {
-            self.ctx.members.groups.healthy(number) < SMALL && self.datacenters.bridges(number)
+            self.ctx.members.groups.healthy(number) < MIN_SELF_MONITORING
+                && self.datacenters.bridges(number)
         })
     }
 
@@ -233,7 +235,7 @@ impl Membership {
         if !self.is_split() {
             return confirmations_wanted(self.running_members(id));
         }
-        if inside >= SMALL {
+        if inside >= MIN_SELF_MONITORING {
             return confirmations_wanted(inside);
         }
         // A small datacenter has too few witnesses, so the bridges of the others count too.
@@ -243,14 +245,14 @@ impl Membership {
     }
 
     /// Plans this node's own probe of a suspected member. The five observers with the lowest rank
-    /// probe at once, the next five after twice the ping timeout if confirmations are missing, and
+    /// probe immediately, the next five after twice the ping timeout if confirmations are missing, and
     /// so on.
     pub(super) fn plan_confirmation(&mut self, layers: &mut impl Layers, now: Time, id: MemberId) {
         let Some(rank) = self.confirmer_rank(id) else { return };
         let round = (rank / CONFIRMERS) as u32;
         match round {
             0 => self.probe(layers, now, id, ProbeKind::Confirm),
-            1..=ESCALATIONS => {
+            1..=LATER_CONFIRMER_ROUNDS => {
                 let at = now + self.timeout_of(Some(id)) * 2 * round;
                 self.ctx.timers.arm(at, MembershipTimer::Confirm(id));
             }
@@ -266,14 +268,14 @@ impl Membership {
     /// Probes a suspected member if its suspicion still needs this node's evidence.
     pub(super) fn confirm_timer(&mut self, layers: &mut impl Layers, now: Time, id: MemberId) {
         let suspicion = self.open_suspicion(id);
-        let wanted = self.confirmations_needed(id) + 1;
+        let required = self.confirmations_needed(id) + 1;
         let is_monitored = self.monitors(id);
         let needs_probe = |suspicion: Suspicion| {
-            if suspicion.own_failed {
+            if suspicion.own_probe_failed {
                 // A node that does not monitor the member probes on until its datacenter decides.
                 !is_monitored
             } else {
-                suspicion.witnesses.len() < wanted
+                suspicion.witnesses.len() < required
             }
         };
         if suspicion.is_some_and(needs_probe) {
@@ -301,14 +303,15 @@ impl Membership {
             (Status::Suspected | Status::Unknown | Status::Dead | Status::Left, _) => return,
         };
         let earlier = suspicion.witnesses;
-        let grew = suspicion.witnesses.merge(&witnesses) && is_news(&earlier, &suspicion.witnesses);
+        let has_more_evidence = suspicion.witnesses.merge(&witnesses)
+            && is_worth_gossiping(&earlier, &suspicion.witnesses);
         // A report of another member, or a probe outside of isolation, makes the suspicion public.
         suspicion.private = false;
         if before == NodeStatus::Alive {
             self.set_status(layers, now, id, Status::Suspected, incarnation, source);
         }
         self.note_witnesses(now, id, &witnesses, source);
-        if before != NodeStatus::Alive && !grew {
+        if before != NodeStatus::Alive && !has_more_evidence {
             return;
         }
         self.shorten_suspicion(now, id, &mut suspicion);
@@ -322,7 +325,7 @@ impl Membership {
         // The timer fires at the earliest possible time: without the health factor, which can fall,
         // and in time for the final messages. `suspicion_timer` checks the real timeout.
         let timeout = self.suspicion_timeout_of(id, suspicion, 1);
-        let deadline = (suspicion.since + timeout - FINAL_SUSPICIONS).max(suspicion.since);
+        let deadline = (suspicion.since + timeout - REMINDER_PERIOD).max(suspicion.since);
         if deadline < suspicion.deadline {
             suspicion.deadline = deadline;
             self.ctx.timers.arm(deadline.max(now), MembershipTimer::Suspicion(id));
@@ -366,11 +369,11 @@ impl Membership {
         suspicion: &Suspicion,
         health_factor: u32,
     ) -> Duration {
-        let wanted = self.confirmations_needed(id);
+        let required = self.confirmations_needed(id);
         let gone = suspicion.witnesses.count(Evidence::Gone);
         let hung = suspicion.witnesses.count(Evidence::Hung);
         // Witnesses that contradict each other leave the ordinary timeout.
-        if gone > wanted && hung == 0 {
+        if gone > required && hung == 0 {
             // The host's kernel has reported to several witnesses that the process has ended. Only
             // a refutation that is already on its way is waited for.
             return self.ctx.settings.refutation_floor() * health_factor;
@@ -379,9 +382,9 @@ impl Membership {
         if hung > 0 && gone == 0 {
             return self.ctx.settings.hung_patience();
         }
-        let confirmations = suspicion.witnesses.len().saturating_sub(1).min(wanted);
+        let confirmations = suspicion.witnesses.len().saturating_sub(1).min(required);
         let floor = self.ctx.settings.suspicion_floor();
-        suspicion_timeout(confirmations, wanted, floor, MAX_SUSPICION, health_factor)
+        suspicion_timeout(confirmations, required, floor, MAX_SUSPICION, health_factor)
     }
 
     /// Returns the position at which this node confirms a suspicion. A hash of suspect and observer
@@ -390,7 +393,7 @@ impl Membership {
     fn confirmer_rank(&self, id: MemberId) -> Option<usize> {
         let suspect = self.ctx.members.get(id).filter(|_| self.monitors(id))?;
         if self.far_of(id).is_some() {
-            return Some(self.far_rank(suspect));
+            return Some(self.remote_confirmer_rank(suspect));
         }
         let rank = |observer: u32| {
             let key = [suspect.short_id, suspect.incarnation, observer].map(u32::to_le_bytes);
@@ -400,7 +403,7 @@ impl Membership {
         let others = self.near_others().filter(|(other, _)| *other != id);
         let earlier = others.filter(|(_, other)| rank(other.short_id) < mine);
         // Later positions never probe, so most nodes of a large cluster hash only a few members.
-        Some(earlier.take(CONFIRMERS * (ESCALATIONS as usize + 1)).count())
+        Some(earlier.take(CONFIRMERS * (LATER_CONFIRMER_ROUNDS as usize + 1)).count())
     }
 
     /// Applies a DEAD record of another member. It is accepted if this node has suspected the
@@ -445,15 +448,15 @@ impl Membership {
         self.learn_suspicion(layers, now, id, record.witnesses, record.source);
         if !self.monitors(id) {
             // Its own datacenter decides.
-            self.ctx.members.update_suspicion(id, |suspicion| suspicion.claimed = true);
+            self.ctx.members.update_suspicion(id, |suspicion| suspicion.is_reported_dead = true);
         } else if before == NodeStatus::Alive {
             // The timeout has ended elsewhere, so this node probes regardless of its rank.
             self.probe(layers, now, id, ProbeKind::Confirm);
         }
     }
 
-    /// Checks a suspicion whose timeout may have ended, and declares the member dead if the
-    /// evidence suffices.
+    /// Checks a suspicion whose timeout may have ended. Shortly before the end, it sends the suspicion to the member
+    /// again.
     pub(super) fn suspicion_timer(&mut self, layers: &mut impl Layers, now: Time, id: MemberId) {
         let Some(suspicion) = self.open_suspicion(id) else { return };
         let timeout = self.suspicion_timeout_of(id, &suspicion, self.awareness.factor());
@@ -461,13 +464,13 @@ impl Membership {
         if now < due {
             // The timer was set for an earlier time than the one that now applies.
             if suspicion.deadline <= now {
-                let is_ending = now >= due - FINAL_SUSPICIONS;
+                let is_ending = now >= due - REMINDER_PERIOD;
                 if is_ending {
-                    self.send_final_suspicions(layers, now, id, due);
+                    self.send_reminder(layers, now, id, due);
                 }
                 // In short steps, because this node's health score, which stretches the timeout,
                 // may improve.
-                let pause = if is_ending { FINAL_INTERVAL } else { RECHECK_INTERVAL };
+                let pause = if is_ending { REMINDER_INTERVAL } else { RECHECK_INTERVAL };
                 self.recheck_suspicion(id, due.min(now + pause));
             }
             return;
@@ -477,19 +480,33 @@ impl Membership {
             self.recheck_suspicion(id, later);
             return;
         }
-        let wanted = self.confirmations_needed(id) + 1;
+        self.decide_suspicion(layers, now, id, &suspicion, due);
+    }
+
+    /// Handles a suspicion whose timeout has ended at `due`. Declares the member dead if the evidence suffices, and
+    /// otherwise schedules another check.
+    fn decide_suspicion(
+        &mut self,
+        layers: &mut impl Layers,
+        now: Time,
+        id: MemberId,
+        suspicion: &Suspicion,
+        due: Time,
+    ) {
+        let required = self.confirmations_needed(id) + 1;
         // For a member that this node does not monitor, the verdict of its own datacenter suffices.
-        let is_decided_elsewhere = suspicion.claimed && !self.monitors(id);
+        let is_decided_elsewhere = suspicion.is_reported_dead && !self.monitors(id);
         // An isolated node gets no confirmations, so its earlier failed probes suffice. With more than
         // two members, `postponed_until` has made it wait for the isolation timeout.
         let has_failed_in_isolation = self.is_isolated_except(now, id)
             && self.ctx.members.get(id).is_some_and(|member| member.timeouts > 0);
-        if suspicion.own_failed
+        let is_confirmed = suspicion.witnesses.len() >= required;
+        if suspicion.own_probe_failed
             || is_decided_elsewhere
             || has_failed_in_isolation
-            || suspicion.witnesses.len() >= wanted
+            || is_confirmed
         {
-            let was_in_doubt = self.may_be_cut_off(now, id, &suspicion);
+            let was_in_doubt = self.may_be_cut_off(now, id, suspicion);
             self.declare_dead(layers, now, id);
             // The end of an isolation recalls only the members of this datacenter.
             if was_in_doubt && self.far_of(id).is_none() {
@@ -508,14 +525,8 @@ impl Membership {
     /// resumes in the last moment can then still refute it. The five observers with the lowest rank
     /// begin, and at the very end every observer sends its own message, because a refutation
     /// through others would arrive too late.
-    fn send_final_suspicions(
-        &mut self,
-        layers: &mut impl Layers,
-        now: Time,
-        id: MemberId,
-        due: Time,
-    ) {
-        let is_last_moment = now >= due - OWN_SUSPICION;
+    fn send_reminder(&mut self, layers: &mut impl Layers, now: Time, id: MemberId, due: Time) {
+        let is_last_moment = now >= due - LAST_REMINDER_PERIOD;
         let must_send =
             is_last_moment || self.confirmer_rank(id).is_some_and(|rank| rank < CONFIRMERS);
         if must_send && let Some(to) = self.ctx.members.address_of(id) {
@@ -523,6 +534,7 @@ impl Membership {
         }
     }
 
+    /// Schedules the next check of a suspicion.
     fn recheck_suspicion(&mut self, id: MemberId, at: Time) {
         self.ctx.members.update_suspicion(id, |suspicion| suspicion.deadline = at);
         self.ctx.timers.arm(at, MembershipTimer::Suspicion(id));
@@ -553,7 +565,7 @@ impl Membership {
     }
 
     /// Returns how long an isolated node waits before it declares a member dead. If another host
-    /// answered a TCP probe meanwhile, this node's network works, and the longest normal timeout
+    /// responded to a TCP probe meanwhile, this node's network works, and the longest normal timeout
     /// applies. Otherwise this node is more likely cut off than the last survivor, and the more so
     /// the larger the cluster was.
     pub(super) fn isolation_timeout(&self, id: MemberId) -> Duration {
@@ -564,6 +576,7 @@ impl Membership {
         longest * self.ctx.members.healthy().max(2).ilog2()
     }
 
+    /// Sets a member to DEAD on this node's own authority, emits the event and gossips the record.
     pub(super) fn declare_dead(&mut self, layers: &mut impl Layers, now: Time, id: MemberId) {
         let Some(member) = self.ctx.members.existing(id) else { return };
         let (before, incarnation) = (public_status(member.status), member.incarnation);

@@ -25,11 +25,11 @@ use crate::wire::{
 
 /// Minimum interval between exchanges caused by different digests, for each member in the table,
 /// because a whole table travels in both directions.
-const PAUSE_PER_MEMBER: Duration = Duration::from_millis(1);
+const INTERVAL_PER_MEMBER: Duration = Duration::from_millis(1);
 /// Lower bound of this interval.
-const MIN_PAUSE: Duration = Duration::from_millis(100);
+const MIN_INTERVAL: Duration = Duration::from_millis(100);
 /// Upper bound of this interval.
-const MAX_PAUSE: Duration = Duration::from_secs(1);
+const MAX_INTERVAL: Duration = Duration::from_secs(1);
 /// Upper bound to which the interval doubles while exchanges change nothing, for example because a
 /// member was removed by hand.
 const MAX_BACKOFF: Duration = Duration::from_secs(64);
@@ -50,8 +50,8 @@ const STATEMENT_ONLY: u8 = 16;
 const ALWAYS_FIT: usize = 2048;
 
 /// Returns the interval between two exchanges for this number of healthy members.
-fn pause_of(members: usize) -> Duration {
-    (PAUSE_PER_MEMBER * members as u32).clamp(MIN_PAUSE, MAX_PAUSE)
+fn interval_for(members: usize) -> Duration {
+    (INTERVAL_PER_MEMBER * members as u32).clamp(MIN_INTERVAL, MAX_INTERVAL)
 }
 
 /// What a node sends in an exchange.
@@ -59,6 +59,7 @@ fn pause_of(members: usize) -> Duration {
 enum SyncOffer<'a> {
     /// Its table, in response to this request. The bytes are empty if this node begins the exchange.
     Table(&'a [u8]),
+    /// Its own record without the rest of its table.
     OwnRecord,
     /// Its own record, in an exchange that is only about departures.
     Statement,
@@ -75,6 +76,7 @@ impl SyncOffer<'_> {
 /// Exchanges that this node started.
 #[derive(Default)]
 pub(super) struct Syncs {
+    /// The address of each exchange in progress, by the token of its stream.
     pub(super) under_way: SortedMap<u64, SocketAddr>,
     /// The tokens of those that offer only the credential.
     queries: PagedSet<u64>,
@@ -83,14 +85,14 @@ pub(super) struct Syncs {
     /// Earliest time of the next exchange caused by a digest.
     not_before: Time,
     /// The current minimum interval between such exchanges.
-    pause: Duration,
+    interval: Duration,
     /// When another member's digest last matched this node's, or an exchange last began.
     last_in_sync: Time,
 }
 
 impl Syncs {
     pub(super) fn new(now: Time) -> Self {
-        Self { not_before: now, pause: MIN_PAUSE, last_in_sync: now, ..Self::default() }
+        Self { not_before: now, interval: MIN_INTERVAL, last_in_sync: now, ..Self::default() }
     }
 
     pub(super) fn any_under_way(&self) -> bool {
@@ -109,9 +111,9 @@ impl Syncs {
     }
 
     /// Resets the interval, because the table has changed.
-    pub(super) fn hurry(&mut self, now: Time, members: usize) {
-        self.pause = pause_of(members);
-        self.not_before = self.not_before.min(now + self.pause);
+    pub(super) fn reset_backoff(&mut self, now: Time, members: usize) {
+        self.interval = interval_for(members);
+        self.not_before = self.not_before.min(now + self.interval);
     }
 }
 
@@ -134,6 +136,7 @@ fn public_record(member: &Member) -> MemberRecord {
     record
 }
 
+/// Returns whether a request asks only for this node's departures, and not for its table.
 fn asks_for_statement(request: &[u8], cluster_tag: u32) -> bool {
     let message = first_message(request, cluster_tag);
     matches!(message, Some(Message::SyncRequest { flags, .. }) if flags & STATEMENT_ONLY != 0)
@@ -170,7 +173,7 @@ impl Membership {
         self.sync_up_to(admission, now, to, limits::SYNCS);
     }
 
-    /// Starts an exchange, unless one in progress covers it, or `most` are in progress. Seeds and
+    /// Starts an exchange, unless one in progress covers it, or `max_exchanges` are in progress. Seeds and
     /// added addresses get a higher limit than [`sync_with`](Self::sync_with) has, so that the
     /// exchanges which strangers cause cannot displace them.
     pub(super) fn sync_up_to(
@@ -178,9 +181,9 @@ impl Membership {
         admission: &mut dyn Admission,
         now: Time,
         to: SocketAddr,
-        most: usize,
+        max_exchanges: usize,
     ) {
-        self.begin_sync(admission, now, to, most, SyncOffer::Table(&[]));
+        self.begin_sync(admission, now, to, max_exchanges, SyncOffer::Table(&[]));
     }
 
     /// Starts an exchange in which this node sends only its own record, because the other node is likely
@@ -241,22 +244,22 @@ impl Membership {
         }
     }
 
-    /// Starts an exchange with this offer, unless one in progress covers it, or `most` are in
+    /// Starts an exchange with this offer, unless one in progress covers it, or `max_exchanges` are in
     /// progress. While admission is undecided, it passes the address on for a later attempt.
     fn begin_sync(
         &mut self,
         admission: &mut dyn Admission,
         now: Time,
         to: SocketAddr,
-        most: usize,
+        max_exchanges: usize,
         offer: SyncOffer<'_>,
     ) {
         if admission.is_undecided() {
             return admission.contact_later(to);
         }
         let syncs = &mut self.syncs;
-        let full = syncs.under_way.len() >= most;
-        if full || syncs.covers(to, offer) {
+        let is_at_limit = syncs.under_way.len() >= max_exchanges;
+        if is_at_limit || syncs.covers(to, offer) {
             return;
         }
         let token = self.ctx.next_token();
@@ -268,11 +271,11 @@ impl Membership {
         if offer == SyncOffer::Statement {
             syncs.statements.insert(token);
         } else {
-            syncs.not_before = now + syncs.pause;
+            syncs.not_before = now + syncs.interval;
             syncs.last_in_sync = now;
         }
         self.ctx.stats.syncs_started += 1;
-        let flags = self.room_flag_at(to) | self.seed_flag() | offer.flags();
+        let flags = self.full_flag_at(to) | self.seed_flag() | offer.flags();
         let message = Message::SyncRequest { from: self.ctx.short_id(), flags };
         let request = self.encode_offer(admission, now, &message, offer);
         self.ctx.transmits.push_back(Transmit::Stream {
@@ -350,13 +353,13 @@ impl Membership {
         if self.rejects_version(now, from, request) {
             return None;
         }
-        // The answer is this node's table before the request is applied, so that the peer does not
+        // The response is this node's table before the request is applied, so that the peer does not
         // get its own records back.
         let was_hidden = self.hides_name(now);
         // A statement has this node's member record, which would announce a hidden name.
         let is_statement = !was_hidden && asks_for_statement(request, self.ctx.cluster_tag);
         let offer = if is_statement { SyncOffer::Statement } else { SyncOffer::Table(request) };
-        let flags = self.flags_for(asker) | self.seed_flag() | offer.flags();
+        let flags = self.name_flag_for(asker) | self.seed_flag() | offer.flags();
         let message = Message::SyncResponse { from: self.ctx.short_id(), flags };
         if layers.admission().is_undecided() {
             return None;
@@ -373,19 +376,19 @@ impl Membership {
         if asker.is_some_and(|short_id| self.ctx.members.by_short_id(short_id).is_none()) {
             self.join_wave.note_newcomer(now);
         }
-        let mut answer = self.encode_offer(layers.admission(), now, &message, offer);
-        let taken = self.apply_frames(layers, now, request, true, None);
+        let mut response = self.encode_offer(layers.admission(), now, &message, offer);
+        let applied = self.apply_frames(layers, now, request, true, None);
         let (speaker, request_flags) =
-            taken.map_err(|error| self.refuse_plain(now, from, error)).ok()?;
+            applied.map_err(|error| self.reject_packet(now, from, error)).ok()?;
         self.ctx.stats.syncs_served += 1;
-        self.note_room(now, speaker, from, request_flags);
+        self.note_full_flag(now, speaker, from, request_flags);
         self.note_seed_flag(layers, now, speaker, request_flags);
         // Only applying the request shows whether the table has capacity for its sender.
-        let no_room = self.room_flag_for(asker);
-        if no_room != 0 {
-            let flags = flags | no_room;
+        let full_flag = self.full_flag_for(asker);
+        if full_flag != 0 {
+            let flags = flags | full_flag;
             let message = Message::SyncResponse { from: self.ctx.short_id(), flags };
-            answer = self.encode_offer(layers.admission(), now, &message, offer);
+            response = self.encode_offer(layers.admission(), now, &message, offer);
         }
         // A seed can lead back to this node, which has then met no other.
         if asker != Some(self.ctx.short_id()) {
@@ -394,9 +397,9 @@ impl Membership {
         if was_hidden && !self.hides_name(now) {
             // The request has settled this node's name. It knew no other member, so its own record
             // is its whole table.
-            answer = self.encode_offer(layers.admission(), now, &message, SyncOffer::OwnRecord);
+            response = self.encode_offer(layers.admission(), now, &message, SyncOffer::OwnRecord);
         }
-        Some(answer)
+        Some(response)
     }
 
     /// Handles the response to a table exchange that this node has started.
@@ -405,46 +408,49 @@ impl Membership {
         layers: &mut impl Layers,
         now: Time,
         token: u64,
-        answer: Result<Vec<u8>, StreamFailure>,
+        response: Result<Vec<u8>, StreamFailure>,
     ) {
         let Some(to) = self.syncs.under_way.remove(&token) else { return };
         let is_statement = self.syncs.statements.remove(&token);
         self.note_exchange_end(to);
         // A refusal shows that no process runs there. Other failures can hide a sender.
-        if matches!(answer, Err(StreamFailure::TimedOut | StreamFailure::Broken)) {
+        if matches!(response, Err(StreamFailure::TimedOut | StreamFailure::Broken)) {
             self.departures.last_unreached = now;
         }
-        if matches!(answer, Err(StreamFailure::Refused)) {
+        if matches!(response, Err(StreamFailure::Refused)) {
             self.note_refused_exchange(layers, now, to);
         }
         let is_query = self.syncs.queries.remove(&token);
-        if answer.as_ref().is_ok_and(|table| self.rejects_version(now, to, table)) {
+        if response.as_ref().is_ok_and(|table| self.rejects_version(now, to, table)) {
             return;
         }
-        let verdict = answer
+        // `Some(true)` if the peer is admitted, `Some(false)` if it is rejected, `None` without a decision.
+        let admits_peer = response
             .as_ref()
             .ok()
             .and_then(|table| layers.admission().admits(&mut self.ctx, now, to, table));
         // The credential matches, so the real exchange can follow.
-        if is_query && verdict == Some(true) {
+        if is_query && admits_peer == Some(true) {
             self.sync_up_to(layers.admission(), now, to, limits::CONNECTING);
         }
-        let is_admitted = !is_query && verdict != Some(false);
-        let answer = answer.ok().filter(|table| is_admitted && !table.is_empty());
+        let is_admitted = !is_query && admits_peer != Some(false);
+        let response = response.ok().filter(|table| is_admitted && !table.is_empty());
         // A successful query for the credential has no table either, but is no silence.
-        if answer.is_none() && verdict != Some(true) {
+        if response.is_none() && admits_peer != Some(true) {
             self.note_silence(layers, now, to);
         }
-        let stranger =
-            answer.as_ref().filter(|_| is_statement).and_then(|bytes| self.stranger_in(to, bytes));
+        let stranger = response
+            .as_ref()
+            .filter(|_| is_statement)
+            .and_then(|bytes| self.stranger_in(to, bytes));
         // The driver counts failures and contacts seeds again.
-        if let Some(answer) = answer
-            && let Some((speaker, flags)) = self.apply_response(layers, now, &answer)
+        if let Some(response) = response
+            && let Some((speaker, flags)) = self.apply_response(layers, now, &response)
         {
-            self.note_room(now, speaker, to, flags);
+            self.note_full_flag(now, speaker, to, flags);
             self.note_seed_flag(layers, now, speaker, flags);
-            self.note_who_answered(layers, now, to, speaker, flags);
-            self.drop_named_at(to); // the responding node may advertise another address
+            self.note_responder(layers, now, to, speaker, flags);
+            self.drop_placeholders_at(to); // the responding node may advertise another address
             self.note_alias(to, speaker);
         }
         // It belongs to another part of the cluster. A load balancer at `to` may not lead to it again.
@@ -457,32 +463,32 @@ impl Membership {
 
     /// Returns the short id of the node that has responded at `to`, unless it is a healthy member or
     /// advertises that address.
-    fn stranger_in(&self, to: SocketAddr, answer: &[u8]) -> Option<u32> {
-        let Message::SyncResponse { from, .. } = first_message(answer, self.ctx.cluster_tag)?
+    fn stranger_in(&self, to: SocketAddr, response: &[u8]) -> Option<u32> {
+        let Message::SyncResponse { from, .. } = first_message(response, self.ctx.cluster_tag)?
         else {
             return None;
         };
         let member = self.ctx.members.with_short_id(from);
-        (!member.is_some_and(|member| member.is_healthy() || member.address() == to))
-            .then_some(from)
+        let is_known = member.is_some_and(|member| member.is_healthy() || member.address() == to);
+        (!is_known).then_some(from)
     }
 
-    /// Applies the table that a peer answered with. Returns the peer's short id and the flags of
-    /// its answer.
+    /// Applies the table that a peer responded with. Returns the peer's short id and the flags of
+    /// its response.
     fn apply_response(
         &mut self,
         layers: &mut impl Layers,
         now: Time,
-        answer: &[u8],
+        response: &[u8],
     ) -> Option<(u32, u8)> {
         let before = self.ctx.members.digest();
         // All members already know what a joining node learns, so there is nothing to gossip.
         let is_joining = self.ctx.members.len() == 1;
         let mut listed = self.is_split().then(PagedSet::new);
-        self.own_name.reads_answer = true;
-        let taken = self.apply_frames(layers, now, answer, !is_joining, listed.as_mut());
-        self.own_name.reads_answer = false;
-        let (speaker, flags) = taken.map_err(|error| self.count_refused(error)).ok()?;
+        self.own_name.is_applying_response = true;
+        let applied = self.apply_frames(layers, now, response, !is_joining, listed.as_mut());
+        self.own_name.is_applying_response = false;
+        let (speaker, flags) = applied.map_err(|error| self.count_refused(error)).ok()?;
         self.ctx.stats.syncs_completed += 1;
         // A statement is no table, so it shows neither a change nor which members the peer lacks.
         if flags & STATEMENT_ONLY != 0 {
@@ -494,12 +500,12 @@ impl Membership {
             self.follow_wave(now); // the first table can show a wave
         }
         // Back off while exchanges change nothing, because the digests may differ for good.
-        self.syncs.pause = if changed {
-            pause_of(self.ctx.members.healthy())
+        self.syncs.interval = if changed {
+            interval_for(self.ctx.members.healthy())
         } else {
-            (self.syncs.pause * 2).min(MAX_BACKOFF)
+            (self.syncs.interval * 2).min(MAX_BACKOFF)
         };
-        self.syncs.not_before = now + self.syncs.pause;
+        self.syncs.not_before = now + self.syncs.interval;
         layers.on_event(self, now, MembershipEvent::TableReceived(speaker));
         if let Some(listed) = listed {
             self.probe_unlisted(layers, now, &listed);
@@ -604,7 +610,7 @@ impl Membership {
         digest: [u8; 16],
     ) {
         if digest == self.ctx.members.digest() {
-            self.syncs.pause = pause_of(self.ctx.members.healthy());
+            self.syncs.interval = interval_for(self.ctx.members.healthy());
             self.syncs.last_in_sync = now;
             return;
         }

@@ -1,7 +1,7 @@
 //! TCP probes: what an unresponsive member's host does with a TCP connection.
 //!
 //! The kernel refuses the connection if the process has ended and accepts it if the process is
-//! paused. No answer means a dead host or a broken network. Each of the three has its own suspicion
+//! paused. No response means a dead host or a broken network. Each of the three has its own suspicion
 //! timeout.
 
 use super::Membership;
@@ -22,7 +22,7 @@ use crate::wire::Evidence;
 pub(super) struct TcpProbes {
     /// Sequence number of the probe to which each connection belongs, by the connection's token.
     pub(super) under_way: SortedMap<u64, u32>,
-    /// When another host last answered a TCP probe, which shows that this node's network worked at
+    /// When another host last responded to a TCP probe, which shows that this node's network worked at
     /// that time.
     pub(super) answered: Time,
     /// Suspected members whose hosts refused a connection of this node. They cannot confirm

@@ -33,14 +33,15 @@ const INTERVAL: Duration = Duration::from_millis(400);
 /// Interval between two checks once UDP counts as blocked.
 const STEADY_INTERVAL: Duration = Duration::from_secs(5);
 /// Time for which an address stays in doubt although the tunnel passes no check either.
-const TRIAL: Duration = Duration::from_secs(5);
+const TRIAL_PERIOD: Duration = Duration::from_secs(5);
 /// Time after a successful UDP check in which packets from the peer's tunnel raise no new doubt.
-const TRUST: Duration = Duration::from_secs(1);
+const TRUST_PERIOD: Duration = Duration::from_secs(1);
 /// Time without UDP from other hosts after which a node that needs one tunnel doubts all addresses.
 const UDP_SILENCE: Duration = Duration::from_secs(2);
 
 /// An address that UDP may not reach.
 struct DoubtedAddress {
+    /// When the doubt began.
     since: Time,
     next_check: Time,
     /// Sequence numbers of the PINGs. They stay the same, so that late ACKs count.
@@ -49,14 +50,14 @@ struct DoubtedAddress {
     /// Whether the last check waits for its ACK. A process that was paused responds to many checks together.
     is_checking: bool,
     /// Number of checks that the tunnel has passed.
-    passed: u32,
+    tunnel_acks: u32,
     /// Whether this node has sent more than ACKs since the last check. An unused tunnel can close.
     is_used: bool,
 }
 
 impl DoubtedAddress {
     const fn is_blocked(&self) -> bool {
-        self.passed >= BLOCKED_AFTER
+        self.tunnel_acks >= BLOCKED_AFTER
     }
 }
 
@@ -66,7 +67,7 @@ pub(crate) struct Tunnels {
     /// The setting `udp = false`.
     pub(crate) is_udp_off: bool,
     doubts: SortedMap<SocketAddr, DoubtedAddress>,
-    /// Addresses that UDP has just reached, with the end of [`TRUST`].
+    /// Addresses that UDP has just reached, with the end of [`TRUST_PERIOD`].
     trusted: SortedMap<SocketAddr, Time>,
     /// When UDP last arrived from another host.
     udp_received: Option<Time>,
@@ -128,8 +129,8 @@ impl Tunnels {
     pub(crate) fn doubt(&mut self, ctx: &Context, now: Time, address: SocketAddr) -> bool {
         let is_full = self.len() >= ctx.settings.max_members as usize;
         // A node probes its own address to find out whether a predecessor still runs.
-        let is_own = ctx.members.address_of(SELF) == Some(address);
-        if self.is_udp_off || is_full || is_own || self.doubts.contains_key(&address) {
+        let has_sequence = ctx.members.address_of(SELF) == Some(address);
+        if self.is_udp_off || is_full || has_sequence || self.doubts.contains_key(&address) {
             return false;
         }
         self.sequence = self.sequence.wrapping_sub(2);
@@ -139,14 +140,15 @@ impl Tunnels {
             udp_sequence: self.sequence,
             tunnel_sequence: self.sequence + 1,
             is_checking: false,
-            passed: 0,
+            tunnel_acks: 0,
             is_used: false,
         };
         self.doubts.insert(address, doubt);
         true
     }
 
-    /// Queues a packet for the tunnel if it needs that. Returns whether it takes UDP.
+    /// Queues a copy of a packet for the tunnel if UDP to its address is in doubt or off. Returns whether the packet
+    /// must also be sent by UDP.
     fn route(&mut self, ctx: &Context, to: SocketAddr, packet: &[u8]) -> bool {
         if let Some(now) = self.doubts_all.filter(|_| is_remote(ctx, to)) {
             self.doubt_unless_trusted(ctx, now, to);
@@ -186,12 +188,13 @@ impl Tunnels {
         }
     }
 
-    /// Handles an ACK that belongs to no probe, and may therefore respond to a check.
+    /// Handles an ACK that belongs to no probe. If it responds to a UDP check, the doubt ends. If it responds to a
+    /// check of the tunnel, that counts towards [`BLOCKED_AFTER`].
     pub(crate) fn on_ack(&mut self, ctx: &mut Context, now: Time, sequence: u32) {
-        let is_own = |doubt: &DoubtedAddress| {
+        let has_sequence = |doubt: &DoubtedAddress| {
             [doubt.udp_sequence, doubt.tunnel_sequence].contains(&sequence)
         };
-        let Some((&address, doubt)) = self.doubts.iter_mut().find(|(_, doubt)| is_own(doubt))
+        let Some((&address, doubt)) = self.doubts.iter_mut().find(|(_, doubt)| has_sequence(doubt))
         else {
             return;
         };
@@ -200,9 +203,9 @@ impl Tunnels {
                 ctx.info(format!("UDP reaches {address} again"));
             }
             self.doubts.remove(&address);
-            self.trusted.insert(address, now + TRUST);
+            self.trusted.insert(address, now + TRUST_PERIOD);
         } else if std::mem::take(&mut doubt.is_checking) && !doubt.is_blocked() {
-            doubt.passed += 1;
+            doubt.tunnel_acks += 1;
             if doubt.is_blocked() && self.warning.take(now) {
                 let text = format!(
                     "UDP does not reach {address}, so this node uses TCP instead. Open the port for UDP in both \
@@ -217,15 +220,15 @@ impl Tunnels {
     pub(crate) fn tick(&mut self, ctx: &Context, now: Time) {
         self.trusted.retain(|_, until| now < *until);
         self.doubts.retain(|address, doubt| {
-            let is_needed = doubt.passed > 0 && ctx.members.by_address(*address).is_some();
-            let is_on_trial = doubt.next_check < doubt.since + TRIAL && !doubt.is_blocked();
+            let is_needed = doubt.tunnel_acks > 0 && ctx.members.by_address(*address).is_some();
+            let is_on_trial = doubt.next_check < doubt.since + TRIAL_PERIOD && !doubt.is_blocked();
             is_needed || is_on_trial
         });
         let is_silent = self.udp_received.is_none_or(|at| at + UDP_SILENCE <= now);
-        let has_tunnel = self.doubts.values().any(|doubt| doubt.passed > 0);
+        let has_tunnel = self.doubts.values().any(|doubt| doubt.tunnel_acks > 0);
         self.doubts_all = (is_silent && has_tunnel).then_some(now);
         for (address, doubt) in self.doubts.iter_mut() {
-            let is_steady = doubt.is_blocked() || doubt.next_check >= doubt.since + TRIAL;
+            let is_steady = doubt.is_blocked() || doubt.next_check >= doubt.since + TRIAL_PERIOD;
             // An unused tunnel gets no checks, so that it can close.
             if now < doubt.next_check || (is_steady && !doubt.is_used) {
                 continue;

@@ -26,11 +26,11 @@ use crate::wire::{Message, Status};
 
 /// Time for which a member must be the next one before this node connects to it, because the ring
 /// changes quickly while many nodes start. Also the first interval between two connections.
-const FIRST_PAUSE: Duration = Duration::from_secs(1);
+const FIRST_BACKOFF: Duration = Duration::from_secs(1);
 /// The interval between two connections to one member doubles up to this time. It starts again after
 /// a connection that has lasted this long.
-const LONGEST_PAUSE: Duration = Duration::from_secs(64);
-/// Time that each of two PINGs has for its answer before the TCP probe starts, in addition to the
+const MAX_BACKOFF: Duration = Duration::from_secs(64);
+/// Time that each of two PINGs has for its response before the TCP probe starts, in addition to the
 /// mean ping time. A firewall that has reset the connection may refuse that probe too.
 const PING_MARGIN: Duration = Duration::from_millis(10);
 
@@ -51,7 +51,7 @@ struct Outgoing {
     /// Start of the last connection, or the time at which the member became the next one.
     since: Time,
     /// Time from `since` until the next connection.
-    pause: Duration,
+    backoff: Duration,
 }
 
 /// State of the watch connections.
@@ -122,8 +122,8 @@ impl Membership {
         let mut peer = incoming.take_if(|(_, own)| *own == token).map(|(peer, _)| peer);
         if let Some(outgoing) = outgoing.as_mut().filter(|outgoing| outgoing.token == Some(token)) {
             (outgoing.token, peer) = (None, Some(outgoing.peer));
-            if now.since(outgoing.since) >= LONGEST_PAUSE {
-                outgoing.pause = FIRST_PAUSE;
+            if now.since(outgoing.since) >= MAX_BACKOFF {
+                outgoing.backoff = FIRST_BACKOFF;
             }
         }
         // A connection that was declined or never opened suggests no exit.
@@ -187,14 +187,14 @@ impl Membership {
         {
             self.watch_connections.close_outgoing();
             self.watch_connections.outgoing =
-                next.map(|peer| Outgoing { peer, token: None, since: now, pause: FIRST_PAUSE });
+                next.map(|peer| Outgoing { peer, token: None, since: now, backoff: FIRST_BACKOFF });
         }
     }
 
     /// Returns whether the PING of a probe asks its target to accept a connection.
     pub(super) fn asks_to_watch(&self, now: Time, probe: &Probe) -> bool {
         self.watch_connections.outgoing.is_some_and(|outgoing| {
-            let is_due = outgoing.token.is_none() && now >= outgoing.since + outgoing.pause;
+            let is_due = outgoing.token.is_none() && now >= outgoing.since + outgoing.backoff;
             is_due && probe.kind == ProbeKind::Periodic && probe.short_id == outgoing.peer.short_id
         })
     }
@@ -211,8 +211,8 @@ impl Membership {
         }
         let Some(outgoing) = &mut self.watch_connections.outgoing else { return };
         let (token, peer) = (self.ctx.next_token(), outgoing.peer);
-        let pause = (outgoing.pause * 2).min(LONGEST_PAUSE);
-        *outgoing = Outgoing { peer, token: Some(token), since: now, pause };
+        let backoff = (outgoing.backoff * 2).min(MAX_BACKOFF);
+        *outgoing = Outgoing { peer, token: Some(token), since: now, backoff };
         let message = Message::WatchOpen { from: self.ctx.short_id(), to: peer.short_id };
         let request = to_stream(self.ctx.cluster_tag, &message, &[]);
         let action = WatchAction::Connect { token, to: peer.address, request };

@@ -45,7 +45,7 @@ impl Membership {
                     began: now,
                     accuser,
                     confirmations: Vec::new(),
-                    own_failed: false,
+                    own_probe_failed: false,
                     own_hint: Hint::None,
                     helpers_failed: Vec::new(),
                     helpers_silent: Vec::new(),
@@ -83,7 +83,7 @@ impl Membership {
         let hint = probe.hint;
         self.ctx.members.update(id, |member| {
             let Some(report) = &mut member.fault_state().report else { return };
-            report.own_failed = true;
+            report.own_probe_failed = true;
             // A probe without relays or TCP probe does not overwrite earlier results.
             if hint != Hint::None {
                 report.own_hint = hint;
@@ -108,13 +108,14 @@ impl Membership {
         };
         let source = Arc::clone(member.source_name());
         let mut why = self.empty_report(node, source, whole_millis(now.since(member.since)));
-        why.own_ping_failed = member.suspicion().is_some_and(|suspicion| suspicion.own_failed);
+        why.own_ping_failed =
+            member.suspicion().is_some_and(|suspicion| suspicion.own_probe_failed);
         why.heard_millis = whole_millis(now.since(member.heard));
 
         if let Some(report) = member.suspicion_report() {
             why.accuser = Arc::clone(&report.accuser);
             why.suspected_millis = whole_millis(now.since(report.began));
-            why.own_ping_failed |= report.own_failed;
+            why.own_ping_failed |= report.own_probe_failed;
             why.own_hint = report.own_hint;
             why.helpers_failed.clone_from(&report.helpers_failed);
             why.helpers_silent.clone_from(&report.helpers_silent);
@@ -127,7 +128,7 @@ impl Membership {
         Ok(why)
     }
 
-    /// Returns the report for an added node that has not answered yet.
+    /// Returns the report for an added node that has not responded yet.
     fn why_unanswered(&self, now: Time, node: &Node) -> Why {
         let since = self.ctx.wall_millis(now).saturating_sub(node.timestamp_millis);
         self.empty_report(Arc::new(node.clone()), Arc::clone(&node.status_source), since)
@@ -154,8 +155,8 @@ impl Membership {
         }
     }
 
-    /// Sets the status of an added node that has not answered yet. ALIVE contacts it at once. Other
-    /// values are refused, because no instance could refute them.
+    /// Sets the status of an added node that has not responded yet. ALIVE contacts it immediately. Other
+    /// values are rejected, because no instance could refute them.
     pub(super) fn state_unanswered(
         &mut self,
         admission: &mut dyn Admission,

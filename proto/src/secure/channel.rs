@@ -43,7 +43,7 @@ use crate::wire::{HEADER_BYTES, VERSION, kind};
 
 /// Time for which packets carry a received cookie: half of its life.
 const COOKIE_USE: Duration = Duration::from_secs(5);
-/// Time without an answer to a PING after which the other process may have restarted. Packets to it
+/// Time without a response to a PING after which the other process may have restarted. Packets to it
 /// then have the long form, which a new process can decrypt. Shorter than the time to the first
 /// repetition of a PING.
 const UNANSWERED: Duration = Duration::from_millis(60);
@@ -264,7 +264,7 @@ impl SecureChannel {
         seal_short(key, self.cluster(), nonce, to, body, &mut bytes).then_some(bytes)
     }
 
-    /// Encrypts a long packet. Without a cookie the receiver may answer it with a challenge, so it
+    /// Encrypts a long packet. Without a cookie the receiver may respond to it with a challenge, so it
     /// is padded to the length of one.
     fn long(
         &self,

@@ -18,7 +18,7 @@ pub(crate) enum DropReason {
     WrongKey,
     /// The packet does not match the key that it names.
     Forged,
-    /// The packet was received before, or answers no packet of this node.
+    /// The packet was received before, or responds to no packet of this node.
     Replayed,
     /// The packet has the short form, but no session is known at its source address.
     UnknownSession,

@@ -1,6 +1,6 @@
 //! Packets that wait until this node has proved to the receiver that they are not replays.
 //!
-//! The first packet to an unknown address sends a hello and waits. The challenge that answers the
+//! The first packet to an unknown address sends a hello and waits. The challenge that responds to the
 //! hello releases the packets.
 
 use std::collections::VecDeque;
@@ -20,7 +20,7 @@ const SEARCH_INTERVAL: Duration = Duration::from_millis(500);
 
 #[derive(Default)]
 struct Handshake {
-    /// When the last packet was sent that a challenge can answer.
+    /// When the last packet was sent to which a challenge can respond.
     last_sent: Time,
     /// The random bytes of the last packets, of which a challenge quotes one.
     quotable: VecDeque<[u8; 8]>,
@@ -40,7 +40,7 @@ pub(super) struct Handshakes {
 
 impl Handshakes {
     /// Keeps the body of a packet until a challenge comes from its receiver. Drops the packet if
-    /// there is no room, because the engine repeats every packet that matters.
+    /// there is no capacity, because the engine repeats every packet that matters.
     pub(super) fn add_packet(&mut self, now: Time, to: SocketAddr, body: &[u8]) {
         self.remove_expired(now);
         if !self.handshakes.contains_key(&to) && self.handshakes.len() >= limits::HELLOS {
@@ -70,7 +70,7 @@ impl Handshakes {
         })
     }
 
-    /// Records the random bytes of a packet that a challenge can answer.
+    /// Records the random bytes of a packet to which a challenge can respond.
     pub(super) fn on_sent(&mut self, now: Time, to: SocketAddr, fresh: [u8; 8]) {
         let Some(handshake) = self.handshakes.get_mut(&to) else { return };
         handshake.last_sent = now;

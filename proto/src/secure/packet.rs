@@ -32,7 +32,7 @@
 //! 1. The first datagram to an address is a HELLO of 78 bytes. Up to four packets for the address
 //!    wait.
 //! 2. The CHALLENGE is a long datagram with the sender's session in `to`. It quotes the random part
-//!    of the datagram that it answers, and contains a cookie.
+//!    of the datagram to which it responds, and contains a cookie.
 //! 3. The quote proves that the challenger is sending now. The sender stores its session and sends
 //!    the waiting packets with this session in `to` and the cookie.
 //! 4. The cookie authenticates address, session and time for the receiver that made it. It is valid
@@ -40,7 +40,7 @@
 //!    packet.
 //!
 //! A sender uses the short form after it has received a datagram encrypted for its own session. It
-//! returns to the long form while a PING has had no answer for 60 ms, because a restarted process
+//! returns to the long form while a PING has had no response for 60 ms, because a restarted process
 //! can open only that. Short datagrams on their way during a restart cannot be opened. For 10 s
 //! after a session has taken an address, they count as `dropped_unknown_session`, later as
 //! `dropped_forged`.
@@ -76,7 +76,7 @@ pub const SHORT_OVERHEAD_BYTES: usize = SHORT_CLEAR_BYTES + TAG_BYTES;
 pub const LONG_OVERHEAD_BYTES: usize = LONG_CLEAR_BYTES + INNER_BYTES + COOKIE_BYTES + TAG_BYTES;
 /// Bytes of the body of a challenge: kind, length, the random bytes that it quotes, and a cookie.
 pub(super) const CHALLENGE_BODY_BYTES: usize = 2 + FRESH_BYTES + COOKIE_BYTES;
-/// Bytes of a challenge. A shorter packet gets none, so that no answer is longer than its packet.
+/// Bytes of a challenge. A shorter packet gets none, so that no response is longer than its packet.
 pub const CHALLENGE_BYTES: usize =
     LONG_CLEAR_BYTES + INNER_BYTES + CHALLENGE_BODY_BYTES + TAG_BYTES;
 

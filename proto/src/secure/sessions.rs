@@ -35,7 +35,7 @@ pub(super) struct PeerSession {
     pub(super) last_received: Time,
     /// The counter of this node when it last sent a packet to the process.
     pub(super) last_sent: u64,
-    /// When the oldest PING without an answer was sent. Other packets need no answer.
+    /// When the oldest PING without a response was sent. Other packets need no response.
     pub(super) unanswered_since: Option<Time>,
     /// The cookie of the last challenge, and when it was received.
     pub(super) cookie: Option<(Time, [u8; COOKIE_BYTES])>,
@@ -197,7 +197,7 @@ impl Sessions {
         true
     }
 
-    /// Removes idle sessions from a full table. Returns false if there is still no room.
+    /// Removes idle sessions from a full table. Returns false if there is still no capacity.
     fn remove_idle(&mut self, now: Time) -> bool {
         // A search visits the whole table, and each packet of a new session could cause one.
         if now.since(self.last_search) < SEARCH_INTERVAL && self.last_search != Time::ZERO {

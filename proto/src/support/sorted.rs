@@ -1,7 +1,7 @@
 //! A map in a sorted vector, with the method names of `BTreeMap`.
 //!
 //! Most tables of the engine hold a few entries. Here a `BTreeMap` costs more than it saves: it compiles
-//! to ten times as much code for each pair of types, and allocates room for eleven entries for the
+//! to ten times as much code for each pair of types, and allocates capacity for eleven entries for the
 //! first one. Large tables whose entries come and go in any order use `PagedMap`.
 
 use std::borrow::Borrow;

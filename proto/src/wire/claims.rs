@@ -76,7 +76,7 @@ pub struct ClaimRow {
     pub remaining: Duration,
 }
 
-/// The answer of a keeper.
+/// The response of a keeper.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum ClaimAnswer {
     /// The caller has the vote, which is on disk.
@@ -85,7 +85,7 @@ pub enum ClaimAnswer {
     Held(Bid),
     /// The claim was won, and is remembered for this time.
     Taken(Duration),
-    /// The table has no room.
+    /// The table has no capacity.
     Full,
     /// The voter must first copy the claims of other voters.
     Copying,
@@ -114,13 +114,13 @@ pub enum ClaimMessage {
         /// Time for which the keeper stores its vote.
         remember: Duration,
     },
-    /// Answers [`Ask`](Self::Ask) or [`End`](Self::End).
+    /// Responds to [`Ask`](Self::Ask) or [`End`](Self::End).
     Vote {
         /// The attempt.
         bid: Bid,
         /// Time of the question, or 0 in an acknowledgement.
         sent: u64,
-        /// The answer.
+        /// The response.
         answer: ClaimAnswer,
     },
     /// A caller returns the votes for an attempt and for all earlier ones.
@@ -147,12 +147,12 @@ pub enum ClaimMessage {
         voters: u64,
         /// Round of the offer, or 0 if there was none.
         round: u32,
-        /// Random number that the answer repeats.
+        /// Random number that the response repeats.
         nonce: u64,
         /// First row.
         start: RowId,
     },
-    /// Answers [`Pull`](Self::Pull). The rows follow in a `Piece` record.
+    /// Responds to [`Pull`](Self::Pull). The rows follow in a `Piece` record.
     Page {
         /// Number of the request.
         nonce: u64,

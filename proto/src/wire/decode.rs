@@ -361,7 +361,7 @@ fn decode_member(body: &mut Reader<'_>, name_bytes: usize) -> Result<MemberRecor
     })
 }
 
-/// Refuses a set that contains a witness twice, because each witness shortens the suspicion
+/// Rejects a set that contains a witness twice, because each witness shortens the suspicion
 /// timeout.
 fn decode_witnesses(body: &mut Reader<'_>, count: usize) -> Result<WitnessSet, DecodeError> {
     const BAD: DecodeError = DecodeError::BadField("witnesses");

@@ -57,23 +57,23 @@ use super::votes::{
 /// A message of the leader election. PREPARE, PROMISE, ACCEPT and ACCEPTED are those of Paxos.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum ElectionMessage {
-    /// A candidate asks the lighthouses for promises.
+    /// A candidate asks the voters for promises.
     Prepare(Prepare),
-    /// A lighthouse answers a PREPARE. The remaining time of another candidate's lease is sent in
+    /// A voter responds to a PREPARE. The remaining time of another candidate's lease is sent in
     /// milliseconds, rounded up, and is at most 49 days.
     Promise {
-        /// Position of the lighthouse in the list.
+        /// Position of the voter in the list.
         place: u8,
-        /// The answer.
+        /// The response.
         vote: Promise,
     },
     /// A candidate with promises of a majority asks for the lease.
     Accept(Accept),
-    /// A lighthouse answers an ACCEPT.
+    /// A voter responds to an ACCEPT.
     Accepted {
-        /// Position of the lighthouse in the list.
+        /// Position of the voter in the list.
         place: u8,
-        /// The answer.
+        /// The response.
         grant: Accepted,
         /// Whether the accepted term is on disk. Has no meaning in a refusal.
         durable: bool,
@@ -85,41 +85,41 @@ pub enum ElectionMessage {
         /// Short id of the node that takes over; other nodes wait for a while. 0 = any node.
         successor: u32,
     },
-    /// A lighthouse no longer has a record of the ballot.
+    /// A voter no longer has a record of the ballot.
     Released {
-        /// Position of the lighthouse in the list.
+        /// Position of the voter in the list.
         place: u8,
         /// Ballot of the released lease.
         ballot: Ballot,
     },
-    /// A lighthouse reports that the leader with this ballot has resigned. Any node may campaign.
+    /// A voter reports that the leader with this ballot has resigned. Any node may campaign.
     Free(Ballot),
     /// The leader with this ballot hands the lead over to the receiver.
     Handoff(Ballot),
-    /// A lighthouse without a term file asks another one for the highest term. The owner of the
-    /// ballot is the asking node. Its counter is an arbitrary number that the answer repeats.
+    /// A voter without a term file asks another one for the highest term. The owner of the
+    /// ballot is the asking node. Its counter is an arbitrary number that the response repeats.
     TermAsk(Ballot),
-    /// Answers [`TermAsk`](Self::TermAsk).
+    /// Responds to [`TermAsk`](Self::TermAsk).
     TermTell {
-        /// Position of the lighthouse in the list.
+        /// Position of the voter in the list.
         place: u8,
         /// Ballot of the request.
         ballot: Ballot,
-        /// The highest term and its owner, or `None` if this lighthouse has no term file either.
+        /// The highest term and its owner, or `None` if this voter has no term file either.
         floor: Option<HighestTerm>,
     },
-    /// A leader asks a lighthouse which list it has accepted as the successor of the present one.
+    /// A leader asks a voter which list it has accepted as the successor of the present one.
     /// As in the following messages, the owner of the ballot is the asking node, and its counter is
-    /// an arbitrary number that the answer repeats. A list of lighthouses follows the message in
+    /// an arbitrary number that the response repeats. A list of voters follows the message in
     /// `Piece` records.
     ListAsk(Ballot),
-    /// Answers [`ListAsk`](Self::ListAsk) or [`ListSet`](Self::ListSet). The accepted list follows.
+    /// Responds to [`ListAsk`](Self::ListAsk) or [`ListSet`](Self::ListSet). The accepted list follows.
     ListTell {
-        /// Position of the lighthouse in the list.
+        /// Position of the voter in the list.
         place: u8,
         /// Ballot of the request.
         ballot: Ballot,
-        /// Whether the lighthouse stores its state on disk.
+        /// Whether the voter stores its state on disk.
         durable: bool,
         /// Whether the accepted list is on disk.
         written: bool,
@@ -348,7 +348,7 @@ fn take_answer(fields: &mut Reader<'_>) -> Result<Answer, DecodeError> {
             remaining: Duration::from_millis(fields.u32()?.into()),
         },
         REJECTED => Answer::Rejected { promised: fields.u32()? },
-        // An unknown answer must not be guessed: that could elect two leaders.
+        // An unknown response must not be guessed: that could elect two leaders.
         _ => return Err(DecodeError::BadField("answer")),
     })
 }

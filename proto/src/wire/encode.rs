@@ -43,7 +43,7 @@ impl<'a> PacketWriter<'a> {
         self.out.len() - self.start
     }
 
-    /// Room for records, in bytes.
+    /// Capacity for records, in bytes.
     #[must_use]
     pub fn remaining(&self) -> usize {
         self.max_bytes.saturating_sub(self.written())

@@ -14,7 +14,7 @@ pub enum DecodeError {
     /// The packet belongs to another cluster.
     ForeignCluster,
     /// The message kind is unknown to this version. The caller counts and drops the packet, and
-    /// never answers it.
+    /// never responds to it.
     UnknownKind(u8),
     /// The named field has an invalid value.
     BadField(&'static str),

@@ -110,7 +110,7 @@ impl<'a> Reader<'a> {
         text.ok_or(DecodeError::BadField("text"))
     }
 
-    /// Copies the bytes of [`prefixed`](Self::prefixed). Input longer than `limit` is refused
+    /// Copies the bytes of [`prefixed`](Self::prefixed). Input longer than `limit` is rejected
     /// before it is copied.
     pub fn shared(&mut self, limit: usize) -> Result<Arc<[u8]>, DecodeError> {
         let bytes = self.prefixed()?;
@@ -208,7 +208,7 @@ pub(crate) trait Sink {
     fn put_addressed_identity(&mut self, flags: u8, address: &SocketAddr, identity: &Identity) {
         self.put_address(address);
         if flags & NAME_IS_ADDRESS == 0 {
-            // Names that do not fit have been refused before.
+            // Names that do not fit have been rejected before.
             self.put(&[identity.name.len() as u8]);
             self.put(identity.name.as_bytes());
         }

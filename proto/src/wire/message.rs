@@ -94,19 +94,19 @@ impl FromIterator<u16> for KeyIds {
 }
 
 /// The message of a packet. `from` is the sender's short id. `to` is the short id of the instance
-/// that the message is meant for: another instance does not answer. 0 means any instance.
+/// that the message is meant for: another instance does not respond. 0 means any instance.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum Message {
     /// Requests an [`Ack`](Self::Ack).
     Ping {
-        /// Number that the answer repeats.
+        /// Number that the response repeats.
         sequence: u32,
         /// Short id of the sender.
         from: u32,
         /// Short id of the receiving instance.
         to: u32,
     },
-    /// Answers a ping. It is sent to the source address of the ping.
+    /// Responds to a ping. It is sent to the source address of the ping.
     Ack {
         /// Sequence of the ping.
         sequence: u32,
@@ -115,9 +115,9 @@ pub enum Message {
         /// Current incarnation of the sender.
         incarnation: u32,
     },
-    /// Asks a relay to ping `target` and to forward its answer.
+    /// Asks a relay to ping `target` and to forward its response.
     PingReq {
-        /// Number that the answer repeats.
+        /// Number that the response repeats.
         sequence: u32,
         /// Short id of the sender.
         from: u32,
@@ -126,7 +126,7 @@ pub enum Message {
         /// Address of the target.
         target: SocketAddr,
     },
-    /// Answers a [`PingReq`](Self::PingReq) if the target has not answered in time.
+    /// Responds to a [`PingReq`](Self::PingReq) if the target has not responded in time.
     Nack {
         /// Sequence of the request.
         sequence: u32,
@@ -142,14 +142,14 @@ pub enum Message {
     Announce {},
     /// Asks a member for the ids of its keys. Used in encrypted clusters only.
     KeysAsk {
-        /// Number that the answer repeats.
+        /// Number that the response repeats.
         sequence: u32,
         /// Short id of the sender.
         from: u32,
         /// Key that the receiver encrypts with from now on, if it is installed; 0 = no change.
         first: u16,
     },
-    /// Answers a [`KeysAsk`](Self::KeysAsk).
+    /// Responds to a [`KeysAsk`](Self::KeysAsk).
     KeysTell {
         /// Sequence of the request.
         sequence: u32,
@@ -165,7 +165,7 @@ pub enum Message {
         /// Flags that the engine defines. Unknown bits are ignored.
         flags: u8,
     },
-    /// Answers a [`SyncRequest`](Self::SyncRequest); stream only.
+    /// Responds to a [`SyncRequest`](Self::SyncRequest); stream only.
     SyncResponse {
         /// Short id of the sender.
         from: u32,
@@ -206,7 +206,7 @@ pub enum Message {
     },
     /// A unicast message. Its payload follows in `Piece` records.
     Direct {
-        /// Number that is unique in the sender's instance. The answer repeats it.
+        /// Number that is unique in the sender's instance. The response repeats it.
         sequence: u32,
         /// Short id of the sender.
         from: u32,
@@ -244,7 +244,7 @@ pub enum Message {
         /// Short id of the receiving instance.
         to: u32,
     },
-    /// Answers a [`ReportAsk`](Self::ReportAsk); stream only. The answer follows in pieces.
+    /// Responds to a [`ReportAsk`](Self::ReportAsk); stream only. The response follows in pieces.
     ReportTell {
         /// Short id of the sender.
         from: u32,
@@ -268,7 +268,7 @@ pub enum Message {
         /// Digest of the settings of its election.
         configuration: u64,
     },
-    /// Opens a watch connection; stream only. It has no answer.
+    /// Opens a watch connection; stream only. It has no response.
     WatchOpen {
         /// Short id of the sender.
         from: u32,
@@ -316,7 +316,7 @@ pub enum Message {
     GroupOpened {
         /// Short id of the sender.
         from: u32,
-        /// Number of the last message that the sender of this answer has received.
+        /// Number of the last message that the sender of this response has received.
         delivered: u64,
     },
     /// Repeats frames of a group connection. A piece follows: the length of the group's name, the
@@ -331,7 +331,7 @@ pub enum Message {
         /// Number of the last message that the receiver has acknowledged.
         acknowledged: u64,
     },
-    /// Acknowledges messages of a group, and repeats answers. A piece with their frames follows.
+    /// Acknowledges messages of a group, and repeats responses. A piece with their frames follows.
     GroupCopied {
         /// Short id of the sender.
         from: u32,

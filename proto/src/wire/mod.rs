@@ -46,17 +46,17 @@ pub const VERSION: u8 = 1;
 /// Length of the header: version, key id, cluster tag.
 pub const HEADER_BYTES: usize = 7;
 
-/// Longest UDP payload over IPv4. Longer input is refused.
+/// Longest UDP payload over IPv4. Longer input is rejected.
 pub const MAX_DATAGRAM_BYTES: usize = 65_507;
 
 /// Longest frame of a stream, without its length prefix.
 pub const MAX_FRAME_BYTES: usize = 65_536;
 
-/// Room for any message without records, header included, except those of elections and claims.
+/// Capacity for any message without records, header included, except those of elections and claims.
 /// This is the smallest limit of a [`PacketWriter`].
 pub const MIN_PACKET_BYTES: usize = 48;
 
-/// Room for any election message, header included.
+/// Capacity for any election message, header included.
 pub const MAX_ELECTION_BYTES: usize = 90;
 
 /// Longest member name, in bytes. Names are ASCII.

@@ -138,11 +138,11 @@ impl Identity {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 #[repr(u8)]
 pub enum Status {
-    /// Known from others, has never answered.
+    /// Known from others, has never responded.
     Unknown = 0,
-    /// Answers probes.
+    /// Responds to probes.
     Alive = 1,
-    /// Has not answered probes. It is declared dead unless it refutes the suspicion in time.
+    /// Has not responded to probes. It is declared dead unless it refutes the suspicion in time.
     Suspected = 2,
     /// Declared dead.
     Dead = 3,
@@ -206,7 +206,7 @@ pub struct Candidacy {
     pub eligible: bool,
     /// Nodes with a higher priority campaign first.
     pub priority: u8,
-    /// Whether the program waits for the lead or uses it. Such nodes campaign before all others.
+    /// Whether the application waits for the lead or uses it. Such nodes campaign before all others.
     pub seeks: bool,
 }
 
@@ -244,7 +244,7 @@ pub struct MemberRecord {
     pub incarnation: u32,
     /// Datacenter of the member; [`NO_DATACENTER`](crate::wire::NO_DATACENTER) = none.
     pub datacenter: u8,
-    /// Whether the member is a lighthouse.
+    /// Whether the member is a voter.
     pub is_lighthouse: bool,
     /// Whether the member may lead, and its priority.
     pub candidacy: Candidacy,
@@ -348,9 +348,9 @@ pub enum Record {
     Broadcast(BroadcastRecord),
     /// Digest of the sender's table; see [`hash::TableDigest`].
     Digest([u8; 16]),
-    /// Heartbeat counter of a lighthouse, gossiped by all members.
+    /// Heartbeat counter of a voter, gossiped by all members.
     Beacon {
-        /// Short id of the lighthouse. Each instance counts from 1.
+        /// Short id of the voter. Each instance counts from 1.
         lighthouse: u32,
         /// Number of the beacon.
         sequence: u32,
@@ -360,7 +360,7 @@ pub enum Record {
     },
     /// A [`Beacon`](Self::Beacon) with its interval.
     TimedBeacon {
-        /// Short id of the lighthouse.
+        /// Short id of the voter.
         lighthouse: u32,
         /// Number of the beacon.
         sequence: u32,
@@ -400,7 +400,7 @@ pub enum Record {
         /// Short id of the asking node.
         peer: u32,
     },
-    /// Answers [`Ask`](Self::Ask). It is sent with the ACK, which the relay forwards.
+    /// Responds to [`Ask`](Self::Ask). It is sent with the ACK, which the relay forwards.
     Heard {
         /// Short id of the asking node.
         peer: u32,
@@ -419,7 +419,7 @@ pub enum Record {
     /// Member record of a sender that does not know yet whether another process uses its name.
     /// Versions without this record skip it, so they do not take the name away from that process.
     Newcomer(MemberRecord),
-    /// The part of a question or an answer about exclusive work that its piece lacks.
+    /// The part of a question or a response about exclusive work that its piece lacks.
     WorkDetails(Arc<[u8]>),
     /// From the origin: the broadcasts that the receiver should have. To the origin: a confirmation.
     Tally(Tally),

@@ -1,5 +1,5 @@
 //! The payloads of `REPORT_ASK` and `REPORT_TELL`: a question about a member's work, and the facts
-//! with which the member answers.
+//! with which the member responds.
 //!
 //! | kind | message | fields |
 //! | --- | --- | --- |
@@ -7,7 +7,7 @@
 //! | 59 | REPORT_TELL | from u32; pieces with the answer follow |
 //!
 //! A node that makes a report sends REPORT_ASK to members, in two rounds: for their facts, in which
-//! keys are hashes, and then for the keys that the report lists. A member answers only members, and
+//! keys are hashes, and then for the keys that the report lists. A member responds only to members, and
 //! only if `to` is its own short id. The questions
 //! 2 and 3 change the voter list ([`super::voter_change`]), and 4 fetches a member's groups ([`super::roles`]).
 //!
@@ -21,7 +21,7 @@
 //! | keys | 1 as u8, name of the group as text, an empty text, hashes of the keys |
 //! | jobs | the question for all facts, and then 1 as u8. The response has only the kinds 2, 5 and 8. |
 //!
-//! The answer is a sequence of facts, sorted by name. Each has a kind u8, a varint length, the name
+//! The response is a sequence of facts, sorted by name. Each has a kind u8, a varint length, the name
 //! of its group or job as text, and the fields below. Receivers skip unknown kinds and further
 //! bytes in a fact. *Held* is a token varint (0: none) and a varint of the milliseconds since the
 //! sender got the work.
@@ -56,7 +56,7 @@ pub(crate) enum Question {
     Work {
         /// The only group or job of interest.
         name: Option<Arc<str>>,
-        /// Selects the names after this one, to continue an answer that ended with [`Fact::More`].
+        /// Selects the names after this one, to continue a response that ended with [`Fact::More`].
         after: Arc<str>,
         /// Digests of the lists that the sender already has.
         known: Vec<u64>,
@@ -67,7 +67,7 @@ pub(crate) enum Question {
     Jobs,
 }
 
-/// One part of an answer: a fact about the group or the job with this name.
+/// One part of a response: a fact about the group or the job with this name.
 pub(crate) type Statement = (Arc<str>, Fact);
 
 /// What a member reports. Keys appear as their hashes.
@@ -85,7 +85,7 @@ pub(crate) enum Fact {
     Candidates(Assigning),
     /// A key of the group.
     Key(Arc<str>),
-    /// The answer is full. Facts about the names after this one are missing.
+    /// The response is full. Facts about the names after this one are missing.
     More,
     /// A function of the job has failed. The name is empty for that of the leader.
     Failure(Failure),
@@ -243,11 +243,11 @@ impl Question {
     }
 }
 
-/// Encodes as many statements as fit into a stream. They must be sorted by name. An answer that is
+/// Encodes as many statements as fit into a stream. They must be sorted by name. A response that is
 /// full ends after the last fact about a name, with [`Fact::More`], or after any key.
 pub(crate) fn encode_answer(statements: impl IntoIterator<Item = Statement>) -> Vec<u8> {
     let mut out = Vec::new();
-    // The last name whose facts are all in the answer, and their end. A full answer is cut there,
+    // The last name whose facts are all in the response, and their end. A full response is cut there,
     // because the next question continues after a name.
     let mut whole: Option<(Arc<str>, usize)> = None;
     let mut current: Option<Arc<str>> = None;
@@ -344,7 +344,7 @@ fn put_hashes(out: &mut Vec<u8>, hashes: &[u64]) {
     out.extend(hashes.iter().flat_map(|hash| hash.to_le_bytes()));
 }
 
-/// Decodes an answer. Skips facts of unknown kinds and extra bytes in a fact, which later versions
+/// Decodes a response. Skips facts of unknown kinds and extra bytes in a fact, which later versions
 /// may add.
 pub(crate) fn decode_answer(bytes: &[u8]) -> Result<Vec<Statement>, DecodeError> {
     let (mut reader, mut statements) = (Reader::new(bytes), Vec::new());

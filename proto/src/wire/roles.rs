@@ -51,7 +51,7 @@ pub(crate) struct Role {
     pub(crate) is_exclusive: bool,
     /// Digest of its list of keys, of 24 bits.
     pub(crate) list: Option<u32>,
-    /// Whether the member's program reads nothing.
+    /// Whether the member's application reads nothing.
     pub(crate) only_sends: bool,
     /// Whether the member leaves when its open requests have ended, and takes no new ones.
     pub(crate) is_finishing: bool,
@@ -125,7 +125,7 @@ impl RoleRecord {
             out.put_prefixed(name.as_bytes());
             out.put_flags(&flags);
             out.put(&[weight]);
-            // 0.6.0 ignores an origin that has a weight beside it, as if there had been no room for it.
+            // 0.6.0 ignores an origin that has a weight beside it, as if there had been no capacity for it.
             let reader_weight = role.reader_weight.map_or(0, |weight| u32::from(weight) + 1);
             out.put_u32(list.unwrap_or((reader_weight << 24) | origin.map_or(0, u32::from)));
         }

@@ -24,57 +24,57 @@ pub struct Ballot {
     pub owner: Owner,
 }
 
-/// The highest term for which a candidate asked, and its owner. A lighthouse stores it on disk,
+/// The highest term for which a candidate asked, and its owner. A voter stores it on disk,
 /// because it must survive a restart.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct HighestTerm {
     /// The term; 0 before the first one.
     pub term: u64,
-    /// The candidate that used the term. If it is `None`, the owner is unknown, and the lighthouse
+    /// The candidate that used the term. If it is `None`, the owner is unknown, and the voter
     /// grants this term to no candidate again.
     pub owner: Option<Owner>,
 }
 
-/// A candidate asks the lighthouses for a promise (phase 1 of Paxos).
+/// A candidate asks the voters for a promise (phase 1 of Paxos).
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Prepare {
     /// The round.
     pub ballot: Ballot,
-    /// Only asks whether the lighthouse would promise. A pre-vote changes no state.
+    /// Only asks whether the voter would promise. A pre-vote changes no state.
     pub pre_vote: bool,
 }
 
-/// A lighthouse answers a [`Prepare`].
+/// A voter responds to a [`Prepare`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub struct Promise {
     /// The ballot of the [`Prepare`].
     pub ballot: Ballot,
     /// Copied from the [`Prepare`].
     pub pre_vote: bool,
-    /// The answer.
+    /// The response.
     pub answer: Answer,
-    /// The highest term that the lighthouse knows.
+    /// The highest term that the voter knows.
     pub term: u64,
     /// Whether the candidate itself, in its present process, used that term.
     pub term_is_yours: bool,
 }
 
-/// Whether a lighthouse gives its promise.
+/// Whether a voter gives its promise.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum Answer {
-    /// The lighthouse promises.
+    /// The voter promises.
     Free {
         /// Ballot counter of the candidate's own live record, or `None` if it has none.
         own: Option<u32>,
     },
-    /// The lighthouse refuses, because it has a live record of another owner.
+    /// The voter rejects the request, because it has a live record of another owner.
     Held {
         /// The owner of the record.
         owner: Owner,
-        /// How long the record stays live, by the lighthouse's clock.
+        /// How long the record stays live, by the voter's clock.
         remaining: Duration,
     },
-    /// The lighthouse refuses, because it promised a higher ballot.
+    /// The voter rejects the request, because it promised a higher ballot.
     Rejected {
         /// The counter of that ballot.
         promised: u32,
@@ -90,21 +90,21 @@ pub struct Accept {
     pub term: u64,
 }
 
-/// A lighthouse answers an [`Accept`].
+/// A voter responds to an [`Accept`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub struct Accepted {
     /// The ballot of the [`Accept`].
     pub ballot: Ballot,
-    /// The answer.
+    /// The response.
     pub verdict: Verdict,
 }
 
-/// Whether a lighthouse grants the lease.
+/// Whether a voter grants the lease.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum Verdict {
-    /// The lighthouse has stored a record of the lease.
+    /// The voter has stored a record of the lease.
     Granted,
-    /// The lighthouse refuses.
+    /// The voter rejects the request.
     Refused {
         /// The counter of the highest ballot that it promised.
         promised: u32,

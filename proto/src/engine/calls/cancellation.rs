@@ -7,7 +7,8 @@ use crate::time::Time;
 impl Engine {
     /// Frees what the call with this ticket counts against a limit. Its outcome may still be reported.
     ///
-    /// A request or an undecided claim is withdrawn. Messages are delivered, and a subscription, a write to a map or a key rotation continues.
+    /// A request or an undecided claim is withdrawn. Messages are delivered, and a subscription, a write to a map or a
+    /// key rotation continues.
     pub fn cancel_call(&mut self, now: Time, ticket: u64) {
         if let Some(maps) = &mut self.maps {
             maps.cancel_waits(now, ticket);

@@ -33,7 +33,7 @@ impl Engine {
         });
     }
 
-    /// Sends an announcement at once, because the host has a new interface or another address.
+    /// Sends an announcement immediately, because the host has a new interface or another address.
     pub fn announce_again(&mut self, now: Time) {
         self.membership.announce_again(now);
     }
@@ -55,7 +55,7 @@ impl Engine {
         self.membership.has_transmits()
     }
 
-    /// Returns the next output for the host program.
+    /// Returns the next output for the application.
     pub fn poll_notice(&mut self) -> Option<Notice> {
         self.membership.poll_notice().or_else(|| {
             // A claim that the store has granted would be lost with this node, so its caller gets the result first.
@@ -123,7 +123,8 @@ impl Engine {
         self.with_layers(|membership, layers| membership.handle_watch_end(layers, now, token, end));
     }
 
-    /// Returns the mark of this node. The driver takes it before the first packet, and keeps it until after the last one.
+    /// Returns the mark of this node. The driver takes it before the first packet, and keeps it until after the last
+    /// one.
     pub fn enable_exit_marks(&mut self) -> ExitMark {
         self.membership.enable_exit_marks()
     }

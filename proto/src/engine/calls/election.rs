@@ -22,7 +22,7 @@ impl Engine {
         self.coordination.election_configuration()
     }
 
-    /// Returns the number of changes of the list of lighthouses, and its entries.
+    /// Returns the number of changes of the list of voters, and its entries.
     #[must_use]
     pub fn lighthouse_list(&self) -> Option<(u32, Arc<str>)> {
         let voters = self.coordination.election.as_ref()?.voters();
@@ -87,7 +87,7 @@ impl Engine {
         ))
     }
 
-    /// Takes what the disk holds of a changed list of lighthouses. Call this once, before
+    /// Takes what the disk holds of a changed list of voters. Call this once, before
     /// [`restore_terms`](Self::restore_terms). The settings already have that list
     /// ([`ListFile::apply`]).
     pub fn restore_list(&mut self, disk: bool, file: Option<&ListFile>) {
@@ -96,7 +96,7 @@ impl Engine {
         }
     }
 
-    /// Takes what the disk of a lighthouse holds. Call this before any other input, and again at the end of
+    /// Takes what the disk of a voter holds. Call this before any other input, and again at the end of
     /// [`set_disk_doubt`](Self::set_disk_doubt).
     pub fn restore_terms(&mut self, now: Time, stored: StoredTerm) {
         if let Some(election) = &mut self.coordination.election {
@@ -118,16 +118,16 @@ impl Engine {
         });
     }
 
-    /// Adds one lighthouse to the list, or removes one, in the whole cluster. Only the leader can
+    /// Adds one voter to the list, or removes one, in the whole cluster. Only the leader can
     /// do this.
     ///
     /// The change continues after this call. Each node reports
     /// [`Notice::Lighthouses`](crate::Notice::Lighthouses) when it changes to the new list.
     ///
     /// # Errors
-    /// `not_leader`; `invalid_config` if the list differs by more than one lighthouse, or if a
-    /// lighthouse has no `state_dir`; `busy` while an earlier change is not complete, with the
-    /// names of the lighthouses that it waits for.
+    /// `not_leader`; `invalid_config` if the list differs by more than one voter, or if a
+    /// voter has no `state_dir`; `busy` while an earlier change is not complete, with the
+    /// names of the voters that it waits for.
     pub fn change_lighthouses(&mut self, now: Time, items: &[String]) -> Result<()> {
         self.coordination.change_lighthouses(&mut self.membership, now, items)
     }

@@ -25,8 +25,8 @@ impl Engine {
         self.membership.channel.as_mut()?.greet(None)
     }
 
-    /// Handles the greeting that answers that of this node. Returns the means to encrypt the
-    /// request and to decrypt the answer.
+    /// Handles the greeting that responds to that of this node. Returns the means to encrypt the
+    /// request and to decrypt the response.
     ///
     /// # Errors
     /// The reason to close the stream; it was counted.
@@ -40,11 +40,11 @@ impl Engine {
         self.membership.greeted(now, from, own, theirs)
     }
 
-    /// Handles the greeting of a peer that opened a stream. Returns the greeting that answers it,
-    /// and the means to encrypt the answer and to decrypt the request.
+    /// Handles the greeting of a peer that opened a stream. Returns the greeting that responds to it,
+    /// and the means to encrypt the response and to decrypt the request.
     ///
     /// # Errors
-    /// The reason to close the stream without an answer; it was counted.
+    /// The reason to close the stream without a response; it was counted.
     pub fn called(
         &mut self,
         now: Time,
@@ -60,7 +60,7 @@ impl Engine {
         self.membership.has_key_of(greeting)
     }
 
-    /// Counts a stream that was refused, and logs the reason once a minute. Returns the reason.
+    /// Counts a stream that was rejected, and logs the reason once a minute. Returns the reason.
     pub fn refuse_stream(
         &mut self,
         now: Time,

@@ -51,7 +51,7 @@ impl Engine {
         (self.membership.ctx.me().identity.instance, self.membership.ctx.short_id())
     }
 
-    /// Explains why a node without lighthouses has no store, and how to configure one of the two.
+    /// Explains why a node without voters has no store, and how to configure one of the two.
     #[must_use]
     pub fn lacks_lighthouses(&self) -> String {
         self.coordination.lacks_lighthouses(&self.membership.ctx)

@@ -60,7 +60,7 @@ impl Engine {
         self.membership.exchange_with(&mut self.coordination, now, address)
     }
 
-    /// Returns the name of the member that uses an address or last answered there. This can be this
+    /// Returns the name of the member that uses an address or last responded there. This can be this
     /// node itself.
     #[must_use]
     pub fn name_at(&self, address: SocketAddr) -> Option<Arc<str>> {
@@ -73,8 +73,8 @@ impl Engine {
         self.membership.knows_at(address)
     }
 
-    /// Adds a node that the program named. It is listed as UNKNOWN under the text of `address`
-    /// until it answers.
+    /// Adds a node that the application named. It is listed as UNKNOWN under the text of `address`
+    /// until it responds.
     /// `resolved` is empty while a host name has not been resolved; a later call with the same text
     /// and its
     /// addresses continues with those.
@@ -102,14 +102,14 @@ impl Engine {
     }
 
     /// Returns whether a table exchange is in progress with an address that no healthy member uses, such
-    /// as a seed that has not answered yet.
+    /// as a seed that has not responded yet.
     #[must_use]
     pub fn awaits_seed(&self) -> bool {
         self.membership.awaits_seed()
     }
 
     /// Removes a DEAD or LEFT member from the tables of all members, and returns it. A node that was
-    /// added and has never answered is in this table only.
+    /// added and has never responded is in this table only.
     ///
     /// # Errors
     /// `unknown_node`; `invalid_config` if the member is healthy.
@@ -117,7 +117,7 @@ impl Engine {
         self.with_layers(|membership, layers| membership.forget(layers, now, node))
     }
 
-    /// Returns when another node last refused this one, because its table was full, and the reason as
+    /// Returns when another node last rejected this one, because its table was full, and the reason as
     /// text.
     #[must_use]
     pub fn refusal(&self) -> Option<(Time, Arc<str>)> {
@@ -157,7 +157,7 @@ impl Engine {
         self.membership.is_namesake_at(address)
     }
 
-    /// Pings the process that answers at an address. The outcome follows as [`Notice::Pong`] within
+    /// Pings the process that responds at an address. The outcome follows as [`Notice::Pong`] within
     /// `timeout`.
     ///
     /// # Errors
@@ -172,7 +172,7 @@ impl Engine {
         self.with_layers(|membership, layers| membership.ping(layers, now, to, ticket, timeout))
     }
 
-    /// Pings a member by its name: another process at the member's address does not answer, a new
+    /// Pings a member by its name: another process at the member's address does not respond, a new
     /// process of the same name does. An address, also as a name, means the process that is there. The
     /// outcome follows as [`Notice::Pong`] within `timeout`.
     ///

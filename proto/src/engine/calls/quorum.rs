@@ -8,14 +8,14 @@ use crate::membership::probe::ProbeKind;
 use crate::time::Time;
 
 impl Engine {
-    /// Whether this side of a partition is VALID by the configured list of lighthouses. Elections
+    /// Whether this side of a partition is VALID by the configured list of voters. Elections
     /// require it.
     #[must_use]
     pub fn is_valid(&self) -> bool {
         self.coordination.quorum.is_valid()
     }
 
-    /// Whether this side of a partition may act, and which lighthouses are missing.
+    /// Whether this side of a partition may act, and which voters are missing.
     #[must_use]
     pub const fn validity(&self) -> &Arc<Validity> {
         self.coordination.quorum.validity()
@@ -29,20 +29,20 @@ impl Engine {
         self.coordination.quorum.valid_until()
     }
 
-    /// Adds lighthouses that an earlier instance of this node had learned. They are ignored if a
-    /// list of lighthouses is configured.
+    /// Adds voters that an earlier instance of this node had learned. They are ignored if a
+    /// list of voters is configured.
     pub fn learn(&mut self, now: Time, names: &[Arc<str>]) {
         self.coordination.quorum.restore_learned(&mut self.membership.ctx, names);
         self.check_quorum(now);
     }
 
-    /// The names of the learned lighthouses. Empty if a list of lighthouses is configured.
+    /// The names of the learned voters. Empty if a list of voters is configured.
     #[must_use]
     pub fn learned(&self) -> Vec<Arc<str>> {
         self.coordination.quorum.learned()
     }
 
-    /// Probes the lighthouses whose beacons are about to expire, and updates the quorum.
+    /// Probes the voters whose beacons are about to expire, and updates the quorum.
     pub(in crate::engine) fn check_quorum(&mut self, now: Time) {
         for id in self.coordination.quorum.watched_lighthouses(&self.membership.ctx, now) {
             self.with_layers(|membership, layers| {

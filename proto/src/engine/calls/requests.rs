@@ -29,8 +29,8 @@ impl Engine {
     }
 
     /// Asks all other members of a group, or the one with this name or address.
-    /// [`Notice::GroupAnswer`](crate::Notice::GroupAnswer) with the call's ticket reports each answer.
-    /// Members that are gone or have not answered after the timeout are reported with an error.
+    /// [`Notice::GroupAnswer`](crate::Notice::GroupAnswer) with the call's ticket reports each response.
+    /// Members that are gone or have not responded after the timeout are reported with an error.
     ///
     /// A stream has one such notice for each part, and ends with one of [`Closed`](crate::GroupEvent::Closed).
     ///
@@ -116,7 +116,7 @@ impl Engine {
     }
 
     /// Replies to the event [`Request`](crate::GroupEvent::Request) or [`State`](crate::GroupEvent::State)
-    /// with this id, or says why there is no answer. Does nothing if the other member is gone.
+    /// with this id, or says why there is no response. Does nothing if the other member is gone.
     ///
     /// The reply ends a stream, whose last part it is unless it is empty.
     ///

@@ -16,7 +16,8 @@ impl Engine {
     /// exists until [`remove_run`](Self::remove_run).
     ///
     /// # Errors
-    /// `not_valid` without a store or voters; `invalid_config`; `busy` if too many calls are open; `closed` if this node leaves.
+    /// `not_valid` without a store or voters; `invalid_config`; `busy` if too many calls are open; `closed` if this
+    /// node leaves.
     pub fn begin_task(
         &mut self,
         now: Time,
@@ -151,7 +152,8 @@ impl Engine {
         self.with_tasks(now, |tasks, io| tasks.remove_task(io, name, Ticket(ticket)))
     }
 
-    /// Looks up a claim, and frees its name if `releases` is set. [`Notice::Found`](crate::Notice::Found) has the result.
+    /// Looks up a claim, and frees its name if `releases` is set. [`Notice::Found`](crate::Notice::Found) has the
+    /// result.
     pub fn inspect_claim(
         &mut self,
         now: Time,

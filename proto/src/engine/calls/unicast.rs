@@ -44,7 +44,7 @@ impl Engine {
     }
 
     /// Handles a stream that carries a message. Returns the acknowledgement, or `None` to close the
-    /// stream without an answer.
+    /// stream without a response.
     pub(in crate::engine) fn serve_message_stream(
         &mut self,
         now: Time,

@@ -11,8 +11,8 @@ use crate::support::paged::PagedMap;
 use crate::time::Time;
 
 impl Engine {
-    /// Asks the members who works on which keys and jobs. [`Notice::WorkReport`](crate::Notice::WorkReport) with this `ticket` reports
-    /// the result within `timeout`.
+    /// Asks the members who works on which keys and jobs. [`Notice::WorkReport`](crate::Notice::WorkReport) with this
+    /// `ticket` reports the result within `timeout`.
     ///
     /// # Errors
     /// `invalid_config` for a name that no group or job can have; `busy` if too many surveys wait
@@ -27,7 +27,7 @@ impl Engine {
         self.coordination.survey_work(&mut self.membership, now, ticket, query, timeout)
     }
 
-    /// Returns the report that a survey would give if all of these engines answered at once, each at
+    /// Returns the report that a survey would give if all of these engines responded at once, each at
     /// the time of its own clock. For simulators.
     #[must_use]
     pub fn work_of(engines: &[(&Self, Time)], query: WorkQuery) -> WorkReport {
@@ -40,7 +40,7 @@ impl Engine {
             let answer = |(engine, now): &&(&Self, Time)| {
                 engine.coordination.work_answer(*now, &request.question)
             };
-            // An answer without room makes its member count as unanswered.
+            // A response without capacity makes its member count as unanswered.
             survey.on_answer(0, by_name.get(&request.member).map(answer).as_deref()).ok();
         }
         survey.finish().unwrap_or_default()

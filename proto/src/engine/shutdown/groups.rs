@@ -105,8 +105,8 @@ impl Engine {
 
     /// Advances the groups that this node leaves in this phase. Returns whether any of them still waits.
     pub(super) fn advance_leaving_groups(&mut self, now: Time, phase: Phase) -> bool {
-        let is_urgent = self.shutdown.phase.has_deadline();
-        if is_urgent {
+        let leaves_cluster = self.shutdown.phase.has_deadline();
+        if leaves_cluster {
             let mut staying = ids_of(&self.messaging.groups, |group| !group.is_leaving());
             staying.retain(|&group| {
                 // Work that is stopping may still send to other groups, so these stay until it has
@@ -120,12 +120,13 @@ impl Engine {
         }
         let is_finishing = self.advance_finishing_groups(now);
         // The handler of a request may send to any group, so all of them stay until it has responded.
-        let awaits_work = phase == Phase::StoppingWork || (is_urgent && self.awaits_response(now));
+        let awaits_work =
+            phase == Phase::StoppingWork || (leaves_cluster && self.awaits_response(now));
         // The last group comes first, because removing it moves no other one in their table.
         for group in ids_of(&self.messaging.groups, Group::is_leaving).into_iter().rev() {
             let is_done = self
                 .with_group(now, group, |group, io| {
-                    group.continue_leaving(io, is_urgent, awaits_work)
+                    group.continue_leaving(io, leaves_cluster, awaits_work)
                 })
                 .unwrap_or(true);
             if is_done || phase == Phase::GivingUp {

@@ -56,7 +56,7 @@ pub(crate) struct Members {
     /// The number of members with each status.
     counts: [usize; Status::Left as usize + 1],
     pub(crate) groups: DatacenterCounts,
-    /// Members that claim to be lighthouses. They are few, so this saves a search through all
+    /// Members that claim to be voters. They are few, so this saves a search through all
     /// members.
     lighthouses: PagedSet<MemberId>,
     /// DEAD members. They are checked twice a second while there are any.
@@ -292,7 +292,7 @@ impl Members {
             .filter_map(|(id, slot)| slot.as_deref().map(|member| (id, member)))
     }
 
-    /// Members that claim to be lighthouses, in the order of their indexes.
+    /// Members that claim to be voters, in the order of their indexes.
     pub(crate) fn lighthouses(&self) -> impl Iterator<Item = &Member> {
         self.lighthouses.iter().filter_map(|id| self.get(*id))
     }
@@ -385,7 +385,7 @@ impl Members {
         *count = count.checked_add_signed(by).invariant("each member was counted").unwrap_or(0);
     }
 
-    /// Updates the sets of lighthouses and of DEAD members.
+    /// Updates the sets of voters and of DEAD members.
     fn update_sets(&mut self, id: MemberId) {
         let member = self.get(id);
         let is_lighthouse = member.is_some_and(|member| member.is_lighthouse);

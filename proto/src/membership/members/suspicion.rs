@@ -14,14 +14,14 @@ pub(crate) struct Suspicion {
     /// Members that confirm it.
     pub(crate) witnesses: WitnessSet,
     /// Whether a probe of this node has failed since.
-    pub(crate) own_failed: bool,
+    pub(crate) own_probe_failed: bool,
     /// When the timeout is checked next.
     pub(crate) deadline: Time,
     /// The suspicion was raised while this node was isolated. It is not gossiped, and it is
     /// withdrawn as soon as any member is heard.
     pub(crate) private: bool,
     /// Another member has declared the suspected member DEAD.
-    pub(crate) claimed: bool,
+    pub(crate) is_reported_dead: bool,
 }
 
 /// A member that confirmed the suspicion.
@@ -41,7 +41,7 @@ pub(crate) struct SuspicionReport {
     pub(crate) accuser: Arc<str>,
     /// In the order in which they arrived, at most [`limits::WITNESSES_TOLD`].
     pub(crate) confirmations: Vec<Confirmation>,
-    pub(crate) own_failed: bool,
+    pub(crate) own_probe_failed: bool,
     pub(crate) own_hint: Hint,
     pub(crate) helpers_failed: Vec<Arc<str>>,
     pub(crate) helpers_silent: Vec<Arc<str>>,

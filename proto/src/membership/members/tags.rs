@@ -78,7 +78,8 @@ impl Tags {
         self.0.as_ref().map_or(&NONE, |tags| &tags.map)
     }
 
-    /// Returns the tag of the member's groups. [`Context::roles_of`](crate::context::Context::roles_of) has all of them.
+    /// Returns the tag of the member's groups. [`Context::roles_of`](crate::context::Context::roles_of) has all of
+    /// them.
     pub(crate) fn groups(&self) -> &Tag {
         self.0.as_ref().map_or(&NO_GROUPS, |tags| &tags.groups)
     }

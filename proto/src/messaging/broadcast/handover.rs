@@ -30,6 +30,7 @@ const OFFERS_PER_STEP: usize = 64;
 const BURST: usize = 8;
 /// Time that these datagrams have before the next offer.
 const BURST_PAUSE: Duration = Duration::from_millis(3);
+/// Schedule for retransmitting an offer without a response.
 const RESEND: Retransmit =
     Retransmit::doubling(Duration::from_millis(40), Duration::from_millis(320));
 /// Number of members that get one more burst when the time is up, and pass it on.
@@ -50,7 +51,7 @@ pub(super) fn is_mark(offers: &[IndexSet], set: IndexSet) -> bool {
 struct MemberDelivery {
     /// The first position that the member has not acknowledged.
     next: u32,
-    /// Changes with each response, so that duplicates are ignored.
+    /// The nonexistent index that ends each offer. It changes with each response, so that duplicates are ignored.
     mark: u32,
     /// The last position of the offer that waits for a response.
     offered: Option<u32>,
@@ -118,7 +119,7 @@ impl BroadcastHandover {
         let is_skipped = |member: &Member| {
             self.members.get(&member.short_id).is_some_and(|progress| {
                 let is_silent =
-                    member.status == Status::Dead || member.is_healthy() && progress.is_abandoned;
+                    member.status == Status::Dead || (member.is_healthy() && progress.is_abandoned);
                 is_silent && self.records.range(progress.next..).next().is_some()
             })
         };
@@ -132,6 +133,8 @@ impl BroadcastHandover {
         }
     }
 
+    /// Sends a member the broadcasts that it is owed and whose indexes `is_wanted` selects, in at most [`BURST`]
+    /// datagrams.
     fn send_burst(&self, ctx: &mut Context, id: MemberId, is_wanted: impl Fn(u32) -> bool) {
         let Some(member) = ctx.members.get(id) else { return };
         let wanted: Vec<_> =
@@ -149,10 +152,11 @@ impl Broadcasts {
     /// Adds the broadcasts so far to those that the leave delivers.
     pub(crate) fn extend_handover(&mut self, ctx: &Context, now: Time) {
         let BroadcastHandover { records, base, has_unsent, .. } = &mut self.handover;
-        if mem::replace(&mut self.handed_over, self.last_index) == self.last_index {
+        let included_before = mem::replace(&mut self.handed_over, self.last_index);
+        if included_before == self.last_index {
             return;
         }
-        // This leaves room for the positions of both earlier and later broadcasts.
+        // This leaves capacity for the positions of both earlier and later broadcasts.
         if records.is_empty() {
             *base = self.last_index.wrapping_sub(MARK_DISTANCE);
         }
@@ -186,7 +190,13 @@ impl Broadcasts {
         lacking.sort_unstable();
         let due =
             lacking.iter().take(OFFERS_PER_STEP).filter(|(at, _)| *at <= now).map(|(_, id)| *id);
-        let silent = due.filter(|id| handover.offer(ctx, now, *id) == Some(true)).collect();
+        let mut silent = Vec::new();
+        for id in due {
+            let is_retransmission = handover.offer(ctx, now, id) == Some(true);
+            if is_retransmission {
+                silent.push(id);
+            }
+        }
         if let Some((next, _)) = lacking.iter().find(|(at, _)| *at > now) {
             ctx.timers.arm_by(*next, Timer::LeaveGroups);
         }

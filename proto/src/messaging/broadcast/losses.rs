@@ -48,7 +48,7 @@ pub(super) fn has_joined(ctx: &Context, at: Time) -> bool {
 }
 
 /// Returns whether an origin has started after this node, which is then owed all its broadcasts.
-fn is_younger(ctx: &Context, origin: &Identity) -> bool {
+fn has_started_later(ctx: &Context, origin: &Identity) -> bool {
     ctx.members.get(SELF).is_some_and(|me| me.identity.generation < origin.generation)
 }
 
@@ -59,7 +59,7 @@ pub(super) fn schedule_review(ctx: &mut Context, now: Time) {
 impl Broadcasts {
     /// Returns the account of an origin. A new one begins after `start` at the latest.
     ///
-    /// All members may broadcast at about the same time. The table therefore has room for each of
+    /// All members may broadcast at about the same time. The table therefore has capacity for each of
     /// them: if it dropped an origin too early, copies of its broadcasts would count as new and
     /// circulate forever.
     pub(super) fn account(&mut self, ctx: &Context, origin: &Identity, start: u32) -> &mut Account {
@@ -72,7 +72,7 @@ impl Broadcasts {
         }
         self.accounts.entry(origin.clone()).or_insert_with(|| {
             let mut account = Account::new(start);
-            if is_younger(ctx, origin) {
+            if has_started_later(ctx, origin) {
                 account.owe_after(0);
             }
             Box::new(account)
@@ -104,7 +104,7 @@ impl Broadcasts {
     pub(crate) fn has_lost(&self, ctx: &Context, now: Time, origin: &Identity, index: u32) -> bool {
         !self.has_received(origin, index)
             && (is_owed_all_offers(ctx, now)
-                || is_younger(ctx, origin)
+                || has_started_later(ctx, origin)
                 || self.accounts.get(origin).is_some_and(|account| is_newer(index, account.start)))
     }
 
@@ -121,11 +121,11 @@ impl Broadcasts {
         // The tallies that follow a report show which gaps it has covered. Without waiting for
         // them, these gaps would be reported a second time.
         let awaits_tallies = self.reported.is_some_and(|at| now.since(at) < tally::LATEST);
-        let patience = if awaits_tallies { Duration::MAX } else { BROADCAST_KEPT };
+        let timeout = if awaits_tallies { Duration::MAX } else { BROADCAST_KEPT };
         let open = self
             .accounts
             .values_mut()
-            .filter_map(|account| account.review(now, patience, self.reported));
+            .filter_map(|account| account.review(now, timeout, self.reported));
         let missed = open.reduce(|sum, missed| sum + missed); // `None` if no account has a gap
         let wanted =
             self.accounts.iter().filter_map(|(origin, account)| account.oldest_missing(origin));

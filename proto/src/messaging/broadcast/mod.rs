@@ -58,7 +58,7 @@ pub(crate) struct Fanout {
     pub(crate) far: u16,
 }
 
-/// The origin of a broadcast that has just been delivered to the host program.
+/// The origin of a broadcast that has just been delivered to the application.
 pub(crate) struct Delivered {
     /// `None` if the origin is not in the table yet. A pending leave of this member may wait for
     /// the broadcast.
@@ -74,7 +74,7 @@ pub(crate) struct Broadcasts {
     last_index: u32,
     /// Index of the last one that a handover has included.
     handed_over: u32,
-    /// Boxed, because the map reserves room for eleven values at once.
+    /// Boxed, because the map reserves capacity for eleven values at once.
     accounts: BTreeMap<Identity, Box<Account>>,
     /// Whether the log has reported a broadcast that is too long for the datagrams of this node.
     logged_too_long: bool,
@@ -93,12 +93,12 @@ pub(crate) struct Broadcasts {
 /// # Errors
 /// `payload_too_large` if the payload exceeds `max_broadcast_bytes`.
 pub(crate) fn check_length(ctx: &Context, bytes: &[u8]) -> Result<()> {
-    let (length, most) = (bytes.len(), ctx.settings.max_broadcast_bytes as usize);
-    if length <= most {
+    let (length, max_bytes) = (bytes.len(), ctx.settings.max_broadcast_bytes as usize);
+    if length <= max_bytes {
         return Ok(());
     }
     let text = format!(
-        "the payload has {length} bytes and max_broadcast_bytes is {most}; nothing was sent"
+        "the payload has {length} bytes and max_broadcast_bytes is {max_bytes}; nothing was sent"
     );
     Err(Error::too_large(text))
 }
@@ -155,7 +155,7 @@ impl Broadcasts {
         Ok(index)
     }
 
-    /// Delivers a received broadcast to the host program and sends a receipt if the origin wants
+    /// Delivers a received broadcast to the application and sends a receipt if the origin wants
     /// one. Returns `None` for a copy of a broadcast that has been delivered before.
     ///
     /// The coordinator passes a delivered broadcast to [`forward`](Self::forward).
@@ -206,8 +206,8 @@ impl Broadcasts {
         record: BroadcastRecord,
         fanout: Fanout,
     ) {
-        let room = (ctx.settings.max_datagram_bytes as usize).saturating_sub(MIN_PACKET_BYTES);
-        let fits = broadcast_record_len(&record).is_some_and(|length| length <= room);
+        let capacity = (ctx.settings.max_datagram_bytes as usize).saturating_sub(MIN_PACKET_BYTES);
+        let fits = broadcast_record_len(&record).is_some_and(|length| length <= capacity);
         if !fits {
             ctx.stats.broadcasts_refused += 1;
             if !std::mem::replace(&mut self.logged_too_long, true) {
@@ -226,6 +226,7 @@ impl Broadcasts {
         self.enqueue(ctx, now, Source::Other(record.origin.short_id()), record, fanout);
     }
 
+    /// Queues a broadcast for gossip, and stores it for repair.
     fn enqueue(
         &mut self,
         ctx: &mut Context,
@@ -300,8 +301,8 @@ fn send_burst<'a>(
 /// A snapshot of an origin that is not in the table: its broadcast arrived before its member
 /// record.
 fn unknown_origin(ctx: &Context, now: Time, record: &BroadcastRecord) -> Node {
-    let claim = MemberRecord::bare(record.origin.clone(), record.address, Status::Unknown);
-    snapshot_of(&Member::of(&claim, now, ctx.wall_millis(now)), 0)
+    let placeholder = MemberRecord::bare(record.origin.clone(), record.address, Status::Unknown);
+    snapshot_of(&Member::of(&placeholder, now, ctx.wall_millis(now)), 0)
 }
 
 #[cfg(test)]
@@ -412,14 +413,14 @@ mod tests {
     #[test]
     fn a_full_table_drops_the_origin_that_was_silent_for_longest() {
         let (mut broadcasts, mut ctx) = (Broadcasts::default(), Context::for_test(&["a", "b"]));
-        let most = limits::BROADCAST_ORIGINS + ctx.members.len();
+        let max_bytes = limits::BROADCAST_ORIGINS + ctx.members.len();
         let name = |number: usize| origin(&format!("node-{number}"));
-        for number in 0..most {
+        for number in 0..max_bytes {
             broadcasts.mark_received(&mut ctx, Time(number as u64), &name(number), 1);
         }
-        broadcasts.mark_received(&mut ctx, Time(most as u64), &name(0), 2);
-        broadcasts.mark_received(&mut ctx, Time(most as u64), &name(most), 1);
-        assert_eq!(broadcasts.origins(), most);
+        broadcasts.mark_received(&mut ctx, Time(max_bytes as u64), &name(0), 2);
+        broadcasts.mark_received(&mut ctx, Time(max_bytes as u64), &name(max_bytes), 1);
+        assert_eq!(broadcasts.origins(), max_bytes);
         assert!(broadcasts.has_received(&name(0), 1));
         assert!(!broadcasts.has_received(&name(1), 1));
     }

@@ -48,6 +48,7 @@ pub(super) struct RepairBuffer {
     order: BTreeSet<(Time, BroadcastId)>,
     /// Sum of the payloads.
     bytes: usize,
+    /// Each origin's share of the buffer.
     shares: Shares,
     /// Lower end of the last offered set. The next offer continues below it.
     last_offered: BroadcastId,
@@ -78,6 +79,7 @@ impl RepairBuffer {
         }
     }
 
+    /// Removes the broadcasts that are older than [`limits::BROADCAST_KEPT`].
     fn drop_expired(&mut self, now: Time) {
         while let Some((at, key)) = self.order.first().copied()
             && now.since(at) > limits::BROADCAST_KEPT
@@ -175,7 +177,8 @@ pub(super) fn index_sets(origin: u32, mut rest: &[u32]) -> Vec<IndexSet> {
 }
 
 impl Broadcasts {
-    /// The recent broadcasts of one origin, a short id, since a moment, the newest first.
+    /// Returns the indexes of the broadcasts of `origin`, a short id, that were stored at or after `since`, the newest
+    /// first.
     pub(crate) fn recent_of(&self, origin: u32, since: Time) -> Vec<IndexSet> {
         let stored = self.recent.stored.range((origin, 0)..=(origin, u32::MAX)).rev();
         let recent = stored.filter(|(_, stored)| stored.at >= since);
@@ -183,7 +186,7 @@ impl Broadcasts {
         index_sets(origin, &indexes)
     }
 
-    /// Writes into a packet which broadcasts this node can repeat, and which it lacks.
+    /// Adds HAVE records for the broadcasts that this node can retransmit, and WANT records for those that it lacks.
     pub(crate) fn write_offers(&mut self, now: Time, packet: &mut PacketWriter<'_>) {
         for set in self.recent.next_offers(now) {
             packet.push(&Record::Have(set));

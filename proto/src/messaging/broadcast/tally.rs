@@ -52,14 +52,16 @@ pub(super) struct Tallies {
 }
 
 impl Tallies {
+    /// Logs a broadcast of this node. Broadcasts within [`RESOLUTION`] share an entry.
     pub(super) fn on_broadcast(&mut self, now: Time, index: u32) {
         self.settle_before(now - SETTLED);
         match self.recent.back_mut().filter(|(began, ..)| now.since(*began) < RESOLUTION) {
-            Some(entry) => (entry.1, entry.2) = (now, index),
+            Some((_, last_at, last_index)) => (*last_at, *last_index) = (now, index),
             None => self.recent.push_back((now, now, index)),
         }
     }
 
+    /// Marks the broadcasts that were sent before `end` as settled, so that tallies include them.
     pub(super) fn settle_before(&mut self, end: Time) {
         while let Some((_, at, index)) = self.recent.front().copied()
             && at < end
@@ -107,7 +109,8 @@ impl Broadcasts {
         }
     }
 
-    /// This node has learned of an instance. Earlier broadcasts were not meant for it.
+    /// Handles a new instance of a member: records that the broadcasts so far were not meant for it, and schedules its
+    /// first tally.
     pub(crate) fn on_new_member(&mut self, ctx: &mut Context, now: Time, short_id: u32) {
         let recent = self.tallies.recent.back().map(|(_, at, index)| (*at, *index));
         if let Some(last) = recent.or(self.tallies.settled) {
@@ -128,7 +131,8 @@ impl Broadcasts {
         (earlier.is_some() || is_newer(last, after)).then_some(Record::Tally(tally))
     }
 
-    /// Must be called after a broadcast, and when a member has become healthy.
+    /// Schedules a round of tallies if this node has ever broadcast. Must be called after a broadcast, and when a
+    /// member has become healthy.
     pub(crate) fn schedule_tallies(&self, ctx: &mut Context, now: Time) {
         if self.tallies.settled.is_some() || !self.tallies.recent.is_empty() {
             ctx.timers.arm_once(now + INTERVAL, MessagingTimer::Tallies);

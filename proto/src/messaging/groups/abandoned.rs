@@ -1,4 +1,5 @@
-//! Received requests for which no caller waits any more: it has cancelled the request, its time has passed, or it is gone.
+//! Received requests for which no caller waits any more: it has cancelled the request, its time has passed, or it is
+//! gone.
 //!
 //! The driver gets a notice, so that it stops the handler, and drops the request if no handler has begun it.
 //!
@@ -25,7 +26,8 @@ pub(super) const ABANDONED: &str = "the request was cancelled, or its time has p
 /// Minimum interval between two searches for expired requests, each of which visits all open ones.
 const SEARCH_INTERVAL: Duration = Duration::from_millis(1);
 
-/// Notes that the caller of a request no longer waits, and reports that once.
+/// Records that the caller of a request no longer waits, and notifies the driver once. `caller` is the reason. The
+/// request stays open while a reply can still be sent, or a handler must still end it.
 pub(super) fn abandon(group: &mut Group, io: &mut GroupIo<'_>, id: u64, caller: Caller) {
     let Some(question) = io.questions.get(id) else { return };
     let member = question.peer.member;
@@ -40,6 +42,7 @@ pub(super) fn abandon(group: &mut Group, io: &mut GroupIo<'_>, id: u64, caller: 
     }
     // A call of this node ends by itself, and needs no refusal.
     let is_gone = caller == Caller::Gone || question.caller == Caller::Gone || member == SELF;
+    // In a served group, the driver replies even to abandoned requests, so they stay until then.
     match (is_gone, group.is_served) {
         (true, false) => io.questions.remove(id),
         (true, true) => io.questions.abandon(id, Caller::Gone),

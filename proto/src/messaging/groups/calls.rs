@@ -1,4 +1,4 @@
-//! Calls of the program that wait for members of a group: deliveries and requests.
+//! Calls of the application that wait for members of a group: deliveries and requests.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;

@@ -23,9 +23,9 @@ use crate::time::Time;
 
 /// Interval of the regular exchanges with a random member.
 pub(super) const INTERVAL: Duration = Duration::from_secs(60);
-/// Time after which a newcomer asks a second member if the first one has not answered. It doubles with
+/// Time after which a newcomer asks a second member if the first one has not responded. It doubles with
 /// each further member, up to `INTERVAL`.
-const PATIENCE: Duration = Duration::from_secs(2);
+const FIRST_TIMEOUT: Duration = Duration::from_secs(2);
 /// Time after which a newcomer asks a member again. The member drops the request if it takes the newcomer
 /// for dead meanwhile.
 const OVERDUE: Duration = Duration::from_secs(20);
@@ -34,15 +34,15 @@ const OVERDUE: Duration = Duration::from_secs(20);
 pub(super) const SECOND_DELAY: Duration = Duration::from_secs(1);
 
 /// Time for which newcomers look for a member with the state before the oldest one begins without.
-const SEARCH: Duration = Duration::from_millis(200);
-/// Replaces [`SEARCH`] in a node that knows no other member of the cluster, or waits for the
+const SEARCH_TIME: Duration = Duration::from_millis(200);
+/// Replaces [`SEARCH_TIME`] in a node that knows no other member of the cluster, or waits for the
 /// response of a seed.
-const LONG_SEARCH: Duration = Duration::from_secs(2);
-/// Replaces [`SEARCH`] after the last member with the state has gone, because another newcomer may
+const LONG_SEARCH_TIME: Duration = Duration::from_secs(2);
+/// Replaces [`SEARCH_TIME`] after the last member with the state has gone, because another newcomer may
 /// have got the state from it.
-const LOST_SEARCH: Duration = Duration::from_secs(10);
+const LOST_SEARCH_TIME: Duration = Duration::from_secs(10);
 /// Additional delay for each older newcomer, in case that one does not begin.
-const TURN: Duration = Duration::from_millis(500);
+const TURN_DELAY: Duration = Duration::from_millis(500);
 
 /// Maximum number of members of whose exchanges a node keeps track.
 const MAX_ATTEMPTS: usize = 8;
@@ -80,6 +80,7 @@ pub(super) struct StateExchanges {
     pub(super) is_wanted: bool,
     /// Whether other members can take the state from this one.
     pub(super) has_state: bool,
+    /// Id of the member that began the application's state, once it has one.
     pub(super) origin: Option<u16>,
     /// The origins whose state the application has, as far as members still publish them.
     pub(super) merged: PagedSet<u16>,
@@ -88,17 +89,20 @@ pub(super) struct StateExchanges {
     /// Whether an exchange is due that must not be with a newcomer: the second one after this node has
     /// joined, or one that replaces a failed one.
     pub(super) is_due: bool,
+    /// When this node joined the group.
     pub(super) joined: Time,
     /// When this node found the first other newcomer.
-    met: Option<Time>,
+    newcomer_met_at: Option<Time>,
     /// When this node last saw a member with the state.
-    pub(super) seen: Option<Time>,
+    pub(super) holder_seen_at: Option<Time>,
     /// The member for the next exchange, if it must be a certain one.
     pub(super) with: Option<MemberId>,
+    /// The exchanges that this node has begun and not finished, the oldest first.
     attempts: Vec<ExchangeAttempt>,
     /// Id of the last event that gave a newcomer the state of a member that began the exchange.
     offered: Option<u64>,
-    pub(super) patience: Duration,
+    /// Time for which a newcomer waits for a response before it asks a further member.
+    pub(super) response_timeout: Duration,
 }
 
 /// Start time and instance id of a process.
@@ -123,7 +127,13 @@ pub(super) enum ExchangeStep {
 
 impl StateExchanges {
     pub(super) fn new(group: GroupId, is_wanted: bool) -> Self {
-        Self { group, is_wanted, is_current: !is_wanted, patience: PATIENCE, ..Self::default() }
+        Self {
+            group,
+            is_wanted,
+            is_current: !is_wanted,
+            response_timeout: FIRST_TIMEOUT,
+            ..Self::default()
+        }
     }
 
     /// Returns what other members learn about the application's state.
@@ -136,9 +146,9 @@ impl StateExchanges {
     }
 
     /// Returns the time to wait for a response, and doubles it for the next one.
-    fn next_patience(&mut self) -> Duration {
-        let doubled = (self.patience * 2).min(INTERVAL);
-        std::mem::replace(&mut self.patience, doubled)
+    fn next_timeout(&mut self) -> Duration {
+        let doubled = (self.response_timeout * 2).min(INTERVAL);
+        std::mem::replace(&mut self.response_timeout, doubled)
     }
 
     /// Returns whether an exchange waits for the response to this request.
@@ -156,21 +166,22 @@ impl StateExchanges {
         may_miss_members: bool,
     ) -> ExchangeStep {
         if others.iter().any(|other| other.has_state) {
-            self.seen = Some(now);
-            return ExchangeStep::Wait(now + self.next_patience()); // all of them were asked
+            self.holder_seen_at = Some(now);
+            return ExchangeStep::Wait(now + self.next_timeout()); // all of them were asked
         }
         if self.has_state && !others.is_empty() {
             return ExchangeStep::Begin; // the others are newcomers, and will ask this node
         }
-        let begin = match self.seen {
-            Some(seen) => seen + LOST_SEARCH,
-            None if others.is_empty() => self.joined + SEARCH,
-            None => *self.met.get_or_insert(now) + SEARCH,
+        let begin = match self.holder_seen_at {
+            Some(holder_seen_at) => holder_seen_at + LOST_SEARCH_TIME,
+            None if others.is_empty() => self.joined + SEARCH_TIME,
+            None => *self.newcomer_met_at.get_or_insert(now) + SEARCH_TIME,
         };
-        let begin = if may_miss_members { begin.max(self.joined + LONG_SEARCH) } else { begin };
+        let begin =
+            if may_miss_members { begin.max(self.joined + LONG_SEARCH_TIME) } else { begin };
         // The oldest newcomer begins first, and each younger one a turn later.
         let older = others.iter().filter(|other| other.began < me).count();
-        let turn = begin + TURN * older as u32;
+        let turn = begin + TURN_DELAY * older as u32;
         if now >= turn { ExchangeStep::Begin } else { ExchangeStep::Wait(turn) }
     }
 
@@ -188,8 +199,9 @@ impl StateExchanges {
             holders.retain(|(_, id)| !self.has_asked(*id));
         }
         holders.sort_unstable();
-        let half = holders.len().div_ceil(2) as u64;
-        holders.get((random % half.max(1)) as usize).map(|(_, id)| *id)
+        let older_half = holders.len().div_ceil(2) as u64;
+        let index = (random % older_half.max(1)) as usize;
+        holders.get(index).map(|(_, id)| *id)
     }
 
     /// Returns whether the application has merged no state of this origin.
@@ -197,7 +209,8 @@ impl StateExchanges {
         origin != self.origin && origin.is_some_and(|origin| !self.merged.contains(&origin))
     }
 
-    /// Returns the next step.
+    /// Decides whether to ask a member for an exchange, to begin with the application's own state, or to wait. `random`
+    /// selects among suitable members.
     pub(super) fn next(
         &mut self,
         now: Time,
@@ -213,7 +226,7 @@ impl StateExchanges {
         // member in `with` goes first, unless this node is still a newcomer.
         if !self.is_current || (self.is_due && with.is_none()) {
             if let Some(member) = self.choose(now, others, random) {
-                self.seen = Some(now);
+                self.holder_seen_at = Some(now);
                 return ExchangeStep::Ask(member);
             }
             if !self.is_current {
@@ -245,11 +258,11 @@ impl StateExchanges {
             progress: ExchangeProgress::Asked,
             since: now,
         });
-        let patience = self.next_patience();
+        let response_timeout = self.next_timeout();
         now + match (self.is_current, self.is_due) {
             (true, false) => INTERVAL,
             (true, true) => SECOND_DELAY,
-            (false, _) => patience,
+            (false, _) => response_timeout,
         }
     }
 
@@ -290,7 +303,7 @@ impl StateExchanges {
     /// time. The first time makes the second exchange due.
     pub(super) fn finish(&mut self, member: MemberId) -> bool {
         self.forget(member);
-        (self.patience, self.has_state) = (PATIENCE, true);
+        (self.response_timeout, self.has_state) = (FIRST_TIMEOUT, true);
         let is_first = !std::mem::replace(&mut self.is_current, true);
         self.is_due |= is_first;
         is_first

@@ -3,7 +3,7 @@
 //! It gives up its keys, and publishes that it is finishing, so that others send it no new requests. When the handlers
 //! have ended, or after `work_timeout_millis`, it begins to leave (`leaving`).
 
-use super::farewell::MESSAGE_PATIENCE;
+use super::farewell::MESSAGE_TIMEOUT;
 use super::group::{Group, GroupIo};
 use super::questions::Caller;
 use crate::time::Time;
@@ -45,7 +45,7 @@ pub(crate) fn is_needed(group: &Group, io: &GroupIo<'_>) -> bool {
 pub(crate) fn begin(group: &mut Group, io: &mut GroupIo<'_>, is_left: bool) {
     group.stop_work(io);
     let finishing = group.finishing.get_or_insert(Finishing {
-        accepts_until: io.now + MESSAGE_PATIENCE,
+        accepts_until: io.now + MESSAGE_TIMEOUT,
         work_deadline: io.ctx.work_deadline(io.now),
         is_left,
     });

@@ -1,7 +1,7 @@
 //! A member that leaves a group gives its state to a member that stays.
 //!
 //! It may be the only one with some entries: their sender was killed, or the others were cut off or missed
-//! messages. The program is asked right before its last event, so the state includes all that it has
+//! messages. The application is asked right before its last event, so the state includes all that it has
 //! received, also the state of other members that leave.
 //!
 //! After each second without a response, the member sends its state to another one.

@@ -1,8 +1,8 @@
 //! Groups: members of the cluster that exchange ordered messages, requests and state.
 //!
 //! [`Groups`] finds the group that an input is for, and a [`Group`] handles it. Frames travel through
-//! [`transport`](crate::messaging::transport). [`SharedWork`] learns the members and their roles, and returns the requests that
-//! it wants sent. Neither of them calls back.
+//! [`transport`](crate::messaging::transport). [`SharedWork`] learns the members and their roles, and returns the
+//! requests that it wants sent. Neither of them calls back.
 
 pub(crate) mod abandoned;
 mod calls;
@@ -57,7 +57,7 @@ use crate::time::Time;
 use crate::timers::MessagingTimer;
 use calls::OutgoingRequest;
 use group::Shared;
-use membership::MemberNews;
+use membership::MemberSummary;
 use peer::Peer;
 use questions::Caller;
 
@@ -223,7 +223,7 @@ impl Groups {
     /// Adds the members of a group that this node has just joined, and begins to look for their state.
     pub(crate) fn meet_members(&mut self, env: Env<'_>, id: GroupId) {
         let others = env.ctx.members.healthy_others();
-        let news: Vec<_> = others.map(|(member, _)| MemberNews::of(env.ctx, member)).collect();
+        let news: Vec<_> = others.map(|(member, _)| MemberSummary::of(env.ctx, member)).collect();
         self.with(env, id, |group, io| {
             news.iter().for_each(|news| group.update_member(io, news));
             group.exchange.seek(io);
@@ -307,7 +307,7 @@ impl Groups {
             if let Some(inbox) = &mut self.shared.map_inbox {
                 inbox.has_member_change = true;
             }
-            let news = MemberNews::of(env.ctx, id);
+            let news = MemberSummary::of(env.ctx, id);
             self.each(env, |group, io| group.update_member(io, &news));
         }
     }

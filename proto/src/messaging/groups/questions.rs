@@ -12,7 +12,7 @@ use crate::timers::MessagingTimer;
 /// What happens with a reply of the application.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Purpose {
-    /// It answers the request with this number. The number of a request of this node is its ticket.
+    /// It responds to the request with this number. The number of a request of this node is its ticket.
     Answer(u64),
     /// It is the application's state, which the other member gets.
     State,

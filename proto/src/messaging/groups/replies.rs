@@ -35,7 +35,7 @@ impl Group {
                 if self.exchange.is_offer(id) && reply.is_ok() {
                     state::on_merged(self, io, peer.member, true);
                 }
-                // The parts of a cancelled stream are dropped, so an answer would make it look complete.
+                // The parts of a cancelled stream are dropped, so a response would make it look complete.
                 let is_cancelled = caller == Caller::Cancelled;
                 let reply = if is_cancelled { Err(Refusal::Rejected(ABANDONED)) } else { reply };
                 self.known_peer(peer.member)

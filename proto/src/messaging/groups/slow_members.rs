@@ -1,8 +1,8 @@
-//! Members whose programs do not read. Calls do not wait for them, and they miss messages once
+//! Members whose applications do not read. Calls do not wait for them, and they miss messages once
 //! [`limits::GROUP_QUEUE_BYTES`] wait for them.
 //!
-//! The member itself reports that its program has no room ([`Full`](GroupFrameKind::Full)), so a slow network
-//! is not mistaken for a program that hangs. Calls do not wait for suspected members either.
+//! The member itself reports that its application has no capacity ([`Full`](GroupFrameKind::Full)), so a slow network
+//! is not mistaken for an application that hangs. Calls do not wait for suspected members either.
 //!
 //! `publish` waits 80 ms for a member with a full queue, and `send` not at all, so that two
 //! handlers cannot block each other. After a second, the member misses what exceeds the limit, and
@@ -24,7 +24,7 @@ use crate::wire::Status;
 
 /// Time for which a call waits for a member whose application has a full queue. With the time on the
 /// network, a call is a tenth of a second late at most.
-const FULL_PATIENCE: Duration = Duration::from_millis(80);
+const FULL_QUEUE_WAIT: Duration = Duration::from_millis(80);
 
 impl Peer {
     /// Sends messages. The call with `ticket` waits for the member, unless that is stuck.
@@ -35,6 +35,7 @@ impl Peer {
         payloads: &[Arc<[u8]>],
         ticket: Option<Ticket>,
     ) {
+        // A call does not wait for a stuck member, unless it has a timeout, or is a `send` that awaits a broken link.
         let skipped = ticket.filter(|ticket| {
             self.is_stuck(io.now)
                 && match io.calls.wait(*ticket) {
@@ -52,7 +53,7 @@ impl Peer {
 
     /// Whether `send` waits until the link to the member works again.
     fn awaits_link(&self, io: &GroupIo<'_>) -> bool {
-        self.is_unreachable() && !self.takes_nothing(io.now) && !self.has_lasting_cut()
+        self.is_unreachable() && !self.is_unresponsive(io.now) && !self.has_lasting_cut()
     }
 
     /// Drops messages for a member whose queue is full, and tells it how many it has missed.
@@ -84,10 +85,10 @@ impl Peer {
         self.channel.sending.note_full(io.now, delivered);
         caller::hurry_feedback(&mut self.channel, io.ctx, io.now);
         // Two members that send to each other inside of their handlers must not wait for each other.
-        if self.channel.sending.has_room(0) {
+        if self.channel.sending.has_capacity(0) {
             self.end_waits(io, |wait| wait == AwaitedMembers::Reader);
         }
-        io.arm_within(FULL_PATIENCE, MessagingTimer::GroupSlow(self.channel.peer()));
+        io.arm_within(FULL_QUEUE_WAIT, MessagingTimer::GroupSlow(self.channel.peer()));
     }
 
     /// Notes whether the member is suspected.
@@ -100,13 +101,12 @@ impl Peer {
         }
     }
 
-    /// Ends the calls that wait for a member that takes nothing. Writes to the log if that has lasted for
-    /// a second.
+    /// Ends the calls that wait for a slow or stuck member. Logs a warning once its queue has been full for a second.
     pub(super) fn slow_timer(&mut self, io: &mut GroupIo<'_>) {
         let (full_since, is_stuck) = (self.channel.sending.full_since(), self.is_stuck(io.now));
         // Once the limit is reached, the member sets the pace of the calls while it reads.
-        let is_at_limit = !self.channel.sending.has_room(0);
-        let is_slow = full_since.is_some_and(|since| since + FULL_PATIENCE <= io.now);
+        let is_at_limit = !self.channel.sending.has_capacity(0);
+        let is_slow = full_since.is_some_and(|since| since + FULL_QUEUE_WAIT <= io.now);
         if is_stuck || (is_slow && !is_at_limit) {
             let may_heal = self.awaits_link(io);
             self.end_waits(io, |wait| {
@@ -114,8 +114,9 @@ impl Peer {
             });
         }
         // The timer repeats until the member has recovered or counts as stuck.
-        if !self.takes_nothing(io.now) && (full_since.is_some() || self.suspected_since.is_some()) {
-            io.arm_within(FULL_PATIENCE, MessagingTimer::GroupSlow(self.channel.peer()));
+        if !self.is_unresponsive(io.now) && (full_since.is_some() || self.suspected_since.is_some())
+        {
+            io.arm_within(FULL_QUEUE_WAIT, MessagingTimer::GroupSlow(self.channel.peer()));
         }
         let was_logged = self.is_logged_as_stuck;
         self.is_logged_as_stuck = full_since.is_some() && is_stuck;
@@ -179,6 +180,7 @@ impl Peer {
         }
     }
 
+    /// Logs the text that `text` makes of the member's name and the group's name.
     pub(super) fn log(
         &self,
         ctx: &mut Context,

@@ -34,6 +34,10 @@ const NEW_SOURCE_DELAY: Duration = Duration::from_secs(5);
 /// A process of this age has not just started. If it has the state when this node finds it, it got the
 /// state elsewhere. This guess applies only to members that publish no origin.
 const ESTABLISHED_AGE_MILLIS: u64 = 10_000;
+/// A failed exchange is retried after the response timeout divided by this number.
+const RETRY_DIVISOR: u32 = 8;
+/// Time after a member has become healthy in which it counts as just found.
+const JUST_FOUND: Duration = Duration::from_secs(5);
 
 impl StateExchanges {
     /// Begins to look for members with the state, after this node has joined.
@@ -44,6 +48,7 @@ impl StateExchanges {
         }
     }
 
+    /// Schedules the next step of the exchanges after `delay` at the latest.
     fn step_within(&self, io: &mut GroupIo<'_>, delay: Duration) {
         io.arm_within(delay, MessagingTimer::GroupState(self.group));
     }
@@ -75,14 +80,19 @@ impl StateExchanges {
     fn fail(&mut self, io: &mut GroupIo<'_>, member: MemberId) {
         if self.advance(member, ExchangeProgress::Failed) {
             self.is_due |= self.is_current;
-            self.step_within(io, self.patience / 8);
+            self.step_within(io, self.response_timeout / RETRY_DIVISOR);
         }
     }
 }
 
 impl Group {
     /// Schedules an exchange after a member that shares state has joined, or has got the state.
-    pub(super) fn meet_state(&mut self, io: &mut GroupIo<'_>, id: MemberId, has_joined: bool) {
+    pub(super) fn on_state_member_changed(
+        &mut self,
+        io: &mut GroupIo<'_>,
+        id: MemberId,
+        has_joined: bool,
+    ) {
         let exchange = &self.exchange;
         let Some(peer) = self.peers.get(&id).filter(|_| exchange.is_wanted) else { return };
         let has_state = peer.role.state == SharedState::Present;
@@ -108,10 +118,15 @@ impl Group {
     /// another one, although the first response may still come. A newcomer whose second exchange is
     /// due asks the leaving member once more, because that may be the last one with what was
     /// published while the newcomer joined.
-    pub(super) fn miss_state(&mut self, io: &mut GroupIo<'_>, id: MemberId, state: SharedState) {
+    pub(super) fn on_state_member_left(
+        &mut self,
+        io: &mut GroupIo<'_>,
+        id: MemberId,
+        state: SharedState,
+    ) {
         let had_state = state == SharedState::Present;
         if had_state && !self.exchange.is_current {
-            self.exchange.seen = Some(io.now); // it may just have given the state to another newcomer
+            self.exchange.holder_seen_at = Some(io.now); // it may just have given the state to another newcomer
         }
         let has_left = self.peers.get(&id).is_some_and(|peer| peer.left.is_some());
         let can_answer = had_state && has_left && self.leaving.is_none();
@@ -204,7 +219,7 @@ fn origin_begun_by(ctx: &Context, id: MemberId) -> u16 {
 fn is_from_elsewhere(ctx: &Context, now: Time, id: MemberId) -> bool {
     ctx.members.get(id).is_some_and(|member| {
         let age = ctx.wall_millis(now).saturating_sub(member.identity.generation);
-        age > ESTABLISHED_AGE_MILLIS && now.since(member.healthy_since) < Duration::from_secs(5)
+        age > ESTABLISHED_AGE_MILLIS && now.since(member.healthy_since) < JUST_FOUND
     })
 }
 

@@ -35,7 +35,7 @@ pub(crate) fn reply_parts(
         return Err(no_caller());
     };
     if !asked.is_awaited(io.now) {
-        // Without waiting for the timer, so that no answer can complete the stream without these parts.
+        // Without waiting for the timer, so that no response can complete the stream without these parts.
         abandon(group, io, id, Caller::Cancelled);
         return Err(no_caller());
     }

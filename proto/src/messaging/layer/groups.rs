@@ -1,4 +1,4 @@
-//! Groups: the calls of the host program, and those of the driver for their connections.
+//! Groups: the calls of the application, and those of the driver for their connections.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;

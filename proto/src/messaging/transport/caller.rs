@@ -69,7 +69,7 @@ pub(crate) fn release_by_datagram(channel: &Channel, ctx: &mut Context) {
     let frames: Vec<_> =
         channel.sending.unreleased().map(|request| Feedback::Release.frame(request)).collect();
     let Some(first) = frames.first() else { return };
-    let most = channel.room_for_copies(ctx) / (first.head().len() + first.payload.len());
+    let most = channel.capacity_for_copies(ctx) / (first.head().len() + first.payload.len());
     frames.chunks(most.max(1)).for_each(|frames| channel.send_copy(ctx, frames));
 }
 

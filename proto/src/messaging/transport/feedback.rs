@@ -67,11 +67,11 @@ impl Releases {
         self.0.values().map(|release| release.resend.deadline()).min()
     }
 
-    /// Adds the copies that are due to `frames`, as far as there is `room`.
-    pub(super) fn copy(&mut self, now: Time, room: &mut usize, frames: &mut Vec<GroupFrame>) {
+    /// Adds the copies that are due to `frames`, as far as there is `capacity`.
+    pub(super) fn copy(&mut self, now: Time, capacity: &mut usize, frames: &mut Vec<GroupFrame>) {
         for release in self.0.values_mut().filter(|release| release.resend.is_due(now)) {
             let frame = Feedback::Release.frame(release.request);
-            if !frame.take_room(room) {
+            if !frame.take_capacity(capacity) {
                 break;
             }
             frames.push(frame);

@@ -1,7 +1,7 @@
 //! Frames on the connections of groups.
 //!
 //! A member sends the messages of one group to one other member on a connection of their own. It
-//! begins with GROUP_OPEN in one sequence of frames, which the receiver answers with GROUP_OPENED,
+//! begins with GROUP_OPEN in one sequence of frames, to which the receiver responds with GROUP_OPENED,
 //! or by closing the connection. Then both send group frames until one of them closes the
 //! connection:
 //!
@@ -13,7 +13,7 @@
 //! | payload | bytes | of a refusal: the reason, in UTF-8, after a byte 255 if a request with terms has not started; of missed messages: their number, u64 |
 //!
 //! The opening member sends messages, requests, states and the numbers of missed messages, numbered
-//! from 1 without a gap. The number of an acknowledgement covers all lower ones; that of an answer
+//! from 1 without a gap. The number of an acknowledgement covers all lower ones; that of a response
 //! or a refusal is the number of the request or state. "No room" has the number of the last
 //! delivered message. Another kind or a gap closes the connection, and so does a frame whose rest
 //! does not arrive. The sender then connects again, and repeats what follows the number in
@@ -38,13 +38,13 @@ use crate::wire::DecodeError;
 pub enum GroupFrameKind {
     /// A message.
     Message = 1,
-    /// A request, which the receiver answers.
+    /// A request, to which the receiver responds.
     Request = 2,
     /// The receiver's application has capacity for everything up to this number.
     Ack = 3,
     /// The response to the request with this number.
     Answer = 4,
-    /// The application does not answer the request with this number. The payload says why.
+    /// The application does not respond to the request with this number. The payload says why.
     Refusal = 5,
     /// The sender's state, a request for that of the receiver.
     State = 6,
@@ -57,7 +57,7 @@ pub enum GroupFrameKind {
     Full = 8,
     /// The receiver has missed messages before this one. The payload is their number, a u64.
     Missed = 9,
-    /// A request for the keys that the receiver shares, which the engine answers. With a payload, it is an
+    /// A request for the keys that the receiver shares, to which the engine responds. With a payload, it is an
     /// extension, such as a message to a subject.
     Keys = 10,
     /// The next part of the streamed response to the request with this number.
@@ -176,10 +176,10 @@ impl GroupFrame {
         Self::new(GroupFrameKind::Want, number, Arc::default())
     }
 
-    /// Subtracts the length of the encoded frame from `room`. Returns false if the frame does not fit.
-    pub(super) fn take_room(&self, room: &mut usize) -> bool {
-        let rest = room.checked_sub(GroupFrameHead::BYTES + self.payload.len());
-        *room = rest.unwrap_or(*room);
+    /// Subtracts the length of the encoded frame from `capacity`. Returns false if the frame does not fit.
+    pub(super) fn take_capacity(&self, capacity: &mut usize) -> bool {
+        let rest = capacity.checked_sub(GroupFrameHead::BYTES + self.payload.len());
+        *capacity = rest.unwrap_or(*capacity);
         rest.is_some()
     }
 

@@ -107,7 +107,7 @@ impl KeptAnswers {
             let is_lost =
                 kept.to == to && kept.connection_serial != current && numbers.contains(&number);
             if is_lost
-                && (receiving.has_answer(number) || receiving.answer(now, kept.answer.clone()))
+                && (receiving.has_response(number) || receiving.answer(now, kept.answer.clone()))
             {
                 kept.connection_serial = current;
                 has_queued = true;

@@ -1,7 +1,7 @@
 //! The parts of streamed responses, until their reader has read them.
 //!
 //! Parts travel like other responses, on the connection that the caller has opened, so no full queue of events delays
-//! them. The answer or refusal that ends a stream follows its parts there, and never goes in a datagram, which could
+//! them. The response or refusal that ends a stream follows its parts there, and never goes in a datagram, which could
 //! overtake them. On a new connection, each stream begins again at its first unread part, with a frame `Resume`.
 //!
 //! The caller reports what it has read as [`Feedback`], and releases the stream when it has the end.
@@ -21,15 +21,18 @@ struct Stream {
     parts: VecDeque<Arc<[u8]>>,
     /// Sum of the [`cost`] of `parts`.
     cost: usize,
+    /// The response or rejection that follows the last part, once the handler has ended.
     end: Option<GroupFrame>,
     /// The number of frames, parts and then the end, that the current connection has carried.
     written: usize,
+    /// Whether a frame `Resume` with the index of the next part must precede that part.
     owes_resume: bool,
     /// Whether the stream is listed in [`Streams::turns`].
     has_turn: bool,
 }
 
 impl Stream {
+    /// Returns the bytes of parts that the stream's window can still take.
     const fn credit(&self) -> usize {
         limits::STREAM_WINDOW_BYTES.saturating_sub(self.cost)
     }
@@ -38,6 +41,7 @@ impl Stream {
         self.written < self.parts.len() + usize::from(self.end.is_some())
     }
 
+    /// Returns the next unwritten frame of the stream for the request `number`: a `Resume`, a part or the end.
     fn next_frame(&mut self, number: u64) -> Option<GroupFrame> {
         if !self.has_unwritten() {
             return None;
@@ -86,6 +90,7 @@ impl Streams {
         stream.credit()
     }
 
+    /// Returns the next frame of the stream whose turn it is, in round-robin order.
     pub(super) fn next_frame(&mut self) -> Option<GroupFrame> {
         loop {
             let number = self.turns.pop_front()?;
@@ -139,7 +144,7 @@ impl Streams {
         })
     }
 
-    /// Queues the answer or refusal that follows the parts of a stream.
+    /// Queues the response or refusal that follows the parts of a stream.
     pub(super) fn end_stream(&mut self, end: GroupFrame) {
         self.extend(end.number, |stream| stream.end = Some(end));
     }

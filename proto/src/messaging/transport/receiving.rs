@@ -19,7 +19,7 @@ pub(crate) enum Arrival {
     Duplicate,
     Next,
     /// It is the next one, but must wait.
-    NoRoom,
+    QueueFull,
     /// An earlier frame is missing.
     Gap,
 }
@@ -53,7 +53,8 @@ pub(crate) struct Receiving {
     /// datagrams, too.
     pub(super) copied: u64,
     pub(super) unconfirmed: Option<Unconfirmed>,
-    answers: VecDeque<GroupFrame>,
+    /// The responses that wait to be written to the connection.
+    responses: VecDeque<GroupFrame>,
     /// Sum of [`cost`] of all waiting responses.
     cost: usize,
     pub(crate) streams: Streams,
@@ -66,11 +67,12 @@ impl Receiving {
         self.delivered
     }
 
-    pub(super) const fn arrival(&self, first: u64, has_room: bool) -> Arrival {
+    /// Classifies frames that begin at the number `first` by their distance from the last delivered one.
+    pub(super) const fn arrival(&self, first: u64, has_capacity: bool) -> Arrival {
         match first.saturating_sub(self.delivered) {
             0 => Arrival::Duplicate,
-            1 if has_room => Arrival::Next,
-            1 => Arrival::NoRoom,
+            1 if has_capacity => Arrival::Next,
+            1 => Arrival::QueueFull,
             _ => Arrival::Gap,
         }
     }
@@ -81,10 +83,8 @@ impl Receiving {
         self.owes_full = false; // the report would name a frame after which the queue was not full
     }
 
-    /// Begins a connection, and counts anew if the sender does. Returns the connection that it
-    /// replaces.
-    ///
-    /// `delivered` is the number of the last message that the sender knows to be delivered.
+    /// Adopts a new incoming connection and its epoch. Returns the connection that it replaces. `delivered` is the
+    /// number of the last message that the sender knows to be delivered.
     pub(super) fn begin(
         &mut self,
         epoch: u64,
@@ -99,7 +99,7 @@ impl Receiving {
         self.connection.replace(connection)
     }
 
-    /// Counts anew if the sender does.
+    /// Resets this state if the sender has a new epoch, and raises the last delivered number to `delivered`.
     pub(super) fn count_from(&mut self, epoch: u64, delivered: u64) {
         if self.epoch != Some(epoch) {
             let connection = self.connection;
@@ -112,13 +112,13 @@ impl Receiving {
     pub(super) fn answer(&mut self, now: Time, frame: GroupFrame) -> bool {
         let cost = cost(frame.payload.len());
         // An empty queue takes any response, or one of the maximum size could never be sent.
-        if !self.answers.is_empty() && self.cost + cost > limits::GROUP_QUEUE_BYTES {
+        if !self.responses.is_empty() && self.cost + cost > limits::GROUP_QUEUE_BYTES {
             return false;
         }
         let number = self.unconfirmed.map_or(0, |before| before.number).max(frame.number);
         self.unconfirmed = Some(Unconfirmed { number, at: now });
         self.cost += cost;
-        self.answers.push_back(frame);
+        self.responses.push_back(frame);
         true
     }
 
@@ -128,13 +128,13 @@ impl Receiving {
     }
 
     /// Whether the response to the request with this number waits to be written.
-    pub(super) fn has_answer(&self, number: u64) -> bool {
-        self.answers.iter().any(|answer| answer.number == number)
+    pub(super) fn has_response(&self, number: u64) -> bool {
+        self.responses.iter().any(|answer| answer.number == number)
     }
 
     /// The payloads of the responses that no connection has carried.
-    pub(super) fn answers(&self) -> impl Iterator<Item = &[u8]> {
-        self.answers.iter().map(|answer| &*answer.payload)
+    pub(super) fn responses(&self) -> impl Iterator<Item = &[u8]> {
+        self.responses.iter().map(|answer| &*answer.payload)
     }
 
     /// Notes a release that may have overtaken its request.
@@ -144,7 +144,8 @@ impl Receiving {
         }
     }
 
-    /// Returns whether the request that is being delivered was released before.
+    /// Returns whether the request that is being delivered was released before. Forgets the releases up to this
+    /// request.
     pub(crate) fn take_release(&mut self, request: u64) -> bool {
         let released = &mut self.released;
         while released.first().is_some_and(|first| *first < request) {
@@ -163,7 +164,7 @@ impl Receiving {
     /// Returns whether the driver is writing a response.
     pub(crate) fn is_writing_response(&self, connections: &Connections) -> bool {
         let connection = self.connection.and_then(|id| connections.get(id));
-        connection.is_some_and(|connection| connection.carries_answer)
+        connection.is_some_and(|connection| connection.carries_response)
     }
 
     /// Returns the next frame for the connection.
@@ -175,7 +176,7 @@ impl Receiving {
         if std::mem::take(&mut self.owes_full) {
             return Some(report(GroupFrameKind::Full));
         }
-        let Some(answer) = self.answers.pop_front() else { return self.streams.next_frame() };
+        let Some(answer) = self.responses.pop_front() else { return self.streams.next_frame() };
         self.cost -= cost(answer.payload.len());
         Some(answer)
     }
@@ -200,7 +201,7 @@ mod tests {
         receiving.count_from(1, 3);
         let arrivals = [3, 4, 5].map(|number| receiving.arrival(number, true));
         assert_eq!(arrivals, [Arrival::Duplicate, Arrival::Next, Arrival::Gap]);
-        assert_eq!(receiving.arrival(4, false), Arrival::NoRoom);
+        assert_eq!(receiving.arrival(4, false), Arrival::QueueFull);
         receiving.count_from(1, u64::MAX);
         assert_eq!(receiving.arrival(u64::MAX, true), Arrival::Duplicate);
     }

@@ -74,8 +74,10 @@ pub(crate) fn read_missed(payload: &[u8]) -> Option<u64> {
 pub(super) struct UnansweredRequest {
     /// The call that waits for the response.
     ticket: Ticket,
+    /// When the member is next asked for the response, or sent the number of read parts.
     resend: Retransmit,
-    /// Whether the request has terms, so that the member understands its release.
+    /// Whether the request carries [`RequestTerms`], such as its deadline. Only then does the member understand a
+    /// release.
     has_terms: bool,
     pub(super) is_stream: bool,
     /// The number of parts that the application has read, once the response has any.
@@ -101,6 +103,7 @@ pub(crate) struct Sending {
     pub(super) unreported: BTreeSet<u64>,
     /// The payload of the last such report.
     report: Arc<[u8]>,
+    /// The releases of requests that the member has not acknowledged.
     releases: Releases,
     /// Whether a connection has ever been open.
     pub(super) was_connected: bool,
@@ -108,6 +111,7 @@ pub(crate) struct Sending {
     resend: Option<Retransmit>,
     /// Deadline of the timer for datagrams.
     pub(super) copies_at: Option<Time>,
+    /// Since when the member has reported that its application's queue is full.
     full_since: Option<Time>,
     /// The last frame that the member had delivered when it reported a full queue.
     full_after: Option<u64>,
@@ -117,6 +121,7 @@ pub(crate) struct Sending {
     calls: usize,
     /// Sum of [`cost`] of the messages at the front of the queue whose calls have returned early.
     released: usize,
+    /// Whether the member has been allowed to delay its acknowledgements on this connection.
     permit: DelayPermit,
     /// The number of the last message for whose acknowledgement a call waits.
     last_awaited: u64,
@@ -150,7 +155,7 @@ impl Sending {
 
     /// Returns the call that waits for the response to a request.
     pub(crate) fn caller(&self, number: u64) -> Option<Ticket> {
-        self.asked.get(&number).map(|question| question.ticket)
+        self.asked.get(&number).map(|request_state| request_state.ticket)
     }
 
     /// Whether a connection is open or being opened.
@@ -163,6 +168,7 @@ impl Sending {
         self.full_since
     }
 
+    /// Records that the member's queue is full after the frame with the number `delivered`.
     pub(crate) fn note_full(&mut self, now: Time, delivered: u64) {
         self.full_since.get_or_insert(now);
         self.full_after = Some(delivered);
@@ -199,7 +205,7 @@ impl Sending {
 
     /// Whether there is capacity for messages of this total [`cost`]. A queue without frames of the
     /// application has capacity for any.
-    pub(crate) fn has_room(&self, cost: usize) -> bool {
+    pub(crate) fn has_capacity(&self, cost: usize) -> bool {
         self.cost + cost <= limits::GROUP_QUEUE_BYTES
             || self.queue.iter().all(|item| item.kind.is_internal(&item.payload))
     }
@@ -349,9 +355,9 @@ impl Sending {
         }
         let UnacknowledgedItem { kind, payload, .. } = self.queue.get(self.written)?;
         // A response acknowledges its request. Updates of subjects have no call, but are awaited.
-        let is_awaited = self.acknowledged + (self.written as u64) < self.last_awaited
-            || kind.is_end(payload)
-            || kind.is_update(payload);
+        let last_written = self.acknowledged + self.written as u64;
+        let is_awaited =
+            last_written < self.last_awaited || kind.is_end(payload) || kind.is_update(payload);
         if let Some(number) = self.permit.before(is_awaited) {
             return Some((
                 GroupFrameHead { kind: GroupFrameKind::Want, number, length: 0 },
@@ -363,18 +369,17 @@ impl Sending {
         Some((GroupFrameHead { kind: *kind, number, length: payload.len() }, payload))
     }
 
-    /// Returns the frames that are to be sent as a datagram with this `room` now: the first messages
-    /// if no acknowledgement comes, and the numbers of delivered requests without a response.
-    ///
-    /// `delayed` is when a message is repeated that becomes the first one now.
+    /// Returns the frames that are due for a datagram of `capacity` bytes: feedback, the first unacknowledged
+    /// messages, and a `Want` for each delivered request without a response. `delayed` is the schedule for a message
+    /// that has just become the first of the queue.
     pub(super) fn due_copies(
         &mut self,
         now: Time,
         delayed: Retransmit,
-        mut room: usize,
+        mut capacity: usize,
     ) -> Vec<GroupFrame> {
-        let mut frames = self.due_feedback(now, &mut room);
-        let mut fits = |frame: &GroupFrame| frame.take_room(&mut room);
+        let mut frames = self.due_feedback(now, &mut capacity);
+        let mut fits = |frame: &GroupFrame| frame.take_capacity(&mut capacity);
         if !self.queue.is_empty() && self.resend.get_or_insert(delayed).fire(now) {
             let numbered = self.queue.iter().zip(self.acknowledged + 1..);
             let copies = numbered.map(|(item, number)| {
@@ -385,30 +390,34 @@ impl Sending {
         }
         let acknowledged = self.acknowledged;
         let asked = self.asked.iter_mut().take_while(|(number, _)| **number <= acknowledged);
-        for (number, question) in asked.filter(|(_, question)| question.read.is_none()) {
+        for (number, request_state) in
+            asked.filter(|(_, request_state)| request_state.read.is_none())
+        {
             let frame = GroupFrame::want(*number);
-            if question.resend.is_due(now) && fits(&frame) {
-                question.resend.on_sent(now);
+            if request_state.resend.is_due(now) && fits(&frame) {
+                request_state.resend.on_sent(now);
                 frames.push(frame);
             }
         }
         frames
     }
 
-    fn due_feedback(&mut self, now: Time, room: &mut usize) -> Vec<GroupFrame> {
+    /// Returns the releases and the reports of read parts that are due for a datagram, and subtracts their size from
+    /// `capacity`.
+    fn due_feedback(&mut self, now: Time, capacity: &mut usize) -> Vec<GroupFrame> {
         let mut frames = Vec::new();
         if self.full_since.is_some() {
-            self.releases.copy(now, room, &mut frames);
+            self.releases.copy(now, capacity, &mut frames);
         }
-        for (number, question) in &mut self.asked {
-            let Some(read) = question.read.filter(|_| question.resend.is_due(now)) else {
+        for (number, request_state) in &mut self.asked {
+            let Some(read) = request_state.read.filter(|_| request_state.resend.is_due(now)) else {
                 continue;
             };
             let frame = Feedback::Read(read).frame(*number);
-            if !frame.take_room(room) {
+            if !frame.take_capacity(capacity) {
                 break;
             }
-            question.resend.on_sent(now);
+            request_state.resend.on_sent(now);
             frames.push(frame);
         }
         frames
@@ -416,12 +425,13 @@ impl Sending {
 
     /// Returns when [`due_copies`](Self::due_copies) has something again, or `None` if nothing waits.
     pub(super) fn next_copy(&self) -> Option<Time> {
-        let questions = self.asked.iter().take_while(|(number, _)| **number <= self.acknowledged);
-        let questions = questions.map(|(_, question)| question.resend.deadline());
+        let deadlines = self.asked.iter().take_while(|(number, _)| **number <= self.acknowledged);
+        let deadlines = deadlines.map(|(_, request_state)| request_state.resend.deadline());
         let releases = self.full_since.and_then(|_| self.releases.next_copy());
-        questions.chain(self.next_copy_of_queue()).chain(releases).min()
+        deadlines.chain(self.next_copy_of_queue()).chain(releases).min()
     }
 
+    /// Returns when the first queued frames are next sent as a datagram, or `None` if that is not scheduled.
     pub(super) fn next_copy_of_queue(&self) -> Option<Time> {
         self.resend.filter(|_| !self.queue.is_empty()).map(|resend| resend.deadline())
     }
@@ -461,12 +471,13 @@ impl Sending {
 
     /// Removes a request that was answered, and returns the call that waits for the response.
     pub(crate) fn answered(&mut self, number: u64) -> Option<Ticket> {
-        self.asked.remove(&number).map(|question| question.ticket)
+        self.asked.remove(&number).map(|request_state| request_state.ticket)
     }
 
     /// Removes a request without a response. Returns whether its release must be queued next.
     pub(super) fn withdraw(&mut self, number: u64, resend: Retransmit) -> bool {
-        let has_terms = self.asked.remove(&number).is_some_and(|question| question.has_terms);
+        let has_terms =
+            self.asked.remove(&number).is_some_and(|request_state| request_state.has_terms);
         if has_terms {
             self.expire_request(number);
             self.releases.add(self.next_number(), number, resend);
@@ -489,7 +500,7 @@ impl Sending {
 
     /// Returns the requests for which the member may still work or keep parts.
     pub(super) fn unreleased(&self) -> impl Iterator<Item = u64> {
-        let open = self.asked.iter().filter(|(_, question)| question.has_terms);
+        let open = self.asked.iter().filter(|(_, request_state)| request_state.has_terms);
         let extensions = self.queue.iter().filter(|item| item.kind.is_release(&item.payload));
         let queued = extensions.filter_map(|item| {
             let Extension::Release { request } = Extension::decode(&item.payload)? else {
@@ -502,15 +513,15 @@ impl Sending {
 
     /// Notes that the response to a request has parts.
     pub(crate) fn note_stream(&mut self, number: u64) {
-        if let Some(question) = self.asked.get_mut(&number) {
-            question.read.get_or_insert(0);
+        if let Some(request_state) = self.asked.get_mut(&number) {
+            request_state.read.get_or_insert(0);
         }
     }
 
     /// Reports the number of read parts on the connection, and by `resend` as a datagram.
     pub(super) fn note_read(&mut self, number: u64, read: u64, resend: Retransmit) {
-        if let Some(question) = self.asked.get_mut(&number) {
-            (question.read, question.resend) = (Some(read), resend);
+        if let Some(request_state) = self.asked.get_mut(&number) {
+            (request_state.read, request_state.resend) = (Some(read), resend);
             self.unreported.insert(number);
         }
     }
@@ -531,21 +542,21 @@ impl Sending {
 
     /// Sets when the member is next asked for the missing responses.
     pub(super) fn want_responses_at(&mut self, at: Time) {
-        self.asked.values_mut().for_each(|question| question.resend.schedule(at));
+        self.asked.values_mut().for_each(|request_state| request_state.resend.schedule(at));
     }
 
-    /// Returns the calls that wait for the delivery of a message and for which `ends` returns true.
-    /// They wait no longer for this member, which still gets the messages.
+    /// Removes and returns the calls that wait for the delivery of a message and that `ends` selects. Their messages
+    /// stay queued.
     pub(crate) fn take_deliveries(&mut self, mut ends: impl FnMut(Ticket) -> bool) -> Vec<Ticket> {
-        let (mut ended, mut front) = (Vec::new(), 0);
+        let (mut ended, mut cost_so_far) = (Vec::new(), 0);
         for item in &mut self.queue {
-            front += cost(item.payload.len());
+            cost_so_far += cost(item.payload.len());
             if item.kind.is_message(&item.payload)
                 && let Some(ticket) = item.ticket.take_if(|ticket| ends(*ticket))
             {
                 ended.push(ticket);
                 // No pending call accounts for the queue up to here. See `admits_call`.
-                self.released = self.released.max(front);
+                self.released = self.released.max(cost_so_far);
             }
         }
         self.calls -= ended.len();
@@ -569,7 +580,7 @@ impl Sending {
     /// Returns the calls that wait for an acknowledgement or a response of this member. They wait no
     /// longer.
     pub(super) fn take_tickets(&mut self) -> Vec<Ticket> {
-        let asked = self.asked.values().map(|question| question.ticket);
+        let asked = self.asked.values().map(|request_state| request_state.ticket);
         self.calls = 0;
         self.queue.iter_mut().filter_map(|item| item.ticket.take()).chain(asked).collect()
     }
@@ -640,8 +651,8 @@ mod tests {
     fn one_message_of_any_size_fits_into_an_empty_queue() {
         let mut sending = Sending::new(1);
         let large = limits::GROUP_QUEUE_BYTES;
-        assert!(sending.has_room(large));
+        assert!(sending.has_capacity(large));
         push(&mut sending, GroupFrameKind::Message, vec![0; large].into(), 1);
-        assert!(!sending.has_room(cost(0)));
+        assert!(!sending.has_capacity(cost(0)));
     }
 }

@@ -61,7 +61,7 @@ pub(crate) struct SendRequest<'a> {
     pub(crate) payload: &'a [u8],
     /// Identifies the message in [`Notice::Sent`].
     pub(crate) ticket: Ticket,
-    /// The time within which the receiver answers a ping: the first interval between transmissions.
+    /// The time within which the receiver responds to a ping: the first interval between transmissions.
     pub(crate) ping_timeout: Duration,
 }
 
@@ -180,6 +180,7 @@ impl Unicast {
         Ok(())
     }
 
+    /// Fails with `payload_too_large` or `busy` if a message of this length cannot be queued.
     fn check_limits(&self, to: SocketAddr, length: usize) -> Result<()> {
         if length > limits::MESSAGE_BYTES {
             let text = format!(
@@ -198,7 +199,7 @@ impl Unicast {
     }
 
     /// Reports every unacknowledged message to a member as failed. The member is dead, has left, or
-    /// was replaced by a new process, and the application can turn to another member at once.
+    /// was replaced by a new process, and the application can turn to another member immediately.
     pub(crate) fn fail_messages_to(&mut self, ctx: &mut Context, now: Time, id: MemberId) {
         // Remove all of them before any queue continues, or the next message to the member would
         // start.
@@ -273,6 +274,7 @@ impl Unicast {
         is_same_process.then(|| (member.address(), member.short_id))
     }
 
+    /// Finishes a message, and starts the next ones of its queue.
     fn end(&mut self, ctx: &mut Context, now: Time, sequence: u32, acknowledged: bool) {
         if let Some(to) = self.finish(ctx, sequence, acknowledged) {
             self.start_queued(ctx, now, to);

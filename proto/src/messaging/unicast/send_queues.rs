@@ -1,6 +1,6 @@
 //! Messages that are not acknowledged yet, in one queue for each destination address.
 //!
-//! Each queue has limits of its own, so that an address that does not answer leaves room for the
+//! Each queue has limits of its own, so that an address that does not respond leaves capacity for the
 //! others.
 
 use std::collections::VecDeque;

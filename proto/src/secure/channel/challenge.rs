@@ -23,7 +23,7 @@ const COOKIE_LIFE: Duration = Duration::from_secs(10);
 const CHALLENGE_INTERVAL: Duration = Duration::from_millis(10);
 
 impl SecureChannel {
-    /// Answers a packet of an unknown session with a challenge, which is never longer than the
+    /// Responds to a packet of an unknown session with a challenge, which is never longer than the
     /// packet. Stores only that the address got a challenge.
     pub(super) fn send_challenge(
         &mut self,
