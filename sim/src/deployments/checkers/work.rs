@@ -86,21 +86,20 @@ impl Work {
 
     pub(crate) fn begin(&mut self, now: Time, work: (usize, &str, u64), report: &mut Report) {
         let (node, name, token) = work;
-        let mut workers = self.units.get(name).into_iter().flat_map(|unit| &unit.workers);
-        let verdict = match workers.find(|(other, _)| **other != node) {
-            None => Verdict::Held,
-            Some((other, _)) if self.was_paused(now, *other) => Verdict::Excused(Self::PAUSED),
-            Some((other, Some(since))) if self.is_late(now, *other, *since) => {
-                Verdict::Excused(CUT_OFF)
-            }
-            Some((other, Some(since))) => Verdict::Violated(format!(
-                "node {node} begins {name}, which node {other} has been stopping since {}",
-                seconds(*since)
-            )),
-            Some((other, None)) => {
-                Verdict::Violated(format!("nodes {other} and {node} work on {name}"))
-            }
-        };
+        let workers = self.units.get(name).into_iter().flat_map(|unit| &unit.workers);
+        let verdicts =
+            workers.filter(|(other, _)| **other != node).map(|(other, stops)| match stops {
+                _ if self.was_paused(now, *other) => Verdict::Excused(Self::PAUSED),
+                Some(since) if self.is_late(now, *other, *since) => Verdict::Excused(CUT_OFF),
+                Some(since) => Verdict::Violated(format!(
+                    "node {node} begins {name}, which node {other} has been stopping since {}",
+                    seconds(*since)
+                )),
+                None => Verdict::Violated(format!("nodes {other} and {node} work on {name}")),
+            });
+        // The excuse of one worker must not hide the overlap with another.
+        let worst = verdicts.min_by_key(|verdict| !matches!(verdict, Verdict::Violated(_)));
+        let verdict = worst.unwrap_or(Verdict::Held);
         report.judge(now, Check::OneWorker, verdict);
         let unit = self.units.entry(name.to_owned()).or_default();
         let (highest, holder) = unit.highest;
