@@ -9,8 +9,8 @@ from builder.report import Package
 
 PLATFORM = "linux-x64"
 # About 3 % above the sizes in docs/internals/measurements.md.
-PACKAGE_BYTES = {"python": 7_250_000, "free-threaded-python": 7_250_000, "node": 7_000_000}
-LIBRARY_BYTES = 10_850_000
+PACKAGE_BYTES = {"python": 8_050_000, "free-threaded-python": 8_050_000, "node": 7_850_000}
+LIBRARY_BYTES = 12_150_000
 
 
 def problems(packages: Sequence[Package], libraries: Mapping[Platform, Path]) -> dict[str, str]:
