@@ -88,6 +88,7 @@ impl Prepared {
         if requires_key && let Listener::Tcp { address, .. } = &listener {
             guard.require_key(Realm::new(*address)?);
         }
+        // Without a token or a key, only the user of this process may connect.
         if guard.is_open()
             && !is_shared_on_purpose(settings)
             && let Listener::Tcp { address, .. } = &listener

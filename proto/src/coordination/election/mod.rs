@@ -183,7 +183,8 @@ impl Election {
         is_in_scope.then_some(&mut self.node.campaign.leadership.announcements)
     }
 
-    /// Stores the lease that came with an announcement, if that is of the latest tenure.
+    /// Stores the lease that came with an announcement, if that is of the latest tenure. A voter also learns of a
+    /// lease that is longer than its own, because its previous process may have granted that.
     pub(crate) fn note_announced_lease(
         &mut self,
         ctx: &mut Context,

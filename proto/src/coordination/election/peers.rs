@@ -278,7 +278,8 @@ impl Peers {
         self.next = Time::ZERO;
     }
 
-    /// Returns the members to which a request is due. `votes` and `leads` are the roles of this node.
+    /// Updates which members this node asks for their voter lists, and returns those whose request is due. It marks
+    /// these requests as sent, and schedules the next round. `votes` and `leads` are the roles of this node.
     pub(super) fn begin_requests(
         &mut self,
         ctx: &Context,

@@ -21,7 +21,8 @@ const STAY_MESSAGE: &str = "most voters have left: this voter stays until the ot
     their runs and locks, within work_timeout_millis";
 
 impl Coordination {
-    /// Calls the component with the present voter list.
+    /// Calls the claims with the present voter list. They also decide the registers of tasks and locks, so any call
+    /// can produce responses for those.
     pub(crate) fn with_claims<R>(
         &mut self,
         ctx: &mut Context,

@@ -132,7 +132,8 @@ impl Deadlines {
         }
     }
 
-    /// Returns how far the maps must be in a phase.
+    /// Returns the stage of the maps' leave. They accept calls only while work drains, because that work may use
+    /// them. Shortly before the deadline, they give up their places without the register.
     pub(super) fn map_stage(self, now: Time, phase: Phase) -> LeaveStage {
         // A short timeout leaves most of its time for an orderly handover.
         if self.end <= now + MAPS_RESERVE.min(self.budget.unwrap_or_default() / 4) {
