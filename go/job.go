@@ -63,10 +63,8 @@ func (j *Job) IsLeader() bool {
 
 // Lease returns the term and the remaining time of this node's hold on the job.
 //
-// A permit is the time-limited permission to work on a job, and its term is the fencing token. The
-// result always gives the quality of the term as "clock_floor", the weaker of the two qualities,
-// because a permit does not show whether the voters store terms on disk. The terms of a job are
-// nevertheless as reliable as those of the cluster's leaders.
+// The term is the job's fencing token. Its quality is always given as "clock_floor", the weaker of
+// the two, but the terms of a job are as reliable as those of the cluster's leaders.
 //
 // Errors: ErrNotFound if this node does not lead the job; ErrClosed.
 func (j *Job) Lease() (*Lease, error) {

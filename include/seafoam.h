@@ -44,12 +44,12 @@
  */
 
 /** Version of this header. `seafoam_version` returns the version of the library. */
-#define SEAFOAM_VERSION "0.6.0"
+#define SEAFOAM_VERSION "0.7.0"
 #define SEAFOAM_VERSION_MAJOR 0
-#define SEAFOAM_VERSION_MINOR 6
+#define SEAFOAM_VERSION_MINOR 7
 #define SEAFOAM_VERSION_PATCH 0
 /** A number that rises with the version: major * 1000000 + minor * 1000 + patch. */
-#define SEAFOAM_VERSION_NUMBER 6000
+#define SEAFOAM_VERSION_NUMBER 7000
 
 /**
  * Result of a call. Later versions may add values.
@@ -4606,10 +4606,8 @@ bool seafoam_cluster_job_is_leader(const seafoam_cluster *cluster, const char *j
 /**
  * Gets the term and the remaining time of this node's hold on the job.
  *
- * A permit is the time-limited permission to work on a job, and its term is the fencing token. The
- * result always gives the quality of the term as `clock_floor`, the weaker of the two qualities,
- * because a permit does not show whether the voters store terms on disk. The terms of a job are
- * nevertheless as reliable as those of the cluster's leaders.
+ * The term is the job's fencing token. Its quality is always given as `clock_floor`, the weaker of
+ * the two, but the terms of a job are as reliable as those of the cluster's leaders.
  *
  * The call succeeds and `*held` is false if this node does not lead the job.
  *

@@ -15,7 +15,7 @@
     <dependency>
       <groupId>seafoam</groupId>
       <artifactId>seafoam-spring-boot-starter</artifactId>
-      <version>0.6.0</version>
+      <version>0.7.0</version>
     </dependency>
     <dependency>
       <groupId>org.springframework.boot</groupId>

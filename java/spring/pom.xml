@@ -3,7 +3,7 @@
   <modelVersion>4.0.0</modelVersion>
   <groupId>seafoam</groupId>
   <artifactId>seafoam-spring-boot-starter</artifactId>
-  <version>0.6.0</version>
+  <version>0.7.0</version>
   <name>seafoam-spring-boot-starter</name>
   <description>Cluster membership, leader election, scheduler locks and cache invalidation for Spring Boot</description>
   <licenses>
