@@ -27,6 +27,8 @@ class MapLink {
   #openedAt = 0
   /** The batch of the last call, until it starts. */
   #batch = null
+  /** The last write of each key, until it has finished. */
+  #lastWrites = new Map()
   #isFailing = false
   #hasSkippedValue = false
 
@@ -95,18 +97,23 @@ class MapLink {
   set(key, value, ttlMillis) {
     // Checked here, because the addon would reject the whole batch.
     if (Number.isNaN(ttlMillis)) throw refused('ttlMillis', ttlMillis, 'a number of milliseconds')
-    return this.#callInBatch('setEach', [key, Buffer.from(value), ttlMillis], async (written, map) => {
+    const write = [key, Buffer.from(value), ttlMillis]
+    this.#lastWrites.set(key, write)
+    const isLast = () => this.#lastWrites.get(key) === write
+    const result = this.#callInBatch('setEach', write, async (written, map) => {
       try {
         await written
       } catch (error) {
         if (error.code !== 'payload_too_large') throw error
-        await map.delete(key)
+        // A later write replaces the old value, and this removal would follow it.
+        if (isLast()) await map.delete(key)
         const text = `${error.message.split(';')[0]}; the key has no value now` // not "nothing was changed"
         if (!this.#options.evict) throw new SeafoamError(error.code, text)
         if (!this.#hasSkippedValue) log('warn', `map ${this.#name} does not cache oversized values: ${text}`)
         this.#hasSkippedValue = true
       }
     })
+    return result.finally(() => isLast() && this.#lastWrites.delete(key))
   }
 
   /**

@@ -52,6 +52,18 @@ testWithNode('an oversized value leaves a miss, and fails only without evict', a
   assert.deepEqual([await plain.get('a'), await cache.get('a'), lines.length], [undefined, undefined, 1])
 })
 
+for (const [maxBytes, length] of [
+  [2 ** 26, 2 ** 20 + 1],
+  [2 ** 16, 2 ** 17],
+]) {
+  testWithNode(`an oversized value of ${length} bytes does not remove a later write`, async (node) => {
+    const store = new KeyvStore({ cluster: node, maxBytes, timeoutMillis: LONG })
+    const rejected = assert.rejects(store.set('a', 'x'.repeat(length)), { code: 'payload_too_large' })
+    await Promise.all([rejected, store.set('a', 'small')])
+    assert.equal(await store.get('a'), 'small')
+  })
+}
+
 testWithNode('a full cache keeps what is read', async (node) => {
   const cache = new KeyvStore({ cluster: node, evict: true, maxBytes: 2 ** 16, timeoutMillis: LONG })
   for (let number = 0; number < 200; number++) {
