@@ -36,7 +36,7 @@ type Validity struct {
 // Errors: ErrNotFound if no leader is known; ErrClosed.
 func (c *Cluster) Leader() (*Node, error) {
 	leader, err := c.lookUp(&c.handle, seafoamFlatLeaderId, seafoamClusterLeader, pass)
-	return orNotFound(unshared(leader), err, "nobody leads")
+	return orNotFound(leader, err, "nobody leads")
 }
 
 // IsLeader reports whether this node leads at this instant.

@@ -38,7 +38,7 @@ func (c *Cluster) cachedMembers() []*Node {
 // Errors: ErrNotFound if the member table has no such node; ErrClosed.
 func (c *Cluster) Node(name string) (*Node, error) {
 	node, err := c.lookUp(&c.handle, seafoamFlatNodeId, seafoamClusterNode, func() *arguments { return pass().text("name", name) })
-	return orNotFound(unshared(node), err, "the table contains no such node")
+	return orNotFound(node, err, "the table contains no such node")
 }
 
 // Claim is a property that only the node itself can report. See UpdateNodeStatus.

@@ -29,17 +29,19 @@ func TestMembersFollowsTheTable(t *testing.T) {
 	}
 }
 
-func TestTheCallerOwnsTheResultOfNode(t *testing.T) {
+func TestTheCallerOwnsTheResultOfALookup(t *testing.T) {
 	t.Parallel()
 	cluster := startAll(t, "a")[0]
 	must(t, cluster.SetTag("role", "api"))
 	must(t, cluster.SetMeta([]byte("meta")))
+	group := must1(cluster.Group("shop"))(t)
 	for range 3 {
-		node := must1(cluster.Node("a"))(t)
-		if node.Name != "a" || node.Tags["role"] != "api" || string(node.Meta) != "meta" {
-			t.Fatalf("%#v", node)
+		for _, node := range []*seafoam.Node{must1(cluster.Node("a"))(t), must1(cluster.Owner("key", nil))(t), must1(group.Owner("key"))(t)} {
+			if node.Name != "a" || node.Tags["role"] != "api" || string(node.Meta) != "meta" {
+				t.Fatalf("%#v", node)
+			}
+			node.Name, node.Tags["role"], node.Meta[0] = "", "", 0
 		}
-		node.Name, node.Tags["role"], node.Meta[0] = "", "", 0
 	}
 }
 

@@ -41,7 +41,7 @@ type knownNode struct {
 // revision returns a number that increases with each change of the member table, or 0 after Close.
 func (c *Cluster) revision() uintptr { return c.number(seafoamFlatTableRevision) }
 
-// lookUp returns a node that shares its tags and metadata with other callers, or nil. The C function identify
+// lookUp returns a node that the caller may modify, or nil. The C function identify
 // gets its id and age. The function fetch takes the same arguments and gets the whole node, for when the id
 // is already out of date.
 func (c *Cluster) lookUp(of *handle, identify, fetch *function, key func() *arguments) (*Node, error) {
@@ -63,6 +63,7 @@ func (c *Cluster) lookUp(of *handle, identify, fetch *function, key func() *argu
 	}
 	node := known.node
 	node.AgeMillis = uint64(ageMillis)
+	node.Tags, node.Meta = maps.Clone(node.Tags), bytes.Clone(node.Meta)
 	return &node, nil
 }
 
@@ -72,12 +73,4 @@ func (c *Cluster) knownNodes() *[nodeSlots]atomic.Pointer[knownNode] {
 		c.known.CompareAndSwap(nil, new([nodeSlots]atomic.Pointer[knownNode]))
 	}
 	return c.known.Load()
-}
-
-// unshared gives a result of lookUp its own tags and metadata.
-func unshared(node *Node) *Node {
-	if node != nil {
-		node.Tags, node.Meta = maps.Clone(node.Tags), bytes.Clone(node.Meta)
-	}
-	return node
 }
