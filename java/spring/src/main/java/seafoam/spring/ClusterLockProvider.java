@@ -105,14 +105,26 @@ public final class ClusterLockProvider implements ExtensibleLockProvider {
         if (lock.extend(next.getLockAtLeastFor(), atMost(next))) {
           return Optional.of(new Held(next, lock));
         }
+        releaseAtExpiry();
+        return Optional.empty();
       } catch (SeafoamException failed) {
         throw new LockException(failed.getMessage(), failed);
       }
-      // ShedLock does not unlock it any more. The method may still run, so it is not released
-      // early.
-      CompletableFuture.delayedExecutor(expiresNanos - System.nanoTime(), TimeUnit.NANOSECONDS)
-          .execute(() -> open.release(lock));
-      return Optional.empty();
+    }
+
+    /**
+     * ShedLock does not unlock after a failed extension. The method may still run, so the lock is
+     * not released early. An expired one must be free on return, although a slow arbiter has
+     * granted it for longer.
+     */
+    private void releaseAtExpiry() {
+      var nanos = expiresNanos - System.nanoTime();
+      if (nanos <= 0) {
+        open.release(lock);
+      } else {
+        CompletableFuture.delayedExecutor(nanos, TimeUnit.NANOSECONDS)
+            .execute(() -> open.release(lock));
+      }
     }
   }
 }
