@@ -54,7 +54,7 @@ void share(const seafoam::Group& group) {
 void lead(const seafoam::Cluster& cluster) {
   // snippet job
   auto leadership = cluster.job("mailer").leadership(); // must not outlive the cluster
-  while (const auto tenure = leadership.next(seafoam::forever)) {
+  while (auto tenure = leadership.next(seafoam::forever)) {
     send_mails(*tenure); // until tenure->wait_lost(...)
   } // each iteration resigns, unless the tenure is kept with keep()
   // end
