@@ -71,7 +71,7 @@ def await_violation(site: Site, check: str, text: str) -> None:
 def test_a_second_cluster_is_noticed(site: Site) -> None:
     site.start(SEAFOAM_CLUSTER_NAME="other")
     for name in ("lead", "job", "account", "run", "lock"):
-        await_violation(site, "one_holder", f"both worked on {name}")
+        await_violation(site, "one_holder", f"{name}: two holders")
     for kind in ("claim", "occurrence"):
         await_violation(site, "one_winner", f"both got {kind}")
 
@@ -92,7 +92,7 @@ def test_each_kind_of_work_that_outlasts_its_hold_is_noticed(site: Site) -> None
     site.network.drop_outbound(site.running[0].host)
     site.start()
     for name in ("lead", "job", "run", "lock"):
-        await_violation(site, "one_worker", f"both worked on {name}")
+        await_violation(site, "one_worker", f"{name}: two holders")
 
 
 @pytest.mark.parametrize(
