@@ -205,7 +205,7 @@ const (
 var configKeys = []ConfigKey{
 	{"cluster_name", "SEAFOAM_CLUSTER_NAME", "seafoam", "a text of 1 to 255 bytes", false, false, "Name of the cluster, part of every packet. A node ignores packets of other clusters. Required with an `arbiter`. Groups, maps, jobs, tasks, locks and claims require it too, unless the cluster has voters or a key."},
 	{"listen_ip", "SEAFOAM_LISTEN_IP", "127.0.0.1", "an IPv4 or IPv6 address", false, false, "IPv4 or IPv6 address to listen on. An address beyond loopback requires a key or `insecure`. Default: `127.0.0.1`, or `0.0.0.0` with a store as `arbiter`."},
-	{"listen_port", "SEAFOAM_LISTEN_PORT", "9999", "a whole number from 0 to 65535, or a range of at most 64 ports such as 9999-10030", false, false, "UDP and TCP port to listen on. A range such as `9999-10030` means its first free port, and 0 any free port. Default: `9999-10030` on loopback or with an `arbiter`, or any free port if that is full; otherwise `9999`."},
+	{"listen_port", "SEAFOAM_LISTEN_PORT", "9999", "a whole number from 0 to 65535, or a range of at most 64 ports such as 9999-10030", false, false, "UDP and TCP port to listen on. A range such as `9999-10030` means its first free port, and 0 any free port. Default: `9999-10030` on loopback or with an `arbiter`, or any free port if that is full; otherwise, and always with voters or a port in `advertise_address`, `9999`."},
 	{"advertise_address", "SEAFOAM_ADVERTISE_ADDRESS", "", "host:port, ip:port or [ipv6]:port, or only the host", false, false, "The `host:port` that other members use to reach this node. Without a port, the port that the node listens on. Default: the listen address."},
 	{"name", "SEAFOAM_NAME", "", "1 to 253 bytes of ASCII letters, digits and the characters ._:%[]-", false, false, "Name of this node, unique in the cluster. Default: the advertised address."},
 	{"heartbeat_millis", "SEAFOAM_HEARTBEAT_MILLIS", "500", "a whole number from 10 to 60000", true, false, "Probe interval of the failure detector, in milliseconds."},
@@ -272,7 +272,7 @@ func WithListenIP(value string) Option {
 	return With("listen_ip", value)
 }
 
-// WithListenPort sets listen_port. UDP and TCP port to listen on. A range such as 9999-10030 means its first free port, and 0 any free port. Default: 9999-10030 on loopback or with an arbiter, or any free port if that is full; otherwise 9999.
+// WithListenPort sets listen_port. UDP and TCP port to listen on. A range such as 9999-10030 means its first free port, and 0 any free port. Default: 9999-10030 on loopback or with an arbiter, or any free port if that is full; otherwise, and always with voters or a port in advertise_address, 9999.
 //
 // Takes a whole number from 0 to 65535, or a range of at most 64 ports such as 9999-10030.
 func WithListenPort(value int) Option {

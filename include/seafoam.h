@@ -349,7 +349,7 @@ enum {
 #define SEAFOAM_DEFAULT_LISTEN_IP "127.0.0.1"
 
 /**
- * UDP and TCP port to listen on. A range such as `9999-10030` means its first free port, and 0 any free port. Default: `9999-10030` on loopback or with an `arbiter`, or any free port if that is full; otherwise `9999`.
+ * UDP and TCP port to listen on. A range such as `9999-10030` means its first free port, and 0 any free port. Default: `9999-10030` on loopback or with an `arbiter`, or any free port if that is full; otherwise, and always with voters or a port in `advertise_address`, `9999`.
  * Takes a whole number from 0 to 65535, or a range of at most 64 ports such as 9999-10030; fixed at start.
  */
 #define SEAFOAM_KEY_LISTEN_PORT "listen_port"

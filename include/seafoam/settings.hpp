@@ -28,7 +28,7 @@ public:
 
   /// UDP and TCP port to listen on. A range such as `9999-10030` means its first free port, and 0
   /// any free port. Default: `9999-10030` on loopback or with an `arbiter`, or any free port if
-  /// that is full; otherwise `9999`.
+  /// that is full; otherwise, and always with voters or a port in `advertise_address`, `9999`.
   /// Takes a whole number from 0 to 65535, or a range of at most 64 ports such as 9999-10030; fixed
   /// at start.
   Self& listen_port(std::int64_t value) {

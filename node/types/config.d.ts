@@ -9,7 +9,7 @@ export interface Settings {
   clusterName: string
   /** IPv4 or IPv6 address to listen on. An address beyond loopback requires a key or `insecure`. Default: `127.0.0.1`, or `0.0.0.0` with a store as `arbiter`. Environment: `SEAFOAM_LISTEN_IP`. Takes an IPv4 or IPv6 address. */
   listenIp: string
-  /** UDP and TCP port to listen on. A range such as `9999-10030` means its first free port, and 0 any free port. Default: `9999-10030` on loopback or with an `arbiter`, or any free port if that is full; otherwise `9999`. Environment: `SEAFOAM_LISTEN_PORT`. Takes a whole number from 0 to 65535, or a range of at most 64 ports such as 9999-10030. */
+  /** UDP and TCP port to listen on. A range such as `9999-10030` means its first free port, and 0 any free port. Default: `9999-10030` on loopback or with an `arbiter`, or any free port if that is full; otherwise, and always with voters or a port in `advertise_address`, `9999`. Environment: `SEAFOAM_LISTEN_PORT`. Takes a whole number from 0 to 65535, or a range of at most 64 ports such as 9999-10030. */
   listenPort: number
   /** The `host:port` that other members use to reach this node. Without a port, the port that the node listens on. Default: the listen address. Environment: `SEAFOAM_ADVERTISE_ADDRESS`. Takes host:port, ip:port or [ipv6]:port, or only the host. */
   advertiseAddress: string

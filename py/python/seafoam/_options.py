@@ -35,7 +35,7 @@ class Options(TypedDict, total=False):
     listen_port: int | str | None
     """UDP and TCP port to listen on. A range such as `9999-10030` means its first free port, and 0
     any free port. Default: `9999-10030` on loopback or with an `arbiter`, or any free port if
-    that is full; otherwise `9999`.
+    that is full; otherwise, and always with voters or a port in `advertise_address`, `9999`.
 
     Environment: SEAFOAM_LISTEN_PORT.
     """

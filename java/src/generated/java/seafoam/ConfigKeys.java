@@ -33,8 +33,9 @@ abstract sealed class ConfigKeys permits Config {
   /**
    * UDP and TCP port to listen on. A range such as <code>9999-10030</code> means its first free
    * port, and 0 any free port. Default: <code>9999-10030</code> on loopback or with an
-   * <code>arbiter</code>, or any free port if that is full; otherwise <code>9999</code>. Takes a
-   * whole number from 0 to 65535, or a range of at most 64 ports such as 9999-10030. Variable:
+   * <code>arbiter</code>, or any free port if that is full; otherwise, and always with voters or a
+   * port in <code>advertise_address</code>, <code>9999</code>. Takes a whole number from 0 to
+   * 65535, or a range of at most 64 ports such as 9999-10030. Variable:
    * <code>SEAFOAM_LISTEN_PORT</code>.
    */
   public Config listenPort(int value) {
