@@ -110,15 +110,17 @@ func (g *Group) free() {
 
 // Members returns the members of the group, including this node, sorted by name.
 //
-// Note: The caller owns the slice, but must not modify the nodes, which all callers share.
-//
 // Errors: ErrClosed.
 func (g *Group) Members() ([]*Node, error) {
 	members, err := g.members.get(g.cluster.revision(), g.number(seafoamFlatGroupDigest), func() ([]*Node, error) {
 		raw, err := g.get(seafoamGroupMembers, pass())
 		return takeNodes(raw), err
 	})
-	return slices.Clone(members), err
+	members = slices.Clone(members)
+	for index, node := range members {
+		members[index] = node.clone()
+	}
+	return members, err
 }
 
 // Ready waits until the group has minMembers members, including this node.

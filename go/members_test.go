@@ -36,7 +36,7 @@ func TestTheCallerOwnsTheResultOfALookup(t *testing.T) {
 	must(t, cluster.SetMeta([]byte("meta")))
 	group := must1(cluster.Group("shop"))(t)
 	for range 3 {
-		for _, node := range []*seafoam.Node{must1(cluster.Node("a"))(t), must1(cluster.Owner("key", nil))(t), must1(group.Owner("key"))(t)} {
+		for _, node := range []*seafoam.Node{must1(cluster.Node("a"))(t), must1(cluster.Owner("key", nil))(t), must1(group.Owner("key"))(t), must1(group.Members())(t)[0]} {
 			if node.Name != "a" || node.Tags["role"] != "api" || string(node.Meta) != "meta" {
 				t.Fatalf("%#v", node)
 			}

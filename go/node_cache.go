@@ -61,10 +61,16 @@ func (c *Cluster) lookUp(of *handle, identify, fetch *function, key func() *argu
 		known = &knownNode{id, *node}
 		slot.Store(known)
 	}
-	node := known.node
+	node := known.node.clone()
 	node.AgeMillis = uint64(ageMillis)
-	node.Tags, node.Meta = maps.Clone(node.Tags), bytes.Clone(node.Meta)
-	return &node, nil
+	return node, nil
+}
+
+// clone returns a copy that the application may modify.
+func (n *Node) clone() *Node {
+	own := *n
+	own.Tags, own.Meta = maps.Clone(n.Tags), bytes.Clone(n.Meta)
+	return &own
 }
 
 // knownNodes returns the slots, which are allocated at the first lookup.
