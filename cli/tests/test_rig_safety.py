@@ -70,7 +70,7 @@ def await_violation(site: Site, check: str, text: str) -> None:
 @pytest.mark.slow
 def test_a_second_cluster_is_noticed(site: Site) -> None:
     site.start(SEAFOAM_CLUSTER_NAME="other")
-    for name in ("lead", "job", "account", "run", "lock"):
+    for name in ("lead", "job", "account 0", "run", "lock"):
         await_violation(site, "one_holder", f"{name}: two holders")
     for kind in ("claim", "occurrence"):
         await_violation(site, "one_winner", f"both got {kind}")
