@@ -76,7 +76,7 @@ struct FailureRecord {
 }
 
 impl FailureRecord {
-    /// Returns whether the function has recovered, or has not run for so long that its failures are forgotten.
+    /// Returns whether the record can be dropped: the function has recovered, or its idle time exceeds the limit.
     fn has_expired(&self, now: Time) -> bool {
         match self.phase {
             Phase::Blocked => false,
