@@ -216,6 +216,35 @@ fn dead_members_do_not_delay_a_merge() {
 }
 
 #[test]
+fn a_member_that_died_long_ago_adds_little_to_the_traffic_at_rest() {
+    let mut world = without_seeds(1, Age::default(), 20);
+    let bytes_in_a_minute = |world: &mut World, after| {
+        world.run(after);
+        let before = world.bytes;
+        world.run(seconds(60));
+        world.bytes - before
+    };
+    let whole = bytes_in_a_minute(&mut world, seconds(60));
+    world.crash(7);
+    let with_dead = bytes_in_a_minute(&mut world, seconds(600));
+    println!("bytes in a minute: {whole} without a dead member, {with_dead} with one");
+    assert!(with_dead < whole * 5 / 4, "{whole}, {with_dead}");
+}
+
+#[test]
+fn the_sides_of_a_long_partition_meet_within_seconds() {
+    let sides: Vec<_> = (0..20).collect();
+    for (seed, minority) in [1, 2, 10].into_iter().cycle().take(12).enumerate() {
+        let mut world = without_seeds(seed as u64, Age::default(), 20);
+        world.network.partition(&sides[..minority], &sides[minority..]);
+        world.run(seconds(700));
+        assert_eq!(world.healthy(0), minority);
+        world.network.heal();
+        println!("{minority}: {:?}", world.wait_until(seconds(5), World::is_counted));
+    }
+}
+
+#[test]
 fn a_node_learns_of_an_early_death_that_it_has_missed() {
     let time_to_learn = |exchanges_tables: bool| {
         // The node's own probes would find the death too, so they are rare here.
