@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use seafoam_proto::claims::ClaimWrite;
 use seafoam_proto::election::{ListFile, StoredTerm, TermFile};
-use seafoam_proto::unstable::{RegisterRow, StoreRequest, StoreResponse};
+use seafoam_proto::unstable::{StoreRequest, StoreResponse};
 use seafoam_proto::{Engine, StreamFailure, TcpProbeResult, Time, Transmit};
 use seafoam_proto::{Node, NodeStatus, Notice};
 
@@ -76,7 +76,7 @@ pub(crate) enum Arrival {
     /// Claims have been written to disk.
     ClaimsWritten {
         run: u64,
-        write: (ClaimWrite, Vec<RegisterRow>),
+        write: ClaimWrite,
     },
     /// A request of this host reaches the arbiter's store.
     AtStore {
@@ -172,11 +172,7 @@ pub(crate) struct Disk {
 
 impl Disk {
     /// Returns whether the write has succeeded.
-    pub(crate) fn write_claims(
-        &mut self,
-        now: Time,
-        write: &(ClaimWrite, Vec<RegisterRow>),
-    ) -> bool {
+    pub(crate) fn write_claims(&mut self, now: Time, write: &ClaimWrite) -> bool {
         if !self.is_full {
             self.claims.write(now, write);
         }

@@ -37,8 +37,8 @@ const RETRY: Duration = Duration::from_millis(500);
 /// What follows the key in the line of a register.
 const REGISTER: &str = " 0 0 0 register ";
 
-/// The claims and the registers of a file, or of a write to it.
-pub(super) type WithRegisters<T> = (T, Vec<RegisterRow>);
+/// The claims and the registers of a file.
+pub(super) type Content = (StoredClaims, Vec<RegisterRow>);
 
 /// Why a file is not used.
 #[derive(Debug, PartialEq, Eq)]
@@ -65,7 +65,7 @@ struct Line {
 ///
 /// # Errors
 /// `invalid_config` if the file cannot be read or is of a later version. The node would replace it.
-pub(super) fn load(dir: &StateDir) -> Result<WithRegisters<StoredClaims>> {
+pub(super) fn load(dir: &StateDir) -> Result<Content> {
     let (mut claims, registers) = read(&dir.path().join(NAME), dir.cluster())?;
     // The voter may have voted elsewhere since: on another host, or in memory after a rollback to 0.6.0. No list
     // has the digest 0, so it first copies from the other voters, as after a change of the list.
@@ -76,7 +76,7 @@ pub(super) fn load(dir: &StateDir) -> Result<WithRegisters<StoredClaims>> {
 }
 
 /// Like [`load`], for the file at this path.
-pub(crate) fn read(path: &Path, cluster: &str) -> Result<WithRegisters<StoredClaims>> {
+pub(crate) fn read(path: &Path, cluster: &str) -> Result<Content> {
     let invalid = |why: &dyn std::fmt::Display| {
         let text = format!("{}: {why}; delete the file to forget its claims", path.display());
         Error::invalid(text)
@@ -132,9 +132,7 @@ pub(super) async fn save_at_end(shared: &Shared, dir: &Arc<StateDir>) {
 
 /// Writes the engine's pending changes, if there are any, and reports the result to the engine.
 async fn save(shared: &Shared, dir: &Arc<StateDir>) -> io::Result<()> {
-    let write = shared.feed(|engine, now| {
-        Some(((engine.poll_claim_write(now)?, engine.take_register_write()), now.millis()))
-    });
+    let write = shared.feed(|engine, now| Some((engine.poll_claim_write(now)?, now.millis())));
     let Some((write, engine_millis)) = write.flatten() else { return Ok(()) };
     let now = Clocks { wall_millis: wall_millis(), engine_millis };
     let saved = Arc::clone(dir).write(move |dir| write_to(dir, &write, now)).await;
@@ -143,12 +141,9 @@ async fn save(shared: &Shared, dir: &Arc<StateDir>) -> io::Result<()> {
 }
 
 /// Replaces the file or appends to it. When this returns, the write survives a crash.
-fn write_to(
-    dir: &StateDir,
-    (write, registers): &WithRegisters<ClaimWrite>,
-    now: Clocks,
-) -> io::Result<()> {
-    let text = render(write, dir.cluster(), now) + &render_registers(registers, now.wall_millis);
+fn write_to(dir: &StateDir, write: &ClaimWrite, now: Clocks) -> io::Result<()> {
+    let text =
+        render(write, dir.cluster(), now) + &render_registers(&write.registers, now.wall_millis);
     if write.replaces {
         return dir.replace_durably(NAME, &text);
     }
@@ -291,7 +286,11 @@ mod tests {
 
     fn file() -> String {
         let now = Clocks { wall_millis: NOW, engine_millis: 100 };
-        render(&ClaimWrite { claims: claims(5000), replaces: true }, "reef", now)
+        render(
+            &ClaimWrite { claims: claims(5000), registers: Vec::new(), replaces: true },
+            "reef",
+            now,
+        )
     }
 
     #[test]
@@ -300,7 +299,8 @@ mod tests {
         let mut later = claims(60_000);
         later.rows.truncate(1);
         let now = Clocks { wall_millis: NOW + 6000, engine_millis: 6100 };
-        let file = file() + &render(&ClaimWrite { claims: later, replaces: false }, "reef", now);
+        let write = ClaimWrite { claims: later, registers: Vec::new(), replaces: false };
+        let file = file() + &render(&write, "reef", now);
         let rows = parse(&file, "reef", 0).expect("it is accepted").rows;
         let millis: Vec<_> = rows.iter().map(|row| row.remaining.as_millis()).collect();
         assert_eq!(millis, [0, 0, 60_002]);

@@ -38,11 +38,11 @@ impl ClaimFile {
             .collect()
     }
 
-    pub(crate) fn write(&mut self, now: Time, (write, registers): &(ClaimWrite, Vec<RegisterRow>)) {
+    pub(crate) fn write(&mut self, now: Time, write: &ClaimWrite) {
         if write.replaces {
             *self = Self { memory: Some(write.claims.memory), ..Self::default() };
         }
-        self.registers.extend(registers.iter().map(|row| (row.key, (row.encode(), now))));
+        self.registers.extend(write.registers.iter().map(|row| (row.key, (row.encode(), now))));
         for row in &write.claims.rows {
             self.rows.insert(row.id, (row.attempt, now + row.remaining));
         }
@@ -57,7 +57,6 @@ impl World {
         let (now, run) = (host.clock.at(self.now), host.runs);
         let Some(engine) = &mut host.engine else { return };
         if let Some(write) = engine.poll_claim_write(now) {
-            let write = (write, engine.take_register_write());
             self.trace.output("claim_write", &write);
             let at = self.now + self.leaders.disk_time;
             self.post(at, node, Arrival::ClaimsWritten { run, write });

@@ -48,6 +48,8 @@ pub struct StoredClaims {
 pub struct ClaimWrite {
     /// The state of the memory, and the rows that have changed.
     pub claims: StoredClaims,
+    /// The registers that have changed.
+    pub registers: Vec<RegisterRow>,
     /// Whether these are all rows and replace the file atomically. Otherwise they are appended, and
     /// the state of the memory has not changed.
     pub replaces: bool,
@@ -65,8 +67,6 @@ struct TableRow {
 struct TableFile {
     changed: PagedSet<RowId>,
     changed_registers: PagedSet<ClaimKey>,
-    /// The registers of the write in progress, until the driver takes them.
-    register_write: Vec<RegisterRow>,
     /// The revision that is on disk.
     written: u64,
     /// The revision that is being written.
@@ -319,7 +319,7 @@ impl ClaimTable {
         // `None` replaces the file, which drops its outdated lines.
         let lines = lines.filter(|lines| *lines <= 2 * count + SPARE_LINES);
         disk.lines = lines.or(Some(count));
-        disk.register_write = match lines {
+        let registers = match lines {
             Some(_) => {
                 registers.into_iter().filter_map(|key| self.registers.row(now, key)).collect()
             }
@@ -337,11 +337,7 @@ impl ClaimTable {
         // If a crash cuts the write, the winner's vote must not be gone before its claim is taken.
         rows.sort_by_key(|row| row.remaining.is_zero());
         let claims = StoredClaims { memory: self.memory, rows };
-        Some(ClaimWrite { claims, replaces: lines.is_none() })
-    }
-
-    pub(crate) fn take_register_write(&mut self) -> Vec<RegisterRow> {
-        self.disk.as_mut().map(|disk| mem::take(&mut disk.register_write)).unwrap_or_default()
+        Some(ClaimWrite { claims, registers, replaces: lines.is_none() })
     }
 
     pub(super) fn end_write(&mut self, written: bool) {

@@ -57,20 +57,16 @@ impl Engine {
         self.coordination.claims.table_mut().restore_registers(now, rows);
     }
 
-    /// Returns the registers that belong to the last result of [`poll_claim_write`](Self::poll_claim_write).
-    pub fn take_register_write(&mut self) -> Vec<RegisterRow> {
-        self.coordination.claims.table_mut().take_register_write()
-    }
-
     /// Returns whether [`poll_claim_write`](Self::poll_claim_write) has an output.
     #[must_use]
     pub fn has_claim_write(&self) -> bool {
         self.coordination.claims.table().has_write()
     }
 
-    /// Returns the changes of the claims since the last write. Write and sync them, and report the
-    /// result to [`handle_claims_written`](Self::handle_claims_written). Until then, this returns
-    /// `None`.
+    /// Returns the changes of the claims and registers since the last write. Write and sync them, and report the
+    /// result to [`handle_claims_written`](Self::handle_claims_written). Until then, this returns `None`.
+    ///
+    /// The writer pulls these when it is ready, so that all changes until then share one sync.
     pub fn poll_claim_write(&mut self, now: Time) -> Option<ClaimWrite> {
         self.coordination.claims.table_mut().begin_write(now)
     }
