@@ -17,8 +17,7 @@ use crate::coordination::election::{ListFile, TermFile};
 use crate::ids::Ticket;
 use crate::time::Time;
 
-/// Work for the driver: datagrams, connections and files. Returned by
-/// [`crate::Engine::poll_transmit`].
+/// Work for the driver: datagrams, connections and files.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Transmit {
     /// One UDP datagram.
@@ -98,7 +97,7 @@ pub enum TcpProbeResult {
     NoAnswer,
 }
 
-/// Work for the driver on a watch connection. Returned by [`crate::Engine::poll_watch`].
+/// Work for the driver on a watch connection.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum WatchAction {
     /// Connect, write `request`, and keep the connection open. Report its end to
@@ -138,7 +137,7 @@ pub enum StreamFailure {
     Broken,
 }
 
-/// Reports for the application. Returned by [`crate::Engine::poll_notice`].
+/// Reports for the application.
 #[derive(Clone, PartialEq, Debug)]
 pub enum Notice {
     /// An event for all subscriptions.
@@ -312,7 +311,7 @@ pub enum Notice {
     Log(LogLevel, String),
 }
 
-/// A change of the node table. Returned by [`crate::Engine::poll_change`].
+/// A change of the node table.
 #[derive(Clone, PartialEq, Debug)]
 pub enum Change {
     /// A node has been added or has changed.

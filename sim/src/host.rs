@@ -190,8 +190,8 @@ impl Default for Disk {
 #[derive(Default)]
 pub(crate) struct Host {
     pub(crate) engine: Option<Engine>,
-    /// The events of runs of messages. They come before the engine's next notices.
-    pub(crate) run_events: VecDeque<Notice>,
+    /// Notices that the world has yet to handle: the engine's, and the events of runs of messages.
+    pub(crate) notices: VecDeque<Notice>,
     pub(crate) view: BTreeMap<Arc<str>, Node>,
     /// Status of each member by number. Large worlds use it instead of `view`.
     pub(crate) slim: Option<Vec<Option<NodeStatus>>>,

@@ -2,13 +2,14 @@
 
 use std::cmp::Reverse;
 use std::collections::VecDeque;
+use std::net::SocketAddr;
 use std::time::Duration;
 
 use seafoam_proto::api::validity::TermQuality;
 use seafoam_proto::election::StoredTerm;
 use seafoam_proto::unstable::HoldKey;
-use seafoam_proto::{Change, Notice, StreamFailure, StreamKind, Time, Transmit};
-use seafoam_proto::{Event, GroupEvent, limits};
+use seafoam_proto::{Change, IoAction, Notice, Report, StreamFailure, StreamKind, Time, Transmit};
+use seafoam_proto::{Event, GroupEvent, WatchAction, limits};
 
 use crate::happening::{Happened, Happening, Seen, SeenInGroup};
 use crate::host::{Arrival, Host, SOCKET_DATAGRAMS};
@@ -21,6 +22,9 @@ pub(crate) const LONGEST_PAUSE: Duration = Duration::from_secs(10);
 /// What the outputs of one engine leave to do.
 #[derive(Default)]
 struct Taken {
+    transmits: Vec<Transmit>,
+    tunneled: Vec<(SocketAddr, Vec<u8>)>,
+    watches: Vec<WatchAction>,
     told: Vec<Happening>,
     leases: Vec<Option<(u64, Time, TermQuality)>>,
     /// The scope and the term of each leader that was reported.
@@ -380,14 +384,15 @@ impl World {
         self.check_exit_marks(node);
         self.advance_maps(node);
         self.advance_holds(node);
-        self.update_will(node);
-        let Some(Host { engine: Some(engine), .. }) = self.hosts.get_mut(node) else { return };
-        let transmits: Vec<_> = std::iter::from_fn(|| engine.poll_transmit()).collect();
+        if self.engine(node).is_none() {
+            return;
+        }
+        let mut taken = self.take_io(node);
         self.trace.begin(self.now, node);
-        transmits.iter().for_each(|transmit| self.trace.transmit(transmit));
-        let mut taken = Taken { told: self.take_changes(node), ..Taken::default() };
+        taken.transmits.iter().for_each(|transmit| self.trace.transmit(transmit));
+        self.take_reports(node, &mut taken);
         self.take_notices(node, &mut taken);
-        let Taken { told, leases, told_terms, read, stopped } = taken;
+        let Taken { transmits, tunneled, watches, told, leases, told_terms, read, stopped } = taken;
         self.note_configuration(node);
         self.overhear(node, &transmits);
         self.note_leases(node, &leases);
@@ -397,17 +402,33 @@ impl World {
         if self.reads_at_once {
             self.act_for_program(node, &read, &stopped);
         }
-        self.finish_turn(node);
+        self.settle_claims(node);
+        tunneled.into_iter().for_each(|(to, packet)| self.send_tunneled(node, to, packet));
+        self.send_store_requests(node);
+        self.act_on_connections(node);
+        watches.into_iter().for_each(|action| self.act_on_watch(node, action));
+        self.enter(node);
     }
 
-    fn next_notice(&mut self, node: usize) -> Option<Notice> {
-        let host = self.hosts.get_mut(node)?;
-        host.run_events.pop_front().or_else(|| host.engine.as_mut()?.poll_notice())
+    /// Completes the actions of an engine for its will, and returns the others.
+    fn take_io(&mut self, node: usize) -> Taken {
+        let mut taken = Taken::default();
+        while let Some(Host { engine: Some(engine), clock, .. }) = self.hosts.get_mut(node)
+            && let Some(action) = engine.poll_io(clock.at(self.now))
+        {
+            match action {
+                IoAction::Will(action) => self.act_on_will(node, action),
+                IoAction::Watch(action) => taken.watches.push(action),
+                IoAction::Transmit(transmit) => taken.transmits.push(transmit),
+                IoAction::Tunneled { to, packet } => taken.tunneled.push((to, packet)),
+            }
+        }
+        taken
     }
 
-    /// Stores the notices of an engine, or adds them to `taken`.
+    /// Stores the notices of a host, or adds them to `taken`.
     fn take_notices(&mut self, node: usize, taken: &mut Taken) {
-        while let Some(notice) = self.next_notice(node) {
+        while let Some(notice) = self.hosts.get_mut(node).and_then(|it| it.notices.pop_front()) {
             self.trace.notice(&notice);
             if self.happened.is_some() {
                 taken.told.push(Happening::Told(notice.clone()));
@@ -479,15 +500,6 @@ impl World {
         }
     }
 
-    fn finish_turn(&mut self, node: usize) {
-        self.settle_claims(node);
-        self.send_tunneled(node);
-        self.send_store_requests(node);
-        self.act_on_connections(node);
-        self.act_on_watches(node);
-        self.enter(node);
-    }
-
     /// Programs read the messages of their groups at once, and stop to work on keys that they lose.
     fn act_for_program(&mut self, node: usize, read: &[(u64, usize)], stopped: &[u64]) {
         let Some(host) = self.hosts.get_mut(node) else { return };
@@ -505,30 +517,31 @@ impl World {
         }
     }
 
-    /// Applies what an engine changed in its table of members. Returns what happened, if the test
-    /// records it.
-    fn take_changes(&mut self, node: usize) -> Vec<Happening> {
-        let mut told = Vec::new();
-        let Some(host) = self.hosts.get_mut(node) else { return told };
-        while let Some(change) = host.engine.as_mut().and_then(|engine| engine.poll_change()) {
-            self.trace.change(&change);
-            match change {
-                Change::Put { node, heard } => {
+    /// Applies what an engine changed in its member table, and queues its notices at the host.
+    fn take_reports(&mut self, node: usize, taken: &mut Taken) {
+        let Some(host) = self.hosts.get_mut(node) else { return };
+        while let Some(report) = host.engine.as_mut().and_then(|engine| engine.poll_report()) {
+            if let Report::Change(change) = &report {
+                self.trace.change(change);
+            }
+            match report {
+                Report::MessageSent => {} // the simulator does not batch messages
+                Report::Change(Change::Put { node, heard }) => {
                     if self.happened.is_some() {
-                        told.push(Happening::Put(Box::new(node.clone())));
+                        taken.told.push(Happening::Put(Box::new(node.clone())));
                     }
                     if self.keeps_ages {
                         host.heard.insert(std::sync::Arc::clone(&node.name), heard);
                     }
                     host.put(node);
                 }
-                Change::Remove { name } => {
+                Report::Change(Change::Remove { name }) => {
                     host.remove(&name);
-                    told.push(Happening::Removed(name));
+                    taken.told.push(Happening::Removed(name));
                 }
+                Report::Notice(notice) => host.notices.push_back(notice),
             }
         }
-        told
     }
 
     fn send(&mut self, from: usize, transmit: Transmit) {
@@ -609,20 +622,16 @@ impl World {
             || own.ids().into_iter().any(|id| other.get(id).is_some())
     }
 
-    /// Sends the packets for tunnels. Their handshakes are not simulated.
-    fn send_tunneled(&mut self, from: usize) {
-        while let Some((to, packet)) =
-            self.engine_mut(from).and_then(|engine| engine.poll_tunneled())
+    /// Sends a packet through a tunnel, whose handshake is not simulated.
+    fn send_tunneled(&mut self, from: usize, to: SocketAddr, packet: Vec<u8>) {
+        self.trace.output("tunneled", &(to, &packet));
+        self.stream_bytes += packet.len() as u64;
+        if let Some(to) = self.host_at(to)
+            && let Some(delay) = self.network.stream(self.now, from, to, packet.len(), false)
+            && self.share_key(from, to)
+            && !self.network.drops_tunnels
         {
-            self.trace.output("tunneled", &(to, &packet));
-            self.stream_bytes += packet.len() as u64;
-            if let Some(to) = self.host_at(to)
-                && let Some(delay) = self.network.stream(self.now, from, to, packet.len(), false)
-                && self.share_key(from, to)
-                && !self.network.drops_tunnels
-            {
-                self.post(self.now + delay, to, Arrival::Tunneled { from, packet });
-            }
+            self.post(self.now + delay, to, Arrival::Tunneled { from, packet });
         }
     }
 

@@ -19,7 +19,7 @@ use siphasher::sip::SipHasher24;
 /// all of them would take a third of the time of a run.
 const HASHED_BYTES: usize = 256;
 
-/// The outputs that are slow to hash, and count only within [`record`]: each by its `poll` function, and the frames of groups.
+/// The outputs that are slow to hash, and count only within [`record`].
 pub const RECORDED_OUTPUTS: [&str; 9] = [
     "claim_write",
     "exit_mark",
@@ -241,11 +241,10 @@ mod tests {
             .flat_map(|file| std::fs::read_to_string(file?.path()))
             .collect();
         let polls = code.split("fn poll_").skip(1).filter_map(|rest| rest.split('(').next());
-        let hashed = ["transmit", "notice", "change"].into_iter().chain(RECORDED_OUTPUTS);
-        assert_eq!(
-            BTreeSet::from_iter(polls.chain(["group_frame", "hold_change"])),
-            hashed.collect()
-        );
+        // The simulator matches the outputs of `poll_io` and `poll_report` exhaustively.
+        let hashed = ["io", "report"].into_iter().chain(RECORDED_OUTPUTS);
+        let without_poll = ["group_frame", "hold_change", "tunneled", "watch", "will"];
+        assert_eq!(BTreeSet::from_iter(polls.chain(without_poll)), hashed.collect());
         for name in RECORDED_OUTPUTS {
             let hash = |value: u8| record(|| Trace::default().output(name, &value)).hash;
             assert!(hash(1) == hash(1) && hash(1) != hash(2));

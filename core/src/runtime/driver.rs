@@ -1,9 +1,9 @@
 //! The task that connects an engine with its sockets and its clock.
 
 use std::cell::Cell;
+use std::collections::VecDeque;
 use std::future::poll_fn;
 use std::io::{self, ErrorKind};
-use std::iter;
 use std::net::SocketAddr;
 use std::pin::{Pin, pin};
 use std::sync::Arc;
@@ -13,8 +13,7 @@ use std::time::Duration;
 
 use seafoam_os::{Alarm, Datagrams, Inbox, NamedSocket, TIMER_DELAY, is_truncated};
 use seafoam_proto::election::{ListFile, TermFile};
-use seafoam_proto::will::WillAction;
-use seafoam_proto::{Engine, StreamKind, Time, Transmit, WatchAction};
+use seafoam_proto::{Engine, IoAction, StreamKind, Time, Transmit};
 use tokio::sync::futures::Notified;
 
 use super::dial::Dialer;
@@ -70,17 +69,13 @@ pub(super) struct Driver {
     /// The time at which the alarm goes off.
     alarm_time: Time,
     /// Outputs of the engine that `send` has yet to perform.
-    out: Vec<Transmit>,
-    tunneled: Vec<(SocketAddr, Vec<u8>)>,
+    out: VecDeque<IoAction>,
     /// Buffers of sent datagrams, which the engine reuses.
     free_buffers: Vec<Vec<u8>>,
     failing: LogLimiter,
     follower: Follower,
     will: OwnWill,
-    /// Outputs for the will, which are completed before those in `out`.
-    will_out: Vec<WillAction>,
     pub(super) watches: Arc<WatchConnections>,
-    watch_out: Vec<WatchAction>,
     pub(super) pairs: Arc<Pairs>,
     /// Shows other members on this host that the node is running.
     _exit_mark: Option<NamedSocket>,
@@ -125,15 +120,12 @@ impl Driver {
             ),
             alarm,
             alarm_time: Time::NEVER,
-            out: Vec::new(),
-            tunneled: Vec::new(),
+            out: VecDeque::new(),
             free_buffers: Vec::new(),
             failing: LogLimiter::default(),
             follower,
             will,
-            will_out: Vec::new(),
             watches: Arc::default(),
-            watch_out: Vec::new(),
         }
     }
 
@@ -318,66 +310,55 @@ impl Driver {
 
     /// Passes an input to the engine, and collects its outputs.
     fn feed(&mut self, input: impl FnOnce(&mut Engine, Time)) {
-        let Self { shared, out, will_out, watch_out, tunneled, free_buffers, .. } = self;
+        let Self { shared, out, free_buffers, .. } = self;
         shared.feed(|engine, now| {
             free_buffers.drain(..).for_each(|bytes| engine.recycle(bytes));
             input(engine, now);
-            will_out.extend(iter::from_fn(|| engine.poll_will(now)));
-            watch_out.extend(iter::from_fn(|| engine.poll_watch()));
-            out.extend(iter::from_fn(|| engine.poll_transmit()));
-            tunneled.extend(iter::from_fn(|| engine.poll_tunneled()));
+            while let Some(action) = engine.poll_io(now) {
+                out.push_back(action);
+            }
         });
     }
 
-    /// Sends the pending changes of the will to the custodian. Drops the collected packets if a
-    /// revocation has failed, because the will must cover every permit that leaves the process.
-    fn update_will(&mut self) {
-        let Self { shared, will, will_out, .. } = self;
-        while !will_out.is_empty() {
-            will_out.drain(..).for_each(|action| will.act(shared, action));
-            shared.feed(|engine, now| will_out.extend(iter::from_fn(|| engine.poll_will(now))));
-        }
-        if will.forbids_packets() {
-            self.out.clear();
-            self.tunneled.clear();
+    /// Performs the collected outputs of the engine.
+    fn send(&mut self) {
+        while let Some(action) = self.out.pop_front() {
+            match action {
+                IoAction::Will(action) => {
+                    self.will.act(&self.shared, action);
+                    self.feed(|_, _| ()); // a new custodian needs the will
+                }
+                IoAction::Watch(action) => self.watches.act(&self.shared, &self.dialer, action),
+                IoAction::Transmit(_) | IoAction::Tunneled { .. }
+                    if self.will.forbids_packets() => {}
+                IoAction::Transmit(transmit) => self.transmit(transmit),
+                IoAction::Tunneled { to, packet } => self.pairs.tunnels.send(to, &packet),
+            }
         }
     }
 
-    /// Performs the collected outputs of the engine. The will comes first, because it must cover
-    /// the permits in the packets.
-    fn send(&mut self) {
-        self.update_will();
-        for action in self.watch_out.drain(..) {
-            self.watches.act(&self.shared, &self.dialer, action);
-        }
-        for (to, packet) in self.tunneled.drain(..) {
-            self.pairs.tunnels.send(to, &packet);
-        }
-        let mut out = std::mem::take(&mut self.out);
-        for transmit in out.drain(..) {
-            match transmit {
-                Transmit::Datagram { to, bytes } => {
-                    self.send_datagram(to, &bytes);
-                    self.free_buffers.push(bytes);
+    fn transmit(&mut self, transmit: Transmit) {
+        match transmit {
+            Transmit::Datagram { to, bytes } => {
+                self.send_datagram(to, &bytes);
+                self.free_buffers.push(bytes);
+            }
+            Transmit::Stream { to, token, request, kind } => {
+                self.exchange(to, kind, token, request);
+            }
+            Transmit::TcpProbe { to, token, timeout } => self.tcp_probe(to, token, timeout),
+            Transmit::Announce { bytes } => self.announce(bytes),
+            Transmit::Persist { file } => {
+                if let Some(dir) = &self.state {
+                    self.terms.write(&self.shared, dir, file);
                 }
-                Transmit::Stream { to, token, request, kind } => {
-                    self.exchange(to, kind, token, request);
-                }
-                Transmit::TcpProbe { to, token, timeout } => self.tcp_probe(to, token, timeout),
-                Transmit::Announce { bytes } => self.announce(bytes),
-                Transmit::Persist { file } => {
-                    if let Some(dir) = &self.state {
-                        self.terms.write(&self.shared, dir, file);
-                    }
-                }
-                Transmit::PersistList { file } => {
-                    if let Some(dir) = &self.state {
-                        self.lists.write(&self.shared, dir, file);
-                    }
+            }
+            Transmit::PersistList { file } => {
+                if let Some(dir) = &self.state {
+                    self.lists.write(&self.shared, dir, file);
                 }
             }
         }
-        self.out = out; // reuses its memory
     }
 
     fn send_datagram(&self, to: SocketAddr, bytes: &[u8]) {

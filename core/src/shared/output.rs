@@ -6,7 +6,7 @@ use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use seafoam_proto::unstable::{HoldKey, name_wait};
-use seafoam_proto::{Engine, Error, GroupAction, Notice, Time};
+use seafoam_proto::{Engine, Error, GroupAction, Notice, Report, Time};
 
 use super::batching::DIRECT_WRITES;
 use super::calls::Reply;
@@ -81,11 +81,12 @@ impl Shared {
         engine.advance_maps(now);
         let holds = self.holds.lock().settle(engine, now);
         let mut output = EngineOutput { now, holds, ..self.publish(engine, now) };
+        // After the reports, because dropping a request can let the engine read a connection again.
+        output.group_actions.extend(std::iter::from_fn(|| engine.poll_group_action()));
         self.update_expiry(engine);
         output.replies.extend(reply);
         output.undelivered = engine.undelivered().filter(|_| output.left).map(str::to_owned);
         output.has_announced_leave = engine.has_announced_leave();
-        output.has_sent = engine.take_has_sent();
         if self.search.set_exchanging(engine.awaits_seed()) && !self.search.has_ended() {
             self.seeds.evidence_changed.notify_one();
         }
@@ -120,30 +121,27 @@ impl Shared {
     fn publish(&self, engine: &mut Engine, now: Time) -> EngineOutput {
         self.valid_until.store(engine.valid_until().0, Ordering::Release);
         let mut output = EngineOutput::default();
-        output.group_actions.extend(std::iter::from_fn(|| engine.poll_group_action()));
-        let mut change = engine.poll_change();
-        let mut notice = engine.poll_notice();
         // Most inputs change nothing, and must not lock the view against its readers.
-        if change.is_none() && notice.is_none() {
-            return output;
-        }
-        let mut view = self.view.write();
-        while let Some(next) = change {
-            view.apply(next, &self.name);
-            output.changed = true;
-            change = engine.poll_change();
-        }
+        let mut view = None;
         let mut events = Vec::new();
-        while let Some(next) = notice {
-            self.follow_request(engine, now, &next);
-            if let Some(event) = self.apply_notice(next, &mut output) {
-                output.changed |= view.note(&event);
-                events.push(event);
+        while let Some(report) = engine.poll_report() {
+            match report {
+                Report::MessageSent => output.has_sent = true,
+                Report::Change(change) => {
+                    view.get_or_insert_with(|| self.view.write()).apply(change, &self.name);
+                    output.changed = true;
+                }
+                Report::Notice(notice) => {
+                    let view = view.get_or_insert_with(|| self.view.write());
+                    self.follow_request(engine, now, &notice);
+                    if let Some(event) = self.apply_notice(notice, &mut output) {
+                        output.changed |= view.note(&event);
+                        events.push(event);
+                    }
+                }
             }
-            notice = engine.poll_notice();
         }
-        // Dropping a request can let the engine read a connection again.
-        output.group_actions.extend(std::iter::from_fn(|| engine.poll_group_action()));
+        let Some(mut view) = view else { return output };
         view.refusal = engine.refusal();
         // The engine logs each change.
         let was_waiting = view.set_name_wait(name_wait(engine));

@@ -10,7 +10,7 @@ use std::time::{Duration, Instant};
 
 use seafoam::Cluster;
 use seafoam_proto::unstable::pair_limits::FIRST_WINDOW_BYTES;
-use seafoam_proto::{Engine, GroupAction, LocalNode, TcpProbeResult, Time, Transmit};
+use seafoam_proto::{Engine, GroupAction, IoAction, LocalNode, TcpProbeResult, Time, Transmit};
 
 use crate::net_support::{LONG, address, config, eventually, free_ports};
 
@@ -182,10 +182,11 @@ fn run(shared: &Shared, socket: &UdpSocket) {
         if engine.next_deadline() <= now {
             engine.handle_timeout(now);
         }
-        while engine.poll_notice().is_some() || engine.poll_change().is_some() {}
-        let outputs: Vec<_> = std::iter::from_fn(|| engine.poll_transmit()).collect();
+        while engine.poll_report().is_some() {}
+        let outputs: Vec<_> = std::iter::from_fn(|| engine.poll_io(now)).collect();
         drop(engine);
         for output in outputs {
+            let IoAction::Transmit(output) = output else { continue };
             match output {
                 Transmit::Datagram { to, bytes } => drop(socket.send_to(&bytes, to)),
                 Transmit::Stream { to, token, request, .. } => {

@@ -4,7 +4,8 @@ use seafoam_proto::wire::{Identity, MemberRecord, Message, Record, Status, Tombs
 use seafoam_proto::{ErrorCode, NodeStatus, limits};
 
 use crate::support::{
-    Bench, PEER, STRANGER, identity, me, member, millis, own_claim, own_identity, seconds,
+    Bench, PEER, STRANGER, identity, me, member, millis, next_transmit, own_claim, own_identity,
+    seconds,
 };
 
 const GONE: &str = "127.0.0.1:3000";
@@ -70,7 +71,7 @@ fn a_table_exchange_removes_the_member_where_the_gossip_was_missed() {
     for other in [&mut missed, &mut unaware] {
         other.engine.exchange_with(other.now, STRANGER.parse().unwrap());
         let Some(seafoam_proto::Transmit::Stream { token, request, .. }) =
-            other.engine.poll_transmit()
+            next_transmit(&mut other.engine)
         else {
             panic!("no request")
         };

@@ -1,7 +1,7 @@
 //! Delayed acknowledgements in groups, and when a sender writes.
 
 use crate::groups::{accept, chat, chat_at, deliver, frame, open_chat};
-use crate::support::{Bench, member, millis};
+use crate::support::{Bench, member, millis, next_transmit};
 use seafoam_proto::GroupFrameKind::{Ack, Keys, Message, Want};
 use seafoam_proto::unstable::{SubjectCall, SubjectMessage};
 use seafoam_proto::wire::{self};
@@ -118,7 +118,7 @@ fn the_last_post_of_a_stream_is_copied_as_early_as_a_single_one() {
     bench.engine.post_to_group(bench.now, group, &[LAST.into()]).unwrap();
     let millis_until_copy = (1..1000).find(|_| {
         bench.jump(millis(1));
-        std::iter::from_fn(|| bench.engine.poll_transmit()).any(|transmit| {
+        std::iter::from_fn(|| next_transmit(&mut bench.engine)).any(|transmit| {
             let Transmit::Datagram { bytes, .. } = transmit else { return false };
             bytes.windows(LAST.len()).any(|part| part == LAST)
         })

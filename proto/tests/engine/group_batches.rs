@@ -28,7 +28,7 @@ fn receiver() -> (Bench, u64, u64) {
 }
 
 fn events(bench: &mut Bench) -> Vec<GroupEvent> {
-    let notices = std::iter::from_fn(|| bench.engine.poll_notice());
+    let notices = std::iter::from_fn(|| bench.next_notice());
     notices
         .filter_map(|notice| {
             let Notice::Group { event, .. } = notice else { return None };

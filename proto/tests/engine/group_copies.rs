@@ -3,7 +3,9 @@
 use std::time::Duration;
 
 use crate::groups::{accept, chat, chat_at, connecting, encoded, frame, ids, open_chat};
-use crate::support::{Bench, PEER, datagram, decode, member, millis, seconds, xorshift};
+use crate::support::{
+    Bench, PEER, datagram, decode, member, millis, next_transmit, seconds, xorshift,
+};
 use seafoam_proto::GroupFrameKind::{Ack, Answer, Refusal, Request, Want};
 use seafoam_proto::wire::{MemberRecord, Message, Packet, Record, Status};
 use seafoam_proto::{
@@ -40,7 +42,7 @@ fn copy(bench: &mut Bench, epoch: u64, frames: &[GroupFrame]) {
 }
 
 fn events(bench: &mut Bench) -> Vec<GroupEvent> {
-    let notices = std::iter::from_fn(|| bench.engine.poll_notice());
+    let notices = std::iter::from_fn(|| bench.next_notice());
     let events = notices.filter_map(|notice| match notice {
         Notice::Group { event: GroupEvent::Member { .. }, .. } => None,
         Notice::Group { event, .. } | Notice::GroupAnswer { event: Some(event), .. } => Some(event),
@@ -52,7 +54,7 @@ fn events(bench: &mut Bench) -> Vec<GroupEvent> {
 /// Returns what the node has sent about the group: a number of the message, and the frames.
 fn sent(bench: &mut Bench) -> Vec<(u64, Vec<GroupFrame>)> {
     let mut all = Vec::new();
-    while let Some(transmit) = bench.engine.poll_transmit() {
+    while let Some(transmit) = next_transmit(&mut bench.engine) {
         let Transmit::Datagram { bytes, .. } = transmit else { continue };
         let Packet { message, records, .. } = decode(&bytes);
         let payload = records.flatten().find_map(|record| match record {
@@ -296,7 +298,7 @@ fn epoch_of_last_copy(bench: &mut Bench) -> u64 {
     loop {
         bench.now = bench.engine.next_deadline();
         bench.engine.handle_timeout(bench.now);
-        while let Some(transmit) = bench.engine.poll_transmit() {
+        while let Some(transmit) = next_transmit(&mut bench.engine) {
             let Transmit::Datagram { bytes, .. } = transmit else { continue };
             if let Message::GroupCopy { epoch, .. } = decode(&bytes).message {
                 return epoch;

@@ -56,8 +56,8 @@ impl Sender {
 
     /// The calls that have ended: ticket, and the numbers of confirmed and missing members.
     fn outcomes(&mut self) -> Vec<(u64, usize, usize)> {
-        let notices = std::iter::from_fn(|| self.bench.engine.poll_notice());
-        let ended = notices.filter_map(|notice| match notice {
+        let notices: Vec<_> = std::iter::from_fn(|| self.bench.next_notice()).collect();
+        let ended = notices.into_iter().filter_map(|notice| match notice {
             Notice::GroupSent { ticket, confirmed, missing, .. } => {
                 Some((ticket, confirmed.len(), missing.len()))
             }
@@ -192,7 +192,7 @@ fn a_node_reports_that_its_program_has_no_room() {
     let group = bench.engine.joined_group("chat").unwrap();
     bench.engine.group_read(group, 5 * MIB);
     deliver(&mut bench, token, frame(GroupFrameKind::Missed, 5, &9_u64.to_le_bytes()));
-    let mut notices = std::iter::from_fn(|| bench.engine.poll_notice());
+    let mut notices = std::iter::from_fn(|| bench.next_notice());
     assert!(notices.any(|notice| matches!(
         notice,
         Notice::Group { event: GroupEvent::Lagged { missed: 9 }, .. }

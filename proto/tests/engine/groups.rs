@@ -116,7 +116,7 @@ fn a_sender_with_random_frames_loses_its_connection_and_fills_no_memory() {
                     break;
                 }
             }
-            while let Some(notice) = bench.engine.poll_notice() {
+            while let Some(notice) = bench.next_notice() {
                 let Notice::Group { event, .. } = notice else { continue };
                 unread += event.payload().map_or(0, <[u8]>::len) + limits::GROUP_ITEM_BYTES;
                 next += 1;

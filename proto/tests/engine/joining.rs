@@ -4,7 +4,8 @@ use seafoam_proto::wire::{Identity, MemberRecord, Message, Record, Status};
 use seafoam_proto::{Config, Engine, LocalNode, NodeStatus, StreamFailure, Time, Transmit};
 
 use crate::support::{
-    Bench, PEER, alive, datagram, first_message, me, member, millis, peer_id, seconds,
+    Bench, PEER, alive, datagram, first_message, me, member, millis, next_transmit, peer_id,
+    seconds,
 };
 
 /// Returns the seconds between `from` and `until` in which the node announces itself.
@@ -15,7 +16,7 @@ pub fn announced(engine: &mut Engine, from: u64, until: u64) -> Vec<u64> {
         while engine.next_deadline() <= now {
             engine.handle_timeout(now);
         }
-        while let Some(transmit) = engine.poll_transmit() {
+        while let Some(transmit) = next_transmit(engine) {
             times.extend(matches!(transmit, Transmit::Announce { .. }).then_some(second));
         }
     }
@@ -90,7 +91,7 @@ fn an_announcement_with_this_nodes_address_is_answered_at_its_source() {
     let mut asked = Vec::new();
     while bench.engine.next_deadline() <= Time(1_000_000) {
         bench.engine.handle_timeout(bench.engine.next_deadline());
-        let all = std::iter::from_fn(|| bench.engine.poll_transmit());
+        let all = std::iter::from_fn(|| next_transmit(&mut bench.engine));
         asked.extend(all.filter_map(|transmit| match transmit {
             Transmit::Stream { to, .. } => Some(to),
             _ => None,
@@ -110,7 +111,7 @@ fn only_announcements_from_this_host_get_an_immediate_response_at_a_limited_rate
             let bytes = datagram(&Message::Announce {}, &[Record::Member(new)]);
             bench.engine.handle_announcement(bench.now, address, &bytes);
         }
-        let sent = std::iter::from_fn(|| bench.engine.poll_transmit());
+        let sent = std::iter::from_fn(|| next_transmit(&mut bench.engine));
         let responses = sent.filter(|transmit| matches!(transmit, Transmit::Stream { .. })).count();
         assert!(expected.contains(&responses), "{responses} responses to {ip}");
     }
@@ -141,7 +142,7 @@ fn answerers(instance: u64, ips: &[[u8; 4]], hearing: usize, times: &[u64]) -> V
         while engine.next_deadline() <= Time(64_000_000) {
             engine.handle_timeout(engine.next_deadline().max(Time(3_000_000)));
         }
-        std::iter::from_fn(|| engine.poll_transmit())
+        std::iter::from_fn(|| next_transmit(&mut engine))
             .any(|it| matches!(it, Transmit::Stream { to, .. } if to == new.address))
     };
     let count = |heard: usize| {
@@ -171,7 +172,7 @@ const SETTLED: u8 = 4;
 /// flag about seeds of this node's request.
 fn exchange(bench: &mut Bench, with: &MemberRecord, flags: u8) -> u8 {
     bench.engine.exchange_with(bench.now, PEER.parse().unwrap());
-    let stream = std::iter::from_fn(|| bench.engine.poll_transmit()).find_map(|it| match it {
+    let stream = std::iter::from_fn(|| next_transmit(&mut bench.engine)).find_map(|it| match it {
         Transmit::Stream { token, request, .. } => Some((token, request)),
         _ => None,
     });

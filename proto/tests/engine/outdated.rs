@@ -1,6 +1,8 @@
 //! Nodes before version 0.6.0, whose table exchanges lack a flag.
 
-use crate::support::{Bench, IS_SUPPORTED, PEER, WALL_MILLIS, alive, identity, seconds, stream};
+use crate::support::{
+    Bench, IS_SUPPORTED, PEER, WALL_MILLIS, alive, identity, next_transmit, seconds, stream,
+};
 use seafoam_proto::wire::{Message, Record};
 use seafoam_proto::{Notice, Transmit};
 
@@ -14,7 +16,7 @@ fn request(bench: &mut Bench, name: &str, flags: u8) -> bool {
 }
 
 fn reason_to_close(bench: &mut Bench) -> Option<String> {
-    std::iter::from_fn(|| bench.engine.poll_notice()).find_map(|notice| match notice {
+    std::iter::from_fn(|| bench.next_notice()).find_map(|notice| match notice {
         Notice::OutdatedCluster { reason } => Some(reason.to_string()),
         _ => None,
     })
@@ -24,7 +26,7 @@ fn reason_to_close(bench: &mut Bench) -> Option<String> {
 fn a_new_node_closes_if_its_seed_is_outdated() {
     let mut bench = Bench::new();
     bench.engine.exchange_with(bench.now, PEER.parse().unwrap());
-    let token = std::iter::from_fn(|| bench.engine.poll_transmit()).find_map(|it| match it {
+    let token = std::iter::from_fn(|| next_transmit(&mut bench.engine)).find_map(|it| match it {
         Transmit::Stream { token, .. } => Some(token),
         _ => None,
     });

@@ -3,7 +3,7 @@
 use crate::joining::announced;
 use crate::support::{
     Bench, PEER, STRANGER, accusation, alive, broadcast_of_peer, datagram, identity, me, member,
-    millis, newest, own_claim, own_identity, peer_id, seconds,
+    millis, newest, next_transmit, own_claim, own_identity, peer_id, seconds,
 };
 use std::net::SocketAddr;
 
@@ -375,8 +375,24 @@ fn answers(seed: u64, name: &str, others: &[Record], announcement: &[u8]) -> boo
         engine.handle_timeout(engine.next_deadline());
     }
     let newcomer = "127.0.0.1:3000".parse().unwrap();
-    std::iter::from_fn(|| engine.poll_transmit())
+    std::iter::from_fn(|| next_transmit(&mut engine))
         .any(|transmit| matches!(transmit, Transmit::Stream { to, .. } if to == newcomer))
+}
+
+#[test]
+fn the_change_of_a_new_member_precedes_its_event() {
+    use seafoam_proto::{Change, Notice, Report};
+    let mut bench = Bench::with_peer();
+    let bytes = datagram(&Message::Gossip { from: peer_id() }, &[Record::Member(alive("new"))]);
+    bench.engine.handle_datagram(bench.now, PEER.parse().unwrap(), &bytes);
+    let kinds = std::iter::from_fn(|| bench.engine.poll_report()).filter_map(|it| match it {
+        Report::Change(Change::Put { node, .. }) if &*node.name == "new" => Some("change"),
+        Report::Notice(Notice::Event(_)) => Some("event"),
+        _ => None,
+    });
+    let mut kinds: Vec<_> = kinds.collect();
+    kinds.dedup();
+    assert_eq!(kinds, ["change", "event"]);
 }
 
 #[test]

@@ -53,8 +53,8 @@ fn a_node_keeps_one_incoming_connection_of_the_nearest_member() {
     let second = accept(&mut bench, &near).unwrap();
     assert_eq!(accept(&mut bench, &far), None);
     accept(&mut bench, &near).unwrap();
-    let actions: Vec<_> = std::iter::from_fn(|| bench.engine.poll_watch()).collect();
-    assert_eq!(actions, [first, second].map(|token| WatchAction::Close { token }));
+    bench.drain();
+    assert_eq!(bench.watches, [first, second].map(|token| WatchAction::Close { token }));
 }
 
 #[test]
@@ -88,7 +88,8 @@ fn a_node_connects_only_to_a_member_that_has_agreed() {
                 }
             }
         }
-        let connections = std::iter::from_fn(|| bench.engine.poll_watch()).count();
+        bench.drain();
+        let connections = bench.watches.len();
         assert_eq!((connections, requests > 1), (usize::from(agrees), !agrees));
     }
 }

@@ -93,25 +93,17 @@ impl World {
         self.post(self.now + LOCAL_DELAY, to, Arrival::Local { number, what });
     }
 
-    /// Completes the outputs of an engine for its will.
-    pub(crate) fn update_will(&mut self, node: usize) {
-        while let Some(host) = self.hosts.get_mut(node) {
-            let now = host.clock.at(self.now);
-            let Some(action) = host.engine.as_mut().and_then(|it| it.poll_will(now)) else {
-                return;
-            };
-            self.trace.output("will", &action);
-            let (frame, custodian) = match action {
-                WillAction::Connect(names) => {
-                    self.connect_to_custodian(node, &names);
-                    continue;
-                }
-                WillAction::Write(frame) => (frame, host.local.custodian),
-                WillAction::Revoke => (REVOKE.to_vec(), host.local.custodian.take()),
-            };
-            if let Some((number, custodian)) = custodian {
-                self.post_local(custodian, number, Local::Frame(frame));
-            }
+    /// Completes an output of an engine for its will.
+    pub(crate) fn act_on_will(&mut self, node: usize, action: WillAction) {
+        let Some(host) = self.hosts.get_mut(node) else { return };
+        self.trace.output("will", &action);
+        let (frame, custodian) = match action {
+            WillAction::Connect(names) => return self.connect_to_custodian(node, &names),
+            WillAction::Write(frame) => (frame, host.local.custodian),
+            WillAction::Revoke => (REVOKE.to_vec(), host.local.custodian.take()),
+        };
+        if let Some((number, custodian)) = custodian {
+            self.post_local(custodian, number, Local::Frame(frame));
         }
     }
 

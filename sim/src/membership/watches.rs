@@ -73,22 +73,20 @@ impl World {
         others
     }
 
-    /// Carries out what the engine of a node wants to do with its watch connections.
-    pub(crate) fn act_on_watches(&mut self, node: usize) {
-        while let Some(host) = self.hosts.get_mut(node) {
-            let action = host.engine.as_mut().and_then(|engine| engine.poll_watch());
-            match action.inspect(|action| self.trace.output("watch", action)) {
-                Some(WatchAction::Connect { token, to, request }) => {
-                    host.watches.insert(token, None);
-                    let from = WatchSocket { node, run: host.runs, token };
-                    self.open_watch(from, to, request);
+    /// Opens or closes a watch connection of a node.
+    pub(crate) fn act_on_watch(&mut self, node: usize, action: WatchAction) {
+        let Some(host) = self.hosts.get_mut(node) else { return };
+        self.trace.output("watch", &action);
+        match action {
+            WatchAction::Connect { token, to, request } => {
+                host.watches.insert(token, None);
+                let from = WatchSocket { node, run: host.runs, token };
+                self.open_watch(from, to, request);
+            }
+            WatchAction::Close { token } => {
+                if let Some(other) = host.watches.remove(&token).flatten() {
+                    self.send_end(node, other, WatchEnd::Declined);
                 }
-                Some(WatchAction::Close { token }) => {
-                    if let Some(other) = host.watches.remove(&token).flatten() {
-                        self.send_end(node, other, WatchEnd::Declined);
-                    }
-                }
-                None => return,
             }
         }
     }

@@ -362,7 +362,7 @@ impl World {
             host.engine.as_mut()?.handle_group_batch(now, own.token?, batch, &bytes)?;
         let events = batch.events(sender, bytes);
         own.held.drain(..events.len());
-        host.run_events.extend(events.map(|event| Notice::Group { group, event }));
+        host.notices.extend(events.map(|event| Notice::Group { group, event }));
         Some(())
     }
 

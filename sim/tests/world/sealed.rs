@@ -309,7 +309,7 @@ fn a_rotation_waits_for_a_paused_member() {
 
 #[test]
 fn a_cloned_machine_repeats_no_nonce() {
-    use seafoam_proto::{Engine, LocalNode, Time, Transmit};
+    use seafoam_proto::{Engine, IoAction, LocalNode, Time, Transmit};
     let settings = sealed(&[key(1)]).without_env().multicast_enabled(false).resolve().unwrap();
     // Two machines that were restored from one image have the same seed, name and instance. Only
     // the random bytes of the operating system differ.
@@ -328,8 +328,8 @@ fn a_cloned_machine_repeats_no_nonce() {
             engine.ping(Time::ZERO, World::address(ticket + 5), ticket as u64, seconds(1)).unwrap();
         }
         let mut nonces = Vec::new();
-        while let Some(transmit) = engine.poll_transmit() {
-            if let Transmit::Datagram { bytes, .. } = transmit {
+        while let Some(action) = engine.poll_io(Time::ZERO) {
+            if let IoAction::Transmit(Transmit::Datagram { bytes, .. }) = action {
                 nonces.push(bytes[7..31].to_vec());
             }
         }

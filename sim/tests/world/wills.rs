@@ -11,7 +11,7 @@ use seafoam_proto::unstable::HoldKey;
 use seafoam_proto::unstable::RunStatus;
 use seafoam_proto::will::{REVOKE, Will, WillAction, WillFrame};
 use seafoam_proto::wire::{Carrier, Message, Packet};
-use seafoam_proto::{Config, Engine, LocalNode, Time, limits};
+use seafoam_proto::{Config, Engine, IoAction, LocalNode, Time, limits};
 use seafoam_sim::World;
 
 use crate::arbiter;
@@ -253,10 +253,14 @@ fn with_keys_only_the_intended_custodian_accepts_a_will() {
         engine.want_hold(now, &HoldKey::Job("mailer".into()), true).unwrap();
         let later = now + millis(50);
         engine.handle_timeout(later);
-        let Some(WillAction::Connect(names)) = engine.poll_will(later) else { return None };
+        let Some(IoAction::Will(WillAction::Connect(names))) = engine.poll_io(later) else {
+            return None;
+        };
         assert!(names.len() <= limits::WITNESSES_TRIED);
         engine.handle_witness(Some(0));
-        let Some(WillAction::Write(frame)) = engine.poll_will(later) else { return None };
+        let Some(IoAction::Will(WillAction::Write(frame))) = engine.poll_io(later) else {
+            return None;
+        };
         Some((names, frame))
     });
     let (names, frame) = given.flatten().unwrap();

@@ -6,7 +6,7 @@ use std::net::SocketAddr;
 use std::time::Duration;
 
 use seafoam::{Config, Error, Stats};
-use seafoam_proto::{Engine, LocalNode, StreamFailure, TcpProbeResult, Time, Transmit};
+use seafoam_proto::{Engine, IoAction, LocalNode, StreamFailure, TcpProbeResult, Time, Transmit};
 
 /// Delay of a datagram. Some pairs have a little more, so that answers do not all arrive in one
 /// moment.
@@ -159,11 +159,13 @@ impl Fleet {
             }
             input(engine, *now);
             while engine.advance_holds(*now).is_some() {}
-            // The fleet has no connections, so those for watching members never open.
-            while engine.poll_watch().is_some() {}
-            out.extend(std::iter::from_fn(|| engine.poll_transmit()));
-            while engine.poll_change().is_some() {}
-            while engine.poll_notice().is_some() {}
+            while let Some(action) = engine.poll_io(*now) {
+                // The fleet has no connections, so those for watching members never open.
+                if let IoAction::Transmit(transmit) = action {
+                    out.push(transmit);
+                }
+            }
+            while engine.poll_report().is_some() {}
             engine.next_deadline()
         });
         let mut out = std::mem::take(&mut self.out);

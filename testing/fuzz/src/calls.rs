@@ -48,9 +48,7 @@ pub fn rare(source: &mut Source<'_>, world: &mut World, connection: u64) {
     match source.below(12) {
         0 => world.command(|engine, now| {
             let payloads = [Arc::from([3; 5])];
-            let sent =
-                engine.send_to_group_within(now, (group, None), &payloads, (ticket, Some(timeout)));
-            (sent, engine.take_has_sent())
+            engine.send_to_group_within(now, (group, None), &payloads, (ticket, Some(timeout)))
         }),
         1 => world.command(|engine, now| engine.leave_group(now, group)),
         2 => world.command(|engine, now| engine.end_work_wait(now, group, flag)),

@@ -8,7 +8,8 @@ use std::time::Duration;
 use seafoam_proto::election::{ListFile, StoredTerm, TermFile};
 use seafoam_proto::wire::{Carrier, Message, Packet};
 use seafoam_proto::{
-    Change, Engine, LocalNode, Notice, StreamFailure, TcpProbeResult, Time, Transmit,
+    Change, Engine, IoAction, LocalNode, Notice, Report, StreamFailure, TcpProbeResult, Time,
+    Transmit,
 };
 use seafoam_proto::{Config, GroupAction, GroupRun, Node, Settings};
 
@@ -311,30 +312,37 @@ impl World {
                 self.connections.push(token);
             }
         }
-        while let Some(transmit) = self.engine.poll_transmit() {
-            self.take(&transmit);
-            outputs.transmits.push(transmit);
-        }
-        // Only a node that has completed a TCP handshake receives these.
-        while let Some(tunneled) = self.engine.poll_tunneled() {
-            tunneled.hash(&mut self.trace);
-        }
-        while let Some(action) = self.engine.poll_watch() {
-            format!("{action:?}").hash(&mut self.trace);
-        }
-        while let Some(change) = self.engine.poll_change() {
-            if let Change::Put { node, .. } = &change {
-                (&node.name, node.status as u8, node.generation, node.incarnation)
-                    .hash(&mut self.trace);
+        while let Some(action) = self.engine.poll_io(self.now) {
+            match action {
+                IoAction::Transmit(transmit) => {
+                    self.take(&transmit);
+                    outputs.transmits.push(transmit);
+                }
+                // Only a node that has completed a TCP handshake receives these.
+                IoAction::Tunneled { to, packet } => (to, packet).hash(&mut self.trace),
+                IoAction::Will(_) | IoAction::Watch(_) => {
+                    format!("{action:?}").hash(&mut self.trace);
+                }
             }
-            outputs.changes.push(change);
         }
-        while let Some(notice) = self.engine.poll_notice() {
-            self.trace_notice(&notice);
-            if let Notice::Lease(lease) = notice {
-                self.leading_term = lease.map(|(term, ..)| term);
+        while let Some(report) = self.engine.poll_report() {
+            match report {
+                Report::MessageSent => {}
+                Report::Change(change) => {
+                    if let Change::Put { node, .. } = &change {
+                        (&node.name, node.status as u8, node.generation, node.incarnation)
+                            .hash(&mut self.trace);
+                    }
+                    outputs.changes.push(change);
+                }
+                Report::Notice(notice) => {
+                    self.trace_notice(&notice);
+                    if let Notice::Lease(lease) = notice {
+                        self.leading_term = lease.map(|(term, ..)| term);
+                    }
+                    outputs.notices.push(notice);
+                }
             }
-            outputs.notices.push(notice);
         }
         self.watch.look(input, &outputs, &self.engine);
         for transmit in outputs.transmits {

@@ -17,8 +17,7 @@ const CHECK_INTERVAL: Duration = Duration::from_secs(1);
 /// Interval between two searches for a custodian while the member table does not change.
 const SEARCH_INTERVAL: Duration = Duration::from_secs(30);
 
-/// Work for the driver on the connection to this node's custodian. Returned by
-/// [`Engine::poll_will`](crate::Engine::poll_will).
+/// Work for the driver on the connection to this node's custodian.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum WillAction {
     /// Connect to the first of these local sockets that another process listens on, and report its

@@ -21,6 +21,8 @@ impl Engine {
     }
 
     /// Returns the next request to the store. Several are in flight, one for each purpose.
+    ///
+    /// The task that owns the store's connections pulls these, so the driver needs no second queue for them.
     pub fn poll_store(&mut self) -> Option<StoreRequest> {
         self.coordination.arbiter.as_mut()?.poll_request()
     }

@@ -59,10 +59,4 @@ impl Engine {
     pub const fn next_broadcast_index(&self) -> u32 {
         self.messaging.broadcasts.next_index()
     }
-
-    /// Returns whether the application has sent a message to a group or to all members since the
-    /// last call. The driver detects bursts by this.
-    pub fn take_has_sent(&mut self) -> bool {
-        std::mem::take(&mut self.messaging.has_sent)
-    }
 }

@@ -1,11 +1,11 @@
-//! Packets, connections and outputs of membership: the calls of the driver.
+//! Packets and connections of membership: the calls of the driver.
 
 use std::net::SocketAddr;
 
 use crate::engine::Engine;
 use crate::membership::exit_marks::ExitMark;
 use crate::membership::sync::first_message;
-use crate::output::{Change, Notice, Transmit, WatchAction, WatchEnd};
+use crate::output::WatchEnd;
 use crate::time::Time;
 use crate::wire::Message;
 
@@ -15,13 +15,10 @@ impl Engine {
         self.membership.ctx.is_overloaded(now)
     }
 
-    /// Returns the next packet for the tunnel to an address. It is not encrypted yet. Call this after
-    /// [`poll_transmit`](Self::poll_transmit).
-    pub fn poll_tunneled(&mut self) -> Option<(SocketAddr, Vec<u8>)> {
-        self.membership.tunnels.poll_tunneled()
-    }
-
     /// Returns the next mark that the driver must look for.
+    ///
+    /// The driver pulls these after it has passed in all waiting datagrams, so that the last messages of a member
+    /// precede its death. Until then, all requests for one mark merge into one lookup.
     pub fn poll_exit_mark(&mut self) -> Option<ExitMark> {
         self.membership.poll_exit_mark()
     }
@@ -41,35 +38,6 @@ impl Engine {
     /// Handles a received multicast announcement.
     pub fn handle_announcement(&mut self, now: Time, from: SocketAddr, bytes: &[u8]) {
         self.membership.handle_announcement(&mut self.coordination, now, from, bytes);
-    }
-
-    /// Returns the next output for the network or the disk.
-    pub fn poll_transmit(&mut self) -> Option<Transmit> {
-        self.membership.poll_transmit()
-    }
-
-    /// Returns true if [`poll_transmit`](Self::poll_transmit) or
-    /// [`poll_watch`](Self::poll_watch) may have an output.
-    #[must_use]
-    pub fn has_transmits(&self) -> bool {
-        self.membership.has_transmits()
-    }
-
-    /// Returns the next output for the application.
-    pub fn poll_notice(&mut self) -> Option<Notice> {
-        self.membership.poll_notice().or_else(|| {
-            // A claim that the store has granted would be lost with this node, so its caller gets the result first.
-            if self.coordination.arbiter.as_ref().is_some_and(|it| !it.claims.is_idle()) {
-                return None;
-            }
-            self.membership.take_reason_to_close().map(|reason| Notice::OutdatedCluster { reason })
-        })
-    }
-
-    /// Returns the next change of the member table. Take the changes before the notices, so that a
-    /// reader of an event finds the table up to date.
-    pub fn poll_change(&mut self) -> Option<Change> {
-        self.membership.poll_change()
     }
 
     /// Handles a received datagram. Datagrams that are malformed or useless are dropped and
@@ -96,12 +64,6 @@ impl Engine {
         self.with_layers(|membership, layers| membership.tcp_probe_accepted(layers, now, token))
     }
 
-    /// Returns the next output for the watch connections. Call this together with
-    /// [`poll_transmit`](Self::poll_transmit).
-    pub fn poll_watch(&mut self) -> Option<WatchAction> {
-        self.membership.poll_watch()
-    }
-
     /// Returns whether the first sequence of frames on a connection opens a watch connection. Pass
     /// such a request to [`accept_watch`](Self::accept_watch).
     #[must_use]
@@ -113,7 +75,8 @@ impl Engine {
     }
 
     /// Returns the id of an incoming watch connection, or `None` if the driver must close it as for
-    /// [`WatchAction::Close`]. Of two members, the nearer one on the ring keeps its connection.
+    /// [`WatchAction::Close`](crate::WatchAction::Close). Of two members, the nearer one on the ring keeps its
+    /// connection.
     pub fn accept_watch(&mut self, request: &[u8]) -> Option<u64> {
         self.membership.accept_watch(request)
     }

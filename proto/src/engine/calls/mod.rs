@@ -16,6 +16,7 @@ mod holds;
 mod machine;
 mod maps;
 pub(crate) mod members;
+pub(crate) mod outputs;
 mod owners;
 mod quorum;
 mod requests;

@@ -1,6 +1,6 @@
 //! Last wills: the calls of the driver for its local sockets.
 
-use crate::coordination::will::{Will, WillAction, WillFrame};
+use crate::coordination::will::{Will, WillFrame};
 use crate::engine::Engine;
 use crate::time::Time;
 
@@ -14,16 +14,8 @@ impl Engine {
         self.coordination.enable_wills(&mut self.membership.ctx, place)
     }
 
-    /// Returns the next output for the connection to this node's custodian.
-    ///
-    /// Take and complete all of these before the outputs of [`poll_transmit`](Self::poll_transmit):
-    /// a permit must be in the will before it leaves the process.
-    pub fn poll_will(&mut self, now: Time) -> Option<WillAction> {
-        self.coordination.poll_will(&mut self.membership, now)
-    }
-
-    /// Handles the result of [`WillAction::Connect`]: the index of the socket that accepted the
-    /// connection, or `None`.
+    /// Handles the result of [`WillAction::Connect`](crate::will::WillAction::Connect): the index of the socket that
+    /// accepted the connection, or `None`.
     pub fn handle_witness(&mut self, index: Option<usize>) {
         if let Some(wills) = &mut self.coordination.wills {
             wills.own.on_connected(&mut self.membership.ctx, index);

@@ -9,8 +9,8 @@ use seafoam_proto::wire::{
     MAX_FRAME_BYTES, MemberRecord, Message, Packet, PacketWriter, Record, Status, WitnessSet,
 };
 use seafoam_proto::{
-    Change, Config, Engine, Event, LocalNode, LogLevel, NodeStatus, Notice, Stats, Time, Transmit,
-    hash,
+    Change, Config, Engine, Event, IoAction, LocalNode, LogLevel, NodeStatus, Notice, Report,
+    Stats, Time, Transmit, WatchAction, hash,
 };
 
 pub const PEER: &str = "127.0.0.1:2000";
@@ -25,6 +25,7 @@ pub struct Bench {
     pub now: Time,
     pub sent: Vec<(SocketAddr, Vec<u8>)>,
     pub streams: Vec<u64>,
+    pub watches: Vec<WatchAction>,
     pub events: Vec<Event>,
     pub logged: Vec<(LogLevel, String)>,
     pub nodes: std::collections::BTreeMap<String, NodeStatus>,
@@ -42,6 +43,15 @@ pub fn me() -> LocalNode {
         instance: 1,
         seed: 7,
     }
+}
+
+/// Takes the next datagram, exchange or file of an engine, and drops the actions before it.
+pub fn next_transmit(engine: &mut Engine) -> Option<Transmit> {
+    // Only wills need the time, and these tests enable none.
+    std::iter::from_fn(|| engine.poll_io(Time::ZERO)).find_map(|action| match action {
+        IoAction::Transmit(transmit) => Some(transmit),
+        _ => None,
+    })
 }
 
 impl Bench {
@@ -64,6 +74,7 @@ impl Bench {
             now: Time::ZERO,
             sent: Vec::new(),
             streams: Vec::new(),
+            watches: Vec::new(),
             events: Vec::new(),
             logged: Vec::new(),
             nodes: Default::default(),
@@ -74,31 +85,35 @@ impl Bench {
 
     pub fn drain(&mut self) {
         while self.engine.advance_holds(self.now).is_some() {}
-        while let Some(transmit) = self.engine.poll_transmit() {
-            match transmit {
-                Transmit::Datagram { to, bytes } => self.sent.push((to, bytes)),
-                Transmit::Stream { token, .. } => self.streams.push(token),
-                Transmit::TcpProbe { .. }
-                | Transmit::Announce { .. }
-                | Transmit::Persist { .. }
-                | Transmit::PersistList { .. } => {}
+        while let Some(action) = self.engine.poll_io(self.now) {
+            match action {
+                IoAction::Transmit(Transmit::Datagram { to, bytes }) => self.sent.push((to, bytes)),
+                IoAction::Transmit(Transmit::Stream { token, .. }) => self.streams.push(token),
+                IoAction::Watch(action) => self.watches.push(action),
+                _ => {}
             }
         }
-        while let Some(change) = self.engine.poll_change() {
-            match change {
-                Change::Put { node, .. } => {
-                    self.nodes.insert(node.name.to_string(), node.status);
-                }
-                Change::Remove { name } => {
-                    self.nodes.remove(&*name);
-                }
-            }
-        }
-        while let Some(notice) = self.engine.poll_notice() {
+        while let Some(notice) = self.next_notice() {
             match notice {
                 Notice::Event(event) => self.events.push(event),
                 Notice::Log(level, text) => self.logged.push((level, text)),
                 _ => {}
+            }
+        }
+    }
+
+    /// Takes the next notice, and applies the changes of the member table before it.
+    pub fn next_notice(&mut self) -> Option<Notice> {
+        loop {
+            match self.engine.poll_report()? {
+                Report::MessageSent => {}
+                Report::Change(Change::Put { node, .. }) => {
+                    self.nodes.insert(node.name.to_string(), node.status);
+                }
+                Report::Change(Change::Remove { name }) => {
+                    self.nodes.remove(&*name);
+                }
+                Report::Notice(notice) => return Some(notice),
             }
         }
     }

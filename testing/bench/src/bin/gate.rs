@@ -148,14 +148,11 @@ fn apply() -> Result<u64, Error> {
     let bytes = datagram();
     Ok(rounds(|| {
         engine.handle_datagram(now, from, black_box(&bytes));
-        while let Some(change) = engine.poll_change() {
-            drop(black_box(change));
+        while let Some(report) = engine.poll_report() {
+            drop(black_box(report));
         }
-        while let Some(notice) = engine.poll_notice() {
-            drop(black_box(notice));
-        }
-        while let Some(transmit) = engine.poll_transmit() {
-            drop(black_box(transmit));
+        while let Some(action) = engine.poll_io(now) {
+            drop(black_box(action));
         }
     }))
 }

@@ -13,7 +13,7 @@ use std::time::{Duration, Instant};
 use lexopt::{Arg, ValueExt};
 use seafoam::{Config, Error};
 use seafoam_proto::wire::{Carrier, Identity, MemberRecord, Message, Packet, PacketWriter, Status};
-use seafoam_proto::{Engine, LocalNode, Time, Transmit, hash};
+use seafoam_proto::{Engine, IoAction, LocalNode, Time, Transmit, hash};
 
 /// Maximum size of an answering datagram, in bytes.
 const ANSWER_BYTES: usize = 508;
@@ -88,7 +88,7 @@ fn engine(members: u32, beats: usize, near: bool) -> Result<(), Error> {
     let began = Instant::now();
     engine.bench_fill(Time::ZERO, (0..members).map(member));
     row("engine filled, s", began.elapsed().as_secs_f64());
-    while engine.poll_change().is_some() {}
+    while engine.poll_report().is_some() {}
     row("engine, bytes a member", (resident() - before) / f64::from(members));
     let (mut turns, mut answers, mut now) = (Vec::new(), Vec::new(), Time::ZERO);
     while turns.len() < beats {
@@ -97,14 +97,15 @@ fn engine(members: u32, beats: usize, near: bool) -> Result<(), Error> {
         engine.handle_timeout(now);
         let took = began.elapsed().as_secs_f64() * 1000.0;
         let mut pinged = false;
-        while let Some(transmit) = engine.poll_transmit() {
+        while let Some(action) = engine.poll_io(now) {
+            let IoAction::Transmit(transmit) = action else { continue };
             let Some((from, bytes)) = answer(&transmit, tag) else { continue };
             pinged = true;
             let began = Instant::now();
             engine.handle_datagram(now + Duration::from_millis(1), from, &bytes);
             answers.push(began.elapsed().as_secs_f64() * 1000.0);
         }
-        while engine.poll_change().is_some() {}
+        while engine.poll_report().is_some() {}
         if pinged {
             turns.push(took);
         }
