@@ -5,7 +5,7 @@
 const { EventEmitter } = require('node:events')
 
 const args = require('./lib/args.js')
-const { LINK_OPTIONS, MapLink, fittedKey, fittedTtl, inBatches } = require('./lib/map-link.js')
+const { LINK_OPTIONS, MapLink, fittedKey, fittedTtl } = require('./lib/map-link.js')
 
 /** A hashed key keeps its beginning, where Keyv looks for its namespace. */
 const KEPT_KEY_LENGTH = 200
@@ -35,7 +35,9 @@ class KeyvStore extends EventEmitter {
 
   /** Without this method, Keyv reports failures as misses even with `throwOnErrors`. */
   async getMany(keys) {
-    const texts = await this.#link.getTexts(keys.map((key) => this.#stored(key)))
+    const prefix = prefixOf(this.namespace)
+    const prefixed = keys.map((key) => prefix + key)
+    const texts = await this.#link.getTexts(prefixed, prefix.length + KEPT_KEY_LENGTH)
     return texts.map((text) => text ?? undefined)
   }
 
@@ -48,7 +50,7 @@ class KeyvStore extends EventEmitter {
   }
 
   async deleteMany(keys) {
-    return !(await inBatches(keys, (key) => this.delete(key))).includes(false)
+    return this.#link.deleteAll(keys.map((key) => this.#stored(key)))
   }
 
   clear() {

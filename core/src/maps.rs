@@ -1,5 +1,9 @@
 //! [`Map`]: entries that all members share, with expiry and atomic operations.
 
+mod batches;
+pub(crate) mod link;
+mod loading;
+
 use std::collections::VecDeque;
 use std::fmt;
 use std::sync::Arc;
@@ -11,10 +15,10 @@ use crate::cluster::Cluster;
 use crate::cluster::handle::Handle;
 use crate::coordination::usage::Feature;
 use crate::runtime::spawn;
-use crate::shared::calls::{Call, Reply};
+use crate::shared::calls::Call;
 use crate::shared::pending::{Pending, Promise, pending};
 use crate::system::host::machine_id;
-use crate::{Error, MapChanges, MapCounter, MapEntry, MapEvent, MapInfo, MapOptions, Result};
+use crate::{MapChanges, MapCounter, MapEntry, MapEvent, MapInfo, MapOptions, Result};
 
 /// A map from text to bytes in the memory of the members, for caches, rate limits and one-time tokens.
 ///
@@ -273,80 +277,6 @@ impl Map {
     /// `forked`.
     pub fn changes(&self, prefix: &str, cursor: &[u8]) -> Pending<MapChanges> {
         self.call(Call::MapChanges, MapCall::Changes { prefix, cursor })
-    }
-
-    /// For the adapters: a map that evicts then takes the entry that was not used for longest. On one machine, scripts
-    /// then do not back up a server's map.
-    #[doc(hidden)]
-    pub fn serve_as_cache(&self) -> Result<()> {
-        self.shared.with_engine(|engine, _| {
-            engine.serve_map_as_cache(self.id, std::io::IsTerminal::is_terminal(&std::io::stdin()));
-            Ok(())
-        })
-    }
-
-    /// For the adapters: returns whether a running process may have the map.
-    #[doc(hidden)]
-    #[must_use]
-    pub fn may_be_held(&self) -> bool {
-        let infos = self.shared.with_engine(|engine, now| Ok(engine.map_infos(now)));
-        infos.into_iter().flatten().any(|info| info.name == self.name && info.may_be_held)
-    }
-
-    /// For the adapters: calls [`get`](Self::get) for each key. The calls share their packets.
-    #[doc(hidden)]
-    #[must_use]
-    pub fn get_each(&self, keys: &[String]) -> Vec<Pending<Option<MapEntry>>> {
-        self.operate_each(Call::MapEntry, keys.iter().map(|key| (&**key, MapOperation::Get)))
-    }
-
-    /// For the adapters: calls [`set`](Self::set) for each key, value and TTL. The calls share their
-    /// packets.
-    #[doc(hidden)]
-    pub fn set_each<'a>(
-        &self,
-        entries: impl Iterator<Item = (&'a str, &'a [u8], Option<Duration>)>,
-    ) -> Vec<Pending<Option<u64>>> {
-        let set = |value, ttl| MapOperation::Set { value, ttl, if_version: None };
-        self.operate_each(Call::MapVersion, entries.map(|(key, value, ttl)| (key, set(value, ttl))))
-    }
-
-    /// For the adapters: calls [`delete`](Self::delete) for each key. The calls share their packets.
-    #[doc(hidden)]
-    #[must_use]
-    pub fn delete_each(&self, keys: &[String]) -> Vec<Pending<Option<MapEntry>>> {
-        let delete = MapOperation::Delete { if_version: None };
-        self.operate_each(Call::MapEntry, keys.iter().map(|key| (&**key, delete)))
-    }
-
-    /// Queues all calls before the engine sends any, so that they need one round of the backups. Each
-    /// call succeeds or fails by itself.
-    fn operate_each<'a, T>(
-        &self,
-        kind: fn(Promise<T>) -> Call,
-        operations: impl Iterator<Item = (&'a str, MapOperation<'a>)>,
-    ) -> Vec<Pending<T>> {
-        if let Err(forked) = self.shared.check_not_forked() {
-            return operations.map(|_| Pending::ready(Err(forked.clone()))).collect();
-        }
-        let (calls, mut queued, mut results) = (&self.shared.calls, Vec::new(), Vec::new());
-        for (key, operation) in operations {
-            let (promise, result) = pending();
-            let ticket = calls.add(kind(promise));
-            queued.push((ticket, MapCall::Operate { key, operation, timeout: self.timeout }));
-            results.push(result.cancel_on_drop(calls.canceller(ticket)));
-        }
-        let rejected = self.shared.with_engine(|engine, now| {
-            let errors = queued.iter().filter_map(|&(ticket, call)| {
-                Some((ticket, engine.map_call(now, self.id, ticket, call).err()?))
-            });
-            Ok(errors.collect::<Vec<_>>())
-        });
-        let reject_all = |error: Error| queued.iter().map(|call| (call.0, error.clone())).collect();
-        for (ticket, error) in rejected.unwrap_or_else(reject_all) {
-            calls.complete(ticket, Reply::Failed(error));
-        }
-        results
     }
 
     /// Returns the local entries page by page. The engine is not locked between two pages.

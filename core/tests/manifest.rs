@@ -294,22 +294,7 @@ fn the_tables_list_every_public_method() {
 #[test]
 fn the_table_of_maps_lists_every_public_method() {
     let (_, of_map) = include_str!("../src/maps.rs").split_once("impl Map {").expect("maps");
-    compare(
-        MAP_CALLS,
-        &[of_map],
-        &[
-            "name",
-            "serve_as_cache",
-            "may_be_held",
-            "get_each",
-            "set_each",
-            "delete_each",
-            "watch",
-            "changes",
-            "recv",
-            "next_timeout",
-        ],
-    );
+    compare(MAP_CALLS, &[of_map], &["name", "watch", "changes", "recv", "next_timeout"]);
 }
 
 #[test]

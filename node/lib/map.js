@@ -10,25 +10,15 @@ const READY_MILLIS = 30_000
 /** A stack trace costs as much as the rest of a call, so `outcome` captures one only after a failure. */
 const NO_SITE = { stack: '\n' }
 
-/** For the adapters: makes a map that evicts choose the least recently used entry. */
-let serveAsCache
-/** For the adapters: returns whether a running process may have a map. */
-let mayBeHeld
-/** For the adapters: passes items to the addon's `getEach`, `setEach` or `deleteEach`. Returns a promise for each. */
-let startEach
-/** For the adapters: resolves to the value of each key as a string, or null. */
-let getTexts
+/** For the adapters: returns a new `MapLink` of the addon for a map. */
+let openLink
 
 /** A map that all members share. */
 class SharedMap {
   #native
 
   static {
-    serveAsCache = (map) => run(serveAsCache, () => map.#native.serveAsCache())
-    mayBeHeld = (map) => map.#native.mayBeHeld()
-    startEach = (map, method, items) =>
-      run(startEach, () => map.#native[method](items)).map((pending) => outcome(() => pending))
-    getTexts = (map, keys) => outcome(() => map.#native.getTexts(keys))
+    openLink = (map) => run(openLink, () => map.#native.link())
   }
 
   /** Only for `cluster.map()`. */
@@ -162,4 +152,4 @@ function exactNumber(sum) {
   )
 }
 
-module.exports = { MAP_OPTIONS, SharedMap, getTexts, mayBeHeld, serveAsCache, startEach }
+module.exports = { MAP_OPTIONS, SharedMap, openLink, outcome, wellFormed }

@@ -23,6 +23,7 @@ mod keyring;
 mod known_nodes;
 mod log;
 mod map;
+mod map_link;
 mod pack;
 mod parse;
 mod pending;

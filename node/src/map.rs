@@ -10,6 +10,7 @@ use seafoam::{
 };
 
 use crate::error::{Result, guard, refused};
+use crate::map_link::NativeMapLink;
 use crate::parse;
 use crate::pending::{NativePending, Taken};
 use crate::wake::Bell;
@@ -55,16 +56,6 @@ impl NativeMap {
             written.map_or(NOTHING, |version| Taken::B(version as f64))
         })
     }
-
-    fn pending_entry(&self, pending: Pending<Option<MapEntry>>) -> NativePending {
-        NativePending::new(pending, &self.bell, |found| {
-            found.map_or(NOTHING, |entry| Taken::J(entry.into()))
-        })
-    }
-
-    fn pending_entries(&self, calls: Vec<Pending<Option<MapEntry>>>) -> Vec<NativePending> {
-        calls.into_iter().map(|pending| self.pending_entry(pending)).collect()
-    }
 }
 
 #[napi]
@@ -76,7 +67,7 @@ impl NativeMap {
 
     #[napi]
     pub fn get(&self, key: String) -> Result<NativePending> {
-        guard(|| Ok(self.pending_entry(self.map.get(&key))))
+        guard(|| Ok(pending_entry(self.map.get(&key), &self.bell)))
     }
 
     #[napi]
@@ -96,7 +87,9 @@ impl NativeMap {
 
     #[napi]
     pub fn delete(&self, key: String, if_version: Option<f64>) -> Result<NativePending> {
-        guard(|| Ok(self.pending_entry(self.map.delete(&key, unsigned("ifVersion", if_version)?))))
+        guard(|| {
+            Ok(pending_entry(self.map.delete(&key, unsigned("ifVersion", if_version)?), &self.bell))
+        })
     }
 
     /// `lib/map.js` has checked that the amount has 64 bits.
@@ -121,62 +114,12 @@ impl NativeMap {
 
     #[napi]
     pub fn scan(&self, prefix: String) -> Result<NativePending> {
-        guard(|| {
-            Ok(NativePending::new(self.map.scan(&prefix), &self.bell, |entries| {
-                Taken::M(entries.into_iter().map(From::from).collect())
-            }))
-        })
+        guard(|| Ok(pending_entries(self.map.scan(&prefix), &self.bell)))
     }
 
     #[napi]
-    pub fn get_each(&self, keys: Vec<String>) -> Result<Vec<NativePending>> {
-        guard(|| Ok(self.pending_entries(self.map.get_each(&keys))))
-    }
-
-    /// Returns the values as strings in one result, which costs far less than an entry for each key.
-    #[napi]
-    pub fn get_texts(&self, keys: Vec<String>) -> Result<NativePending> {
-        let text = |entry: MapEntry| String::from_utf8_lossy(&entry.value).into_owned();
-        let texts = move |entries: Vec<Option<MapEntry>>| {
-            Taken::N(entries.into_iter().map(|found| found.map(text)).collect())
-        };
-        guard(|| Ok(NativePending::all(self.map.get_each(&keys), &self.bell, texts)))
-    }
-
-    #[napi]
-    pub fn delete_each(&self, keys: Vec<String>) -> Result<Vec<NativePending>> {
-        guard(|| Ok(self.pending_entries(self.map.delete_each(&keys))))
-    }
-
-    /// Takes the key, the value and the time to live of each entry.
-    #[napi]
-    pub fn set_each(
-        &self,
-        entries: Vec<(String, Buffer, Option<f64>)>,
-    ) -> Result<Vec<NativePending>> {
-        guard(|| {
-            let entries = entries
-                .iter()
-                .map(|(key, value, ttl)| Ok((&**key, &**value, duration("ttlMillis", *ttl)?)))
-                .collect::<seafoam::Result<Vec<_>>>()?;
-            let calls = self.map.set_each(entries.into_iter());
-            Ok(calls.into_iter().map(|pending| self.pending_version(pending)).collect())
-        })
-    }
-
-    #[napi]
-    pub fn serve_as_cache(&self) -> Result<()> {
-        guard(|| self.map.serve_as_cache())
-    }
-
-    #[napi]
-    pub fn may_be_held(&self) -> Result<bool> {
-        guard(|| Ok(self.map.may_be_held()))
-    }
-
-    #[napi]
-    pub fn accepts_key(key: String) -> bool {
-        seafoam::unstable::is_valid_map_key(&key)
+    pub fn link(&self) -> Result<NativeMapLink> {
+        guard(|| NativeMapLink::open(&self.map, &self.bell))
     }
 
     #[napi]
@@ -198,8 +141,18 @@ impl NativeMap {
     }
 }
 
+pub fn pending_entry(pending: Pending<Option<MapEntry>>, bell: &Arc<Bell>) -> NativePending {
+    NativePending::new(pending, bell, |found| found.map_or(NOTHING, |entry| Taken::J(entry.into())))
+}
+
+pub fn pending_entries(pending: Pending<Vec<MapEntry>>, bell: &Arc<Bell>) -> NativePending {
+    NativePending::new(pending, bell, |entries| {
+        Taken::M(entries.into_iter().map(From::from).collect())
+    })
+}
+
 /// Converts milliseconds. Unlike a timeout, an infinite time is not shortened to one that is accepted.
-fn duration(name: &str, given: Option<f64>) -> seafoam::Result<Option<Duration>> {
+pub fn duration(name: &str, given: Option<f64>) -> seafoam::Result<Option<Duration>> {
     let Some(millis) = given else { return Ok(None) };
     Duration::try_from_secs_f64(millis / 1000.0).map(Some).map_err(|_| {
         refused(name, &millis.to_string(), "a positive, finite number of milliseconds")

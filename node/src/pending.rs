@@ -1,8 +1,6 @@
 //! Results that arrive later. `lib/loop.js` takes each when the [`Bell`] reports it, and settles
 //! its promise.
 
-use std::cell::RefCell;
-use std::mem;
 use std::sync::Arc;
 
 use napi::bindgen_prelude::{Buffer, Either14};
@@ -56,37 +54,6 @@ impl NativePending {
         let (bell, marked) = (Arc::clone(bell), Arc::clone(&source));
         pending.set_wake(Box::new(move || bell.mark(&marked)));
         let try_take: TryTake = Box::new(move || Ok(pending.try_take().transpose()?.map(&convert)));
-        Self { source, try_take: Some(try_take) }
-    }
-
-    /// Waits for all calls, and fails with the error of the first one that has failed.
-    pub fn all<T: 'static>(
-        calls: Vec<Pending<T>>,
-        bell: &Arc<Bell>,
-        convert: impl Fn(Vec<T>) -> Taken + 'static,
-    ) -> Self {
-        let source = bell.source();
-        let (bell, marked) = (Arc::clone(bell), Arc::clone(&source));
-        let await_call = move |call: Option<&Pending<T>>| {
-            let (bell, marked) = (Arc::clone(&bell), Arc::clone(&marked));
-            match call {
-                Some(call) => call.set_wake(Box::new(move || bell.mark(&marked))),
-                None => bell.mark(&marked),
-            }
-        };
-        await_call(calls.first());
-        let results = RefCell::new(Vec::with_capacity(calls.len()));
-        let try_take: TryTake = Box::new(move || {
-            let results = &mut *results.borrow_mut();
-            for call in &calls[results.len()..] {
-                let Some(result) = call.try_take() else {
-                    await_call(Some(call));
-                    return Ok(None);
-                };
-                results.push(result?);
-            }
-            Ok(Some(convert(mem::take(results))))
-        });
         Self { source, try_take: Some(try_take) }
     }
 

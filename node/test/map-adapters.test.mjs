@@ -76,17 +76,18 @@ testWithNode('a full cache keeps what is read', async (node) => {
 test('consecutive calls of one kind reach the engine together, and all keep their order', async (t) => {
   const store = keyvStore((await cluster(t))[0])
   const keys = Array.from({ length: 100 }, (_, index) => `${index}`)
-  const methods = ['setEach', 'getEach', 'getTexts', 'deleteEach'].map((name) =>
-    t.mock.method(native.SharedMap.prototype, name),
+  const methods = ['setEach', 'getEach', 'getTexts', 'deleteAll', 'deleteEach'].map((name) =>
+    t.mock.method(native.MapLink.prototype, name),
   )
   await Promise.all(keys.map((key) => store.set(key, key)))
   assert.deepEqual(await Promise.all(keys.map((key) => store.get(key))), keys)
   assert.deepEqual([await store.getMany(keys), await store.deleteMany(keys)], [keys, true])
-  for (const { mock } of methods)
-    assert.deepEqual(
-      mock.calls.map((call) => call.arguments[0].length),
-      [64, 36],
-    )
+  assert.deepEqual(new Set(await Promise.all(keys.map((key) => store.delete(key)))), new Set([false]))
+  assert.deepEqual(
+    methods.map(({ mock }) => mock.calls.map((call) => call.arguments[0].length)),
+    [[64, 36], [64, 36], [100], [100], [64, 36]],
+  )
+  assert.equal(await store.deleteMany(keys), false)
 
   const calls = [store.set('a', '1'), store.get('a'), store.delete('a'), store.get('a'), store.set('a', '2')]
   assert.deepEqual(await Promise.all(calls), [undefined, '1', true, undefined, undefined])

@@ -2,20 +2,18 @@
 
 import asyncio
 import pickle
+import warnings
 from collections.abc import Iterator
-from contextlib import suppress
 from types import SimpleNamespace
 from typing import Any
 
 import pytest
-import seafoam
 from django.core.cache.backends.base import BaseCache
 from django.utils.crypto import salted_hmac
 from limits import RateLimitItemPerYear, aio, strategies
 from limits.errors import StorageError
 from limits.storage import storage_from_string
 from seafoam import blocking
-from seafoam._map_link import MapLink
 from seafoam.django import Cache
 from seafoam.limits import AsyncStorage, Storage
 from support import SECONDS, fails, output_of, python
@@ -72,18 +70,6 @@ def test_the_cache_takes_any_key_integer_and_timeout(cache: Cache) -> None:
     assert cache.get_many(values) == {}
 
 
-def test_clear_outlasts_its_timeout_only_while_the_copy_loads(
-    monkeypatch: pytest.MonkeyPatch,
-) -> None:
-    loading = [True, True, False]
-    monkeypatch.setattr(MapLink, "native", SimpleNamespace(scan=lambda _: 1.0))
-    monkeypatch.setattr(MapLink, "_is_loading", lambda _: loading.pop(0))
-    steps, timeout = MapLink("large", {}).clear(), seafoam.SeafoamTimeoutError("late")
-    assert [next(steps), steps.throw(timeout), steps.throw(timeout)] == [1.0] * 3
-    with pytest.raises(seafoam.SeafoamTimeoutError):
-        steps.throw(timeout)
-
-
 @pytest.mark.parametrize(("max_bytes", "size"), [(2**26, 2**20), (2**16, 2**16)])
 async def test_an_oversized_value_removes_the_old_one(max_bytes: int, size: int) -> None:
     cache = Cache(f"of-{max_bytes}", {"OPTIONS": {"max_bytes": max_bytes, "timeout": SECONDS}})
@@ -129,15 +115,13 @@ async def test_calls_for_many_keys_use_the_methods_of_a_subclass(cache: Cache) -
     assert await negating.aget_many("ab") == await BaseCache.aget_many(negating, "ab")
 
 
-@pytest.mark.parametrize(("size", "concurrent"), [(100, 64), (300_000, 2), (2**20, 1)])
-def test_few_long_values_are_written_at_a_time(
-    monkeypatch: pytest.MonkeyPatch, size: int, concurrent: int
-) -> None:
-    begun = []
-    native = SimpleNamespace(set_each=lambda entries, _: [begun.append(key) for key, _ in entries])
-    monkeypatch.setattr(MapLink, "native", native)
-    next(MapLink("long", {}).set_all(dict.fromkeys(map(str, range(100)), bytes(size)), None))
-    assert len(begun) == concurrent
+def test_calls_for_many_keys_accept_keys_that_a_map_rejects(cache: Cache) -> None:
+    values = {key: [number] for number, key in enumerate(["a", "x" * 2000, "\ud800", "\0"])}
+    with warnings.catch_warnings(action="ignore"):  # Django warns of keys that Memcached rejects
+        cache.set_many(values)
+        assert cache.get_many([*values, "missing"]) == values
+        cache.delete_many(list(values)[1:])
+        assert cache.get_many(values) == {"a": [0]}
 
 
 def test_oversized_pages_are_served_and_logged_once() -> None:
@@ -169,23 +153,6 @@ def test_a_full_cache_keeps_what_is_read() -> None:
         cache.set(number, bytes(1000))
         assert cache.get("read") == 1
     assert cache.get("unread") is None
-
-
-@pytest.mark.parametrize(
-    ("problem", "has_copy", "seconds"), [(None, False, 30), (None, True, 2), ("outage", False, 2)]
-)
-def test_load_waits_only_for_a_copy_that_is_being_loaded(
-    monkeypatch: pytest.MonkeyPatch, problem: str | None, has_copy: bool, seconds: int
-) -> None:
-    now, info = 0, SimpleNamespace(name="slow", problem=problem, has_copy=has_copy)
-    monkeypatch.setattr("seafoam._map_link.time", SimpleNamespace(monotonic=lambda: now))
-    monkeypatch.setattr(blocking.Cluster, "maps", lambda _: [info])
-    steps = MapLink("slow", {}).load()
-    next(steps)
-    with suppress(StopIteration):
-        while (now := now + 1) < 100:
-            steps.throw(seafoam.SeafoamTimeoutError())
-    assert now == seconds
 
 
 async def test_concurrent_increments_all_count_and_keep_the_expiry(

@@ -41,7 +41,9 @@ def packets(call: Callable[[], object]) -> float:
 
 
 @needs_proc
-def test_a_hundred_keys_need_two_round_trips(seed, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_hundred_keys_need_one_round_trip_to_read_and_two_to_write(
+    seed, monkeypatch: pytest.MonkeyPatch
+) -> None:
     secrets = SimpleNamespace(SECRET_KEY="first", SECRET_KEY_FALLBACKS=[])
     monkeypatch.setattr("seafoam.django.settings", secrets)
     # The seed is the primary and has no backup, so a round trip has two packets.
@@ -51,6 +53,8 @@ def test_a_hundred_keys_need_two_round_trips(seed, monkeypatch: pytest.MonkeyPat
     cache.set_many(values)
     assert cache.get_many(values) == values
     calls = (cache.set_many, cache.get_many, cache.delete_many)
-    counts = [packets(lambda call=call: call(values)) for call in calls]
+    written, read, removed = [packets(lambda call=call: call(values)) for call in calls]
     # The rest is for acknowledgements of the connection.
-    assert all(4 <= count <= 8 for count in counts), counts
+    assert 2 <= read < 4
+    assert 4 <= written <= 8
+    assert 4 <= removed <= 8

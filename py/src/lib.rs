@@ -26,6 +26,7 @@ mod job;
 mod keyring;
 mod log;
 mod map;
+mod map_link;
 mod node;
 mod pending;
 mod pickling;
@@ -123,6 +124,7 @@ fn _native(module: &Bound<'_, PyModule>) -> PyResult<()> {
     module.add_class::<map::MapEvent>()?;
     module.add_class::<map::MapInfo>()?;
     module.add_class::<map::NativeMap>()?;
+    module.add_class::<map_link::NativeMapLink>()?;
     module.add_class::<node::JoinFailure>()?;
     module.add_class::<node::Joined>()?;
     module.add_class::<node::Lease>()?;

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use pyo3::prelude::*;
-use pyo3::types::{PyBytes, PyInt, PyString};
+use pyo3::types::PyInt;
 use seafoam::{MapEventKind, MapOptions};
 
 use crate::arguments::Payload;
@@ -87,7 +87,7 @@ impl PartialEq for MapInfo {
 
 /// The native part of both map classes.
 #[pyclass(frozen, module = "seafoam._native")]
-pub(crate) struct NativeMap(seafoam::Map);
+pub(crate) struct NativeMap(pub(crate) seafoam::Map);
 
 #[pymethods]
 impl NativeMap {
@@ -150,41 +150,6 @@ impl NativeMap {
         Pending::new(self.0.scan(prefix), entries)
     }
 
-    #[allow(clippy::needless_pass_by_value)] // PyO3 creates an owned list
-    fn get_each(&self, keys: Vec<String>) -> Vec<Pending> {
-        self.0.get_each(&keys).into_iter().map(pending_entry).collect()
-    }
-
-    #[allow(clippy::needless_pass_by_value)] // PyO3 creates an owned list
-    fn set_each(
-        &self,
-        entries: Vec<(String, Bound<'_, PyBytes>)>,
-        ttl: Option<f64>,
-    ) -> PyResult<Vec<Pending>> {
-        let ttl = duration("ttl", ttl)?;
-        let entries = entries.iter().map(|(key, value)| (key.as_str(), value.as_bytes(), ttl));
-        Ok(self.0.set_each(entries).into_iter().map(Pending::of).collect())
-    }
-
-    #[allow(clippy::needless_pass_by_value)] // PyO3 creates an owned list
-    fn delete_each(&self, keys: Vec<String>) -> Vec<Pending> {
-        self.0.delete_each(&keys).into_iter().map(pending_entry).collect()
-    }
-
-    fn serve_as_cache(&self) -> PyResult<()> {
-        self.0.serve_as_cache().map_err(raise)
-    }
-
-    fn may_be_held(&self) -> bool {
-        self.0.may_be_held()
-    }
-
-    /// A text with a lone surrogate has no UTF-8.
-    #[staticmethod]
-    fn accepts_key(key: &Bound<'_, PyString>) -> bool {
-        key.to_cow().is_ok_and(|key| seafoam::unstable::is_valid_map_key(&key))
-    }
-
     fn peek(&self, key: &str) -> PyResult<Option<MapEntry>> {
         Ok(self.0.peek(key).map_err(raise)?.map(MapEntry))
     }
@@ -211,7 +176,7 @@ fn entries(entries: Vec<seafoam::MapEntry>) -> Vec<MapEntry> {
 }
 
 /// Converts seconds. Unlike a timeout, an infinite time is not shortened to one that is accepted.
-fn duration(name: &str, given: Option<f64>) -> PyResult<Option<Duration>> {
+pub(crate) fn duration(name: &str, given: Option<f64>) -> PyResult<Option<Duration>> {
     let Some(seconds) = given else { return Ok(None) };
     Duration::try_from_secs_f64(seconds).map(Some).map_err(|_| {
         refused(format!(

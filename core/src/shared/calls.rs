@@ -58,7 +58,12 @@ pub(crate) enum Call {
     MapVersion(Promise<Option<u64>>),
     MapCounter(Promise<MapCounter>),
     MapChanges(Promise<MapChanges>),
+    /// One key of a call for several keys of a map.
+    MapKey(OnMapReply),
 }
+
+/// Function that receives the outcome of a call. It runs without locks, on any thread, and must not call the engine.
+pub(crate) type OnMapReply = Box<dyn FnOnce(Result<MapReply>) + Send>;
 
 /// The outcome that the engine reports for a ticket.
 pub(crate) enum Reply {
@@ -170,6 +175,7 @@ impl Call {
             (Self::MapVersion(promise), MapReply::Version(version)) => promise.deliver(Ok(version)),
             (Self::MapCounter(promise), MapReply::Counter(counter)) => promise.deliver(Ok(counter)),
             (Self::MapChanges(promise), MapReply::Changes(changes)) => promise.deliver(Ok(changes)),
+            (Self::MapKey(receive), reply) => receive(Ok(reply)),
             (call, _) => call.fail(Some(wrong_reply())),
         }
     }
@@ -200,6 +206,7 @@ impl Call {
             Self::MapVersion(promise) => promise.deliver(Err(error())),
             Self::MapCounter(promise) => promise.deliver(Err(error())),
             Self::MapChanges(promise) => promise.deliver(Err(error())),
+            Self::MapKey(receive) => receive(Err(error())),
             Self::Ask(queue) => {
                 queue.push([Arc::new(GroupEvent::Closed { error: reason.map(Arc::new) })]);
             }
@@ -352,7 +359,7 @@ fn ensure(has_succeeded: bool, error: impl FnOnce() -> Error) -> Result<()> {
     if has_succeeded { Ok(()) } else { Err(error()) }
 }
 
-fn wrong_reply() -> Error {
+pub(crate) fn wrong_reply() -> Error {
     Error::internal("a defect in seafoam: the call received the reply to another kind of call")
 }
 

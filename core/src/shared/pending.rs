@@ -195,6 +195,11 @@ impl<T> Delivery<T> {
         true
     }
 
+    /// Returns whether the [`Pending`] was dropped.
+    pub(crate) fn is_abandoned(&self) -> bool {
+        self.shared.state.lock().abandoned
+    }
+
     /// Returns whether the receiver took the result, or `None` while it still can.
     pub(crate) fn was_taken(&self) -> Option<bool> {
         let state = self.shared.state.lock();

@@ -40,6 +40,7 @@ mod log;
 mod long_messages;
 #[cfg(target_os = "linux")]
 mod machine;
+mod map_links;
 mod map_stories;
 mod membership;
 mod messages;

@@ -11,22 +11,17 @@ from seafoam import _shared
 from seafoam._errors import SeafoamError, SeafoamTimeoutError
 from seafoam._log import records
 from seafoam._loop import result
-from seafoam._native import MapEntry, NativeMap, Pending
-from seafoam._words import ErrorCode
+from seafoam._native import MapEntry, NativeMap, NativeMapLink, Pending
 from seafoam.blocking import Cluster, Map
 
 type Steps[T] = Generator[Pending | float, Any, T]
 """An operation for threads and asyncio. It yields calls for their results, or times to sleep."""
 
 _MAP_OPTIONS = ("max_bytes", "evict", "copy", "lease", "timeout")
-_TTL_SECONDS = (0.001, 3650 * 86400.0)
-_CONCURRENT_CALLS = 64
-_CONCURRENT_BYTES = 2**19
 _UPDATE_SECONDS = 10.0
 _LONGEST_BACKOFF_SECONDS = 0.25
-_LOAD_POLL_SECONDS = 0.2
-_LOAD_IDLE_SECONDS = 2.0
-_LONGEST_LOAD_SECONDS = 30.0
+
+fitted_ttl = NativeMapLink.fitted_ttl
 
 
 class MapLink:
@@ -37,19 +32,24 @@ class MapLink:
         self._name = name
         self._config = dict(settings)
         self._options = {key: self._config.pop(key) for key in _MAP_OPTIONS if key in settings}
-        self._opened: tuple[Cluster, Map] | None = None
-        self._opened_at = 0.0
+        self._opened: tuple[Cluster, Map, NativeMapLink] | None = None
         self._warnings = set[str]()
         Cluster(**self._config)  # raises for an unknown key or an invalid value
 
     def open(self) -> Map:
         """Return the open map. Raises the errors of `shared` and `Cluster.map`."""
+        return self._open()[1]
+
+    def _open(self) -> tuple[Cluster, Map, NativeMapLink]:
         if self._opened is None or self._opened[0].is_closed():
             cluster = _shared.shared(**self._config)
             opened = cluster.map(self._name, **self._options)
-            opened._native.serve_as_cache()
-            self._opened, self._opened_at = (cluster, opened), time.monotonic()
-        return self._opened[1]
+            self._opened = (cluster, opened, NativeMapLink(opened._native))
+        return self._opened
+
+    @property
+    def _link(self) -> NativeMapLink:
+        return self._open()[2]
 
     @property
     def native(self) -> NativeMap:
@@ -67,47 +67,27 @@ class MapLink:
 
         With `awaits_replicas`, also wait while another process may have the map.
         """
-        native = self.native
-        # The idle time counts from the opening, so that the waits for several maps overlap.
-        active_at, deadline = self._opened_at, time.monotonic() + _LONGEST_LOAD_SECONDS
-        while True:
-            try:
-                yield native.ready(_LOAD_POLL_SECONDS)
-            except SeafoamTimeoutError as error:
-                if self._is_loading():
-                    active_at = time.monotonic()
-                is_awaited = awaits_replicas and native.may_be_held()
-                idle_limit = _LONGEST_LOAD_SECONDS if is_awaited else _LOAD_IDLE_SECONDS
-                if time.monotonic() < min(active_at + idle_limit, deadline):
-                    continue
-                records.warning("the application starts, although %s", error.message)
-            return
+        if warning := (yield self._link.load(awaits_replicas)):
+            records.warning("%s", warning)
 
-    def get_all(self, keys: Sequence[str]) -> Steps[list[MapEntry | None]]:
-        """Return the entry of each key."""
-        return self._call_for_each(self.native.get_each, keys)
+    def get_all(self, keys: Sequence[str]) -> Steps[list[bytes | None]]:
+        """Return the value of each key."""
+        return cast("list[bytes | None]", (yield self._link.get_all(keys)))
 
-    def set_all(self, values: Mapping[str, bytes], ttl: float | None) -> Steps[list[int]]:
-        """Store each value, and return the versions."""
-        native = self.native
-        # The timeouts of concurrent calls begin together, so fewer long values are sent at a time.
-        longest = max(map(len, values.values()), default=0)
-        concurrency = min(_CONCURRENT_CALLS, 1 + _CONCURRENT_BYTES // (longest + 1))
-        return self._call_for_each(
-            lambda keys: native.set_each([(key, values[key]) for key in keys], ttl),
-            list(values),
-            concurrency,
-        )
+    def set_all(self, values: Mapping[str, bytes], ttl: float | None) -> Steps[None]:
+        """Store each value.
 
-    def delete_all(self, keys: Sequence[str]) -> Steps[list[MapEntry | None]]:
-        """Remove and return the entry of each key."""
-        return self._call_for_each(self.native.delete_each, keys)
+        A key whose value is oversized loses its old value. That error is raised after all writes.
+        """
+        yield self._link.set_all(list(values.items()), ttl)
+
+    def delete_all(self, keys: Sequence[str]) -> Steps[None]:
+        """Remove the entry of each key."""
+        yield self._link.delete_all(keys)
 
     def clear(self) -> Steps[int]:
         """Remove all entries that were written before this call, and return their number."""
-        entries = yield from self._scan()
-        removed = yield from self.delete_all([entry.key for entry in entries])
-        return sum(entry is not None for entry in removed)
+        return cast("int", (yield self._link.clear()))
 
     def update(
         self, key: str, change: Callable[[MapEntry | None], bytes | None], ttl: float | None
@@ -127,48 +107,6 @@ class MapLink:
         raise SeafoamTimeoutError(
             f"map {self._name}: other callers kept changing the entry for {_UPDATE_SECONDS} s"
         )
-
-    def _is_loading(self) -> bool:
-        """Return whether the map is available, but this process has no complete copy yet."""
-        info = next(info for info in _shared.shared().maps() if info.name == self._name)
-        return info.problem is None and not info.has_copy
-
-    def _scan(self) -> Steps[list[MapEntry]]:
-        """Return all entries. The copy of a new process can take longer than one call may."""
-        native, deadline = self.native, time.monotonic() + _LONGEST_LOAD_SECONDS
-        while True:
-            try:
-                return cast("list[MapEntry]", (yield native.scan("")))
-            except SeafoamTimeoutError:
-                if time.monotonic() >= deadline or not self._is_loading():
-                    raise
-
-    def _call_for_each(
-        self,
-        start_calls: Callable[[Sequence[str]], list[Pending]],
-        keys: Sequence[str],
-        concurrency: int = _CONCURRENT_CALLS,
-    ) -> Steps[list[Any]]:
-        """Make a call for each key, in concurrent batches, and return the results.
-
-        A key whose value is oversized loses its old value. That error is raised after all calls.
-        """
-        results, oversized = [], None
-        for start in range(0, len(keys), concurrency):
-            batch = keys[start : start + concurrency]
-            for key, pending in zip(batch, start_calls(batch), strict=True):
-                try:
-                    results.append((yield pending))
-                except SeafoamError as error:
-                    if error.code is not ErrorCode.PAYLOAD_TOO_LARGE:
-                        raise
-                    yield self.native.delete(key, None)
-                    reason = error.message.partition(";")[0]  # without "nothing was changed"
-                    error.args = (f"{reason}; the key has no value now",)
-                    oversized = error
-        if oversized:
-            raise oversized
-        return results
 
 
 def run_blocking[T](steps: Steps[T]) -> T:
@@ -207,13 +145,12 @@ async def run_async[T](steps: Steps[T]) -> T:
 
 def fitted_key(key: str) -> str:
     """Return the key, or its hash if a map would reject it. Clients can choose parts of keys."""
-    if NativeMap.accepts_key(key):
+    if NativeMapLink.accepts_keys((key,)):
         return key
     encoded = key.encode(errors="surrogatepass")
     return f"sha256:{hashlib.sha256(encoded).hexdigest()}"
 
 
-def fitted_ttl(seconds: float) -> float:
-    """Return the nearest time to live that a map accepts."""
-    shortest, longest = _TTL_SECONDS
-    return min(max(seconds, shortest), longest)
+def fitted_keys(keys: list[str]) -> list[str]:
+    """Return `fitted_key` of each key."""
+    return keys if NativeMapLink.accepts_keys(keys) else [fitted_key(key) for key in keys]

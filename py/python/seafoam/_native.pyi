@@ -1045,25 +1045,34 @@ class NativeMap:
         ...
     def scan(self, prefix: str) -> Pending:
         ...
-    def get_each(self, keys: Sequence[str]) -> list[Pending]:
-        ...
-    def set_each(self, entries: Sequence[tuple[str, bytes]], ttl: float | None) -> list[Pending]:
-        ...
-    def delete_each(self, keys: Sequence[str]) -> list[Pending]:
-        ...
-    def serve_as_cache(self) -> None:
-        ...
-    def may_be_held(self) -> bool:
-        ...
-    @staticmethod
-    def accepts_key(key: str) -> bool:
-        r"""A text with a lone surrogate has no UTF-8."""
     def peek(self, key: str) -> MapEntry | None:
         ...
     def entries(self, prefix: str) -> list[MapEntry]:
         ...
     def changes(self, prefix: str, cursor: builtins.bytes) -> Pending:
         r"""The result is a list of events, and the next cursor."""
+
+@final
+class NativeMapLink:
+    r"""A map that an integration uses as a cache, or for rate limits."""
+    def __new__(cls, map: NativeMap) -> Self:
+        ...
+    def load(self, awaits_replicas: bool) -> Pending:
+        r"""The result is a warning if no copy has arrived, and None otherwise."""
+    def get_all(self, keys: Sequence[str]) -> Pending:
+        ...
+    def set_all(self, entries: Sequence[tuple[str, bytes]], ttl: float | None) -> Pending:
+        ...
+    def delete_all(self, keys: Sequence[str]) -> Pending:
+        ...
+    def clear(self) -> Pending:
+        ...
+    @staticmethod
+    def accepts_keys(keys: Sequence[str]) -> bool:
+        r"""Returns whether a map accepts all of these keys. A text with a lone surrogate has no UTF-8."""
+    @staticmethod
+    def fitted_ttl(seconds: float) -> float:
+        r"""Returns the nearest time to live that a map accepts."""
 
 @final
 class Node(Record):
@@ -1723,4 +1732,4 @@ def vocabularies() -> list[str]:
 def install(members: Sequence[dict[int, Any]], exceptions: dict[int, Any]) -> None:
     r"""Stores the members of the enumerations, and the exceptions. Only the first call has an effect."""
 
-__all__ = ['VERSION', 'PING_NO_DATA', 'PING_TIMED_OUT', 'DATACENTER_NONE', 'NativeCaches', 'ClusterBase', 'ConfigKey', 'config_keys', 'StatusEvent', 'BroadcastEvent', 'MessageEvent', 'LeaderEvent', 'ValidityEvent', 'NodeEvent', 'ConflictEvent', 'LinkEvent', 'MergedEvent', 'DatacenterEvent', 'LaggedEvent', 'ClosedEvent', 'MemberEvent', 'RequestEvent', 'AnswerEvent', 'StateEvent', 'WorkEvent', 'SubjectMessageEvent', 'SubjectRequestEvent', 'PresenceEvent', 'PresenceEntry', 'NativeGroup', 'NativeJob', 'NativeKeyring', 'local_ip', 'generate_key', 'now_millis', 'LogReader', 'log', 'log_level', 'set_log_level', 'MapEntry', 'MapCounter', 'MapEvent', 'MapInfo', 'NativeMap', 'Node', 'Validity', 'Lease', 'Why', 'Receipt', 'JoinFailure', 'Joined', 'Pending', 'node_of_fields', 'record_of_fields', 'SignalMask', 'close_all', 'NativeRunner', 'NativeRun', 'SimCluster', 'SimTicket', 'SimGroup', 'SimHold', 'Subscription', 'Events', 'list_tasks', 'WakeHub', 'vocabularies', 'install']
+__all__ = ['VERSION', 'PING_NO_DATA', 'PING_TIMED_OUT', 'DATACENTER_NONE', 'NativeCaches', 'ClusterBase', 'ConfigKey', 'config_keys', 'StatusEvent', 'BroadcastEvent', 'MessageEvent', 'LeaderEvent', 'ValidityEvent', 'NodeEvent', 'ConflictEvent', 'LinkEvent', 'MergedEvent', 'DatacenterEvent', 'LaggedEvent', 'ClosedEvent', 'MemberEvent', 'RequestEvent', 'AnswerEvent', 'StateEvent', 'WorkEvent', 'SubjectMessageEvent', 'SubjectRequestEvent', 'PresenceEvent', 'PresenceEntry', 'NativeGroup', 'NativeJob', 'NativeKeyring', 'local_ip', 'generate_key', 'now_millis', 'LogReader', 'log', 'log_level', 'set_log_level', 'MapEntry', 'MapCounter', 'MapEvent', 'MapInfo', 'NativeMap', 'NativeMapLink', 'Node', 'Validity', 'Lease', 'Why', 'Receipt', 'JoinFailure', 'Joined', 'Pending', 'node_of_fields', 'record_of_fields', 'SignalMask', 'close_all', 'NativeRunner', 'NativeRun', 'SimCluster', 'SimTicket', 'SimGroup', 'SimHold', 'Subscription', 'Events', 'list_tasks', 'WakeHub', 'vocabularies', 'install']

@@ -22,7 +22,8 @@ class RateWindows(MapLink):
 
     def count(self, key: str) -> Steps[int]:
         """Return the value of a counter."""
-        return _count((yield self.native.get(fitted_key(key))))
+        (value,) = yield from self.get_all([fitted_key(key)])
+        return _count(value)
 
     def end(self, key: str) -> Steps[float]:
         """Return when a counter expires, in seconds since the epoch."""
@@ -75,8 +76,8 @@ class RateWindows(MapLink):
         yield from self.delete_all(_sliding_keys(key, expiry, time.time()))
 
 
-def _count(entry: MapEntry | None) -> int:
-    return 0 if entry is None else int(entry.value)
+def _count(value: bytes | None) -> int:
+    return 0 if value is None else int(value)
 
 
 def _moving_key(key: str) -> str:

@@ -8,7 +8,7 @@ import hmac
 import pickle
 import re
 from collections.abc import Awaitable, Callable, Iterable, Mapping
-from functools import lru_cache, partial
+from functools import lru_cache
 from typing import Any
 
 from asgiref.sync import sync_to_async
@@ -20,7 +20,7 @@ from django.utils.crypto import salted_hmac
 from seafoam._duration import Duration
 from seafoam._errors import SeafoamError
 from seafoam._lifespan import run_lifespan
-from seafoam._map_link import MapLink, fitted_key, fitted_ttl, run_blocking
+from seafoam._map_link import MapLink, fitted_key, fitted_keys, fitted_ttl, run_blocking
 from seafoam._native import MapEntry
 from seafoam._words import ErrorCode
 
@@ -65,15 +65,20 @@ class Cache(BaseCache):  # type: ignore[misc]  # Django has no types
 
     def get(self, key: object, default: object = None, version: int | None = None) -> Any:  # noqa: ANN401
         """Return the value, or the default."""
-        value = self._decode(_signers(), self._link.open().get(self._key(key, version)))
+        value = self._value_of(self._link.open().get(self._key(key, version)))
         return default if value is _MISSING else value
 
     def get_many(self, keys: Iterable[object], version: int | None = None) -> dict[Any, Any]:
         """Return the values that exist, by key."""
         keys = list(keys)
-        entries = run_blocking(self._link.get_all([self._key(key, version) for key in keys]))
-        found = zip(keys, map(partial(self._decode, _signers()), entries), strict=True)
-        return {key: value for key, value in found if value is not _MISSING}
+        stored, signers = self._keys(keys, version), _signers()
+        values = run_blocking(self._link.get_all(stored))
+        return {
+            key: value
+            for key, stored_key, encoded in zip(keys, stored, values, strict=True)
+            if encoded is not None
+            and (value := self._decode(signers, stored_key, encoded)) is not _MISSING
+        }
 
     def set(
         self,
@@ -132,7 +137,7 @@ class Cache(BaseCache):  # type: ignore[misc]  # Django has no types
         A default above 1 MiB is returned without being stored.
         """
         entry = self._link.open().get(self._key(key, version))
-        if (value := self._decode(_signers(), entry)) is not _MISSING:
+        if (value := self._value_of(entry)) is not _MISSING:
             return value
         if entry is not None:
             self._link.open().delete(entry.key, if_version=entry.version)
@@ -182,7 +187,7 @@ class Cache(BaseCache):  # type: ignore[misc]  # Django has no types
 
     def delete_many(self, keys: Iterable[object], version: int | None = None) -> None:
         """Remove several values."""
-        run_blocking(self._link.delete_all([self._key(key, version) for key in keys]))
+        run_blocking(self._link.delete_all(self._keys(keys, version)))
 
     def clear(self) -> None:
         """Remove all entries of the map, including those with another `KEY_PREFIX`."""
@@ -236,6 +241,9 @@ class Cache(BaseCache):  # type: ignore[misc]  # Django has no types
     def _key(self, key: object, version: int | None) -> str:
         return fitted_key(self.make_and_validate_key(key, version))
 
+    def _keys(self, keys: Iterable[object], version: int | None) -> list[str]:
+        return fitted_keys([self.make_and_validate_key(key, version) for key in keys])
+
     def _ttl(self, timeout: float | None) -> float | None:
         """Return seconds, None for no expiry, or 0 for a value that has expired already."""
         seconds = self.default_timeout if timeout is DEFAULT_TIMEOUT else timeout
@@ -243,17 +251,18 @@ class Cache(BaseCache):  # type: ignore[misc]  # Django has no types
             return None
         return fitted_ttl(float(seconds)) if float(seconds) > 0 else 0
 
-    def _decode(self, signers: list[hmac.HMAC], entry: MapEntry | None) -> object:
+    def _value_of(self, entry: MapEntry | None) -> object:
         """Return an entry's value, or `_MISSING` if there is none or its signature is invalid."""
-        if entry is None:
-            return _MISSING
-        value = entry.value
+        return _MISSING if entry is None else self._decode(_signers(), entry.key, entry.value)
+
+    def _decode(self, signers: list[hmac.HMAC], key: str, value: bytes) -> object:
+        """Return the stored object, or `_MISSING` if its signature is invalid."""
         if _COUNTER.fullmatch(value):
             return int(value)
         header, pickled = value[:_HEADER_BYTES], value[_HEADER_BYTES:]
         # Any member can write to the map, and unpickling runs code.
         for signer in signers:
-            if hmac.compare_digest(header, _header(entry.key, pickled, signer)):
+            if hmac.compare_digest(header, _header(key, pickled, signer)):
                 return pickle.loads(pickled)
         self._link.warn_once(
             "has a value that is not signed with SECRET_KEY or SECRET_KEY_FALLBACKS. "
