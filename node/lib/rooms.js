@@ -2,16 +2,8 @@
 
 // The subscriptions by which a process receives the events of its own Socket.IO rooms, or of all.
 
+const native = require('../native.js')
 const { log } = require('./log.js')
-
-/** Maximum time that a join waits until all processes have its subscription. */
-const JOIN_MILLIS = 500
-/** Replaces `JOIN_MILLIS` while an earlier subscription is overdue, because a process may be stopped. */
-const SHORT_JOIN_MILLIS = 20
-/** Time that another process has to subscribe after it was told to add clients to a room. */
-const REMOTE_JOIN_MILLIS = 10_000
-/** Bounds the table of expected joins. Rooms that share a slot only cause extra traffic. */
-const SLOTS = 4096
 
 /** Each socket has a room with its id. Subscribing to these would make every connection cost all processes. */
 const SOCKET_ID = /^[\w-]{20}$/
@@ -29,16 +21,14 @@ function hashOf(namespace, room) {
   return hash >>> 0
 }
 
-const subjectOf = (hash) => hash.toString(16)
-
+/** Makes the subscriptions that the core chooses, and waits for them. */
 class Rooms {
   #group
-  /** By hash: the number of rooms, and the promise of the subscription while joins wait for it. */
+  #rules = new native.Rooms()
+  /** By hash: the result of `#subscribe`. */
   #subscriptions = new Map()
   /** The subscription to all rooms, which replaces the others. */
   #all = null
-  #overdueCount = 0
-  #unroutedUntil = new Map()
 
   constructor(group) {
     this.#group = group
@@ -47,25 +37,27 @@ class Rooms {
   /** Subscribes to all rooms until the group ends. Returns a promise as `pending` does. */
   addAll() {
     this.#all ??= this.#subscribe('>')
-    for (const hash of this.#subscriptions.keys()) this.#unsubscribe(hash)
+    for (const subject of this.#rules.addAll()) this.#unsubscribe(subject)
+    this.#subscriptions.clear()
     return this.#all.pending
   }
 
   add(hash) {
-    if (this.#all !== null) return
-    if (!this.#subscriptions.has(hash)) this.#subscriptions.set(hash, this.#subscribe(subjectOf(hash)))
-    this.#subscriptions.get(hash).count += 1
+    const subject = this.#rules.add(hash)
+    if (subject !== null) this.#subscriptions.set(hash, this.#subscribe(subject))
   }
 
   /** Undoes one call of `add`. */
   remove(hash) {
-    if (this.#all === null && --this.#subscriptions.get(hash).count === 0) this.#unsubscribe(hash)
+    const subject = this.#rules.remove(hash)
+    if (subject === null) return
+    this.#subscriptions.delete(hash)
+    this.#unsubscribe(subject)
   }
 
-  #unsubscribe(hash) {
-    this.#subscriptions.delete(hash)
+  #unsubscribe(subject) {
     try {
-      this.#group.unsubscribe(subjectOf(hash))
+      this.#group.unsubscribe(subject)
     } catch (error) {
       this.#report(error)
     }
@@ -78,13 +70,12 @@ class Rooms {
 
   /** Sends the events of a room to all processes while one of them may be subscribing. */
   expectJoin(hash) {
-    this.#unroutedUntil.set(hash % SLOTS, performance.now() + REMOTE_JOIN_MILLIS)
+    this.#rules.expectJoin(hash)
   }
 
   /** Returns the subject for an event, or undefined if all processes must get it. */
   route(hash) {
-    const until = this.#unroutedUntil.get(hash % SLOTS)
-    return until !== undefined && until > performance.now() ? undefined : subjectOf(hash)
+    return this.#rules.route(hash) ?? undefined
   }
 
   /**
@@ -92,19 +83,18 @@ class Rooms {
    * is undefined afterwards.
    */
   #subscribe(subject) {
-    const subscription = { count: 0 }
+    const subscription = {}
     subscription.pending = new Promise((resolve) => {
-      const millis = this.#overdueCount > 0 ? SHORT_JOIN_MILLIS : JOIN_MILLIS
+      const millis = this.#rules.joinTimeoutMillis()
       let isOverdue = false
       const timer = setTimeout(() => {
-        isOverdue = millis === JOIN_MILLIS
-        if (isOverdue) this.#overdueCount += 1
+        isOverdue = this.#rules.noteTimeout(millis)
         resolve()
       }, millis)
       const subscribed = this.#group.subscribe(subject).catch((error) => this.#report(error))
       subscribed.then(() => {
         clearTimeout(timer)
-        if (isOverdue) this.#overdueCount -= 1
+        if (isOverdue) this.#rules.noteConfirmed()
         resolve()
       })
     }).then(() => {

@@ -28,6 +28,7 @@ mod pack;
 mod parse;
 mod pending;
 mod process;
+mod rooms;
 mod runner;
 mod snapshot;
 mod task_records;

@@ -111,7 +111,7 @@ async def test_only_a_process_with_a_member_gets_a_group_message(apart: tuple[st
     channel = await layer.new_channel()
     other.call("new_channel")
     # These two names have the same subject.
-    assert _rooms.subject_of("plumless") == _rooms.subject_of("buckeroo")
+    assert _rooms.hash_of("plumless") == _rooms.hash_of("buckeroo")
     for group in ("left", "plumless", "buckeroo"):
         await layer.group_add(group, channel)
     for group in ("left", "plumless"):
@@ -316,7 +316,8 @@ async def test_a_sender_waits_once_for_a_stopped_server_and_never_for_a_job(
         await until_true(lambda: any(router._is_server[n] for n in set(router._is_server) - before))
         monkeypatch.setattr(router, "is_server", False)
         monkeypatch.setattr(router, "_unrouted_until", 0.0)
-        monkeypatch.setattr(router.rooms, "_unrouted_until", {})
+        # Earlier tests have announced joins of this room.
+        monkeypatch.setattr(router.rooms, "route", _rooms.Rooms(router.group._native).route)
         waits = list[set[str]]()
         note = router._note
 

@@ -32,6 +32,7 @@ mod pending;
 mod pickling;
 mod process;
 mod record;
+mod rooms;
 mod runner;
 mod setup;
 mod sim;
@@ -133,6 +134,7 @@ fn _native(module: &Bound<'_, PyModule>) -> PyResult<()> {
     module.add_class::<node::Validity>()?;
     module.add_class::<node::Why>()?;
     module.add_class::<pending::Pending>()?;
+    module.add_class::<rooms::NativeRooms>()?;
     module.add_class::<runner::NativeRun>()?;
     module.add_class::<runner::NativeRunner>()?;
     module.add_function(wrap_pyfunction!(task_records::list_tasks, module)?)?;

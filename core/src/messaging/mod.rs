@@ -5,5 +5,6 @@ pub(crate) mod group;
 mod owners;
 pub(crate) mod parts;
 pub(crate) mod presence;
+pub(crate) mod rooms;
 pub(crate) mod serve;
 pub(crate) mod subjects;
