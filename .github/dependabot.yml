@@ -22,7 +22,7 @@ updates:
     groups:
       compatible: { update-types: [minor, patch] }
   - package-ecosystem: gomod
-    directories: [/go, /examples/go, /examples/fenced/go, /testing/lab/agents/go, /testing/histories]
+    directories: [/go, /examples/go, /examples/fenced/go, /testing/agents/go, /testing/histories]
     schedule: { interval: weekly }
     cooldown: { default-days: 7 }
     groups:

@@ -18,7 +18,7 @@ OUT ?= $(TARGET)/java
 SOURCES := $(shell find src/main src/generated -name '*.java')
 TESTS := $(wildcard src/test/java/seafoam/*.java)
 WRITTEN = $(shell find src/main src/test bench tck spring/src spring/tests $(TOP)/testing/compat $(addprefix $(TOP)/examples/,java spring fenced/java) \
-  $(TOP)/tools/packaging/trial $(TOP)/testing/bench/wide $(TOP)/testing/lab/agents/java $(TOP)/testing/scenarios -name '*.java' ! -name Manifest.java 2>/dev/null)
+  $(TOP)/tools/packaging/trial $(TOP)/testing/bench/wide $(TOP)/testing/agents -name '*.java' ! -name Manifest.java 2>/dev/null)
 TEST_PATH := $(OUT)/seafoam.jar:$(TOOLS)/junit-platform-console-standalone.jar:$(TOOLS)/gson.jar
 FORMAT = $(JAVA) $(QUICK) -jar $(TOOLS)/google-java-format-all-deps.jar
 # Names and types say what most @param and @return tags would.

@@ -31,7 +31,7 @@ CRATES_FILE = "crates.json"
 # The directory in which rustc finds the dependencies of those libraries.
 DEPENDENCIES = "deps"
 
-_BINDINGS = "-p seafoam-ffi -p seafoam-py -p seafoam-node -p seafoam-lab -F seafoam-node/bench"
+_BINDINGS = "-p seafoam-ffi -p seafoam-py -p seafoam-node -p seafoam-agent -F seafoam-node/bench"
 _OPTIONS = {
     "debug": FOR_TESTS,
     "quick": f"--profile quick {_BINDINGS}",

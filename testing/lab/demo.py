@@ -17,6 +17,7 @@ from pathlib import Path
 
 from rich.console import Console
 
+from rig import agents
 from rig.checker import problems
 from rig.cluster import INTERRUPTED, SLACK_S, Cluster, cancel_on
 from rig.fleet import AgentError, Cast, languages
@@ -216,18 +217,20 @@ def main(argv: Sequence[str]) -> int:
     """Run the demo, judge what was seen, return the exit code."""
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--json", type=Path, metavar="FILE", help="keep the history there")
-    built = languages("java")
-    parser.add_argument("--languages", default=",".join(built), metavar="LIST")
+    installed = languages("java")
+    parser.add_argument("--languages", default=",".join(installed), metavar="LIST")
     parser.add_argument("--verbose", action="store_true", help="show all that each node reports")
     arguments = parser.parse_args(argv)
     console = Console(highlight=False)
     spoken = list(dict.fromkeys(arguments.languages.split(",")))
     # One candidate leaves, one is cut off, and one takes over.
-    if len(spoken) < 3 or not set(spoken) <= set(built):
+    if len(spoken) < 3 or not set(spoken) <= set(installed):
         parser.error(
             f"--languages {arguments.languages}: choose three or more of those that "
-            f"`make demo` has built: {', '.join(built)}"
+            f"are installed: {', '.join(installed)}"
         )
+    if not agents.build(*spoken):
+        return 1
     _raise_descriptor_limit()
     with tempfile.TemporaryDirectory(prefix="seafoam-demo-") as folder:
         demo = Demo(console, Path(folder), spoken, arguments.verbose)

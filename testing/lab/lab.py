@@ -18,15 +18,16 @@ from statistics import median_low
 from rich.console import Console
 
 from rig import netns
+from rig.agents import TOP
 from rig.checker import problems
 from rig.cluster import INTERRUPTED, cancel_on
-from rig.fleet import TOP, AgentError
+from rig.fleet import AgentError
 from rig.history import History
 from rig.picture import draw
 from rig.report import Row, Table
 from rig.scenes import SCENES, Scene
 from rig.show import Show, print_table, print_verdict
-from rig.stage import Figures, Stage, casts, obstacle
+from rig.stage import Figures, Stage, casts, prepare
 
 HOUSES, PLAIN = 5, 3
 SCENE_S = 300.0
@@ -37,7 +38,7 @@ def main(argv: Sequence[str]) -> int:
     """Run the scenes that were asked for; return the exit code."""
     arguments = _arguments(argv)
     console = Console(highlight=False)
-    if (code := obstacle(console)) is not None:
+    if (code := prepare(console)) is not None:
         return code
     chosen = [
         each

@@ -17,16 +17,17 @@ from pathlib import Path
 from rich.console import Console
 
 from rig import netns
+from rig.agents import TOP
 from rig.checker import problems as problems_of_leading
 from rig.cluster import INTERRUPTED, cancel_on
-from rig.fleet import TOP, AgentError, Cast, languages
+from rig.fleet import AgentError, Cast, languages
 from rig.history import SECOND, History, now
 from rig.show import Show, print_table, print_verdict
 from rig.soak import judge, report
 from rig.soak.cluster import SoakCluster
 from rig.soak.phases import CALM, TROUBLE, play
 from rig.soak.record import Record, read
-from rig.stage import casts, obstacle
+from rig.stage import casts, prepare
 
 SHORT_MIN, LONG_MIN = 10.0, 120.0
 HOUSES, MOVERS = 3, 6
@@ -42,7 +43,7 @@ def main(argv: Sequence[str]) -> int:
     if arguments.report is not None:
         record = read(arguments.report)
         return _conclude(console, record, arguments.out, arguments.docs)
-    if (code := obstacle(console)) is not None:
+    if (code := prepare(console)) is not None:
         return code
     console.print(f"soak: {arguments.minutes:.0f} minutes, seed {arguments.seed}")
     with tempfile.TemporaryDirectory(prefix="seafoam-soak-") as folder:

@@ -42,9 +42,10 @@ _STORIES = ("testing/scenarios/*", "include/*")
 _C = (*_RUNTIME, *_STORIES, "ffi-c/*")
 _PYTHON = (*_COMMAND, *_STORIES, "py/*", "examples/python/*")
 _NODE = (*_COMMAND, *_STORIES, "node/*", "examples/node/*", "tools/packaging/builder/platforms.py")
-_GO = (*_RUNTIME, *_STORIES, "ffi-c/src/*", "go/*", "examples/go/*", "testing/lab/agents/go/*")
-_JAVA = (*_RUNTIME, *_STORIES, "ffi-c/src/*", "java/*", "examples/java/*", "testing/lab/*.java")
+_GO = (*_RUNTIME, *_STORIES, "ffi-c/src/*", "go/*", "examples/go/*", "testing/agents/go/*")
+_JAVA = (*_RUNTIME, *_STORIES, "ffi-c/src/*", "java/*", "examples/java/*", "testing/agents/java/*")
 _EXAMPLES = (*_C, *_PYTHON, *_NODE, *_GO, *_JAVA, "examples/*", "testing/lab/*")
+_AGENTS = (*_EXAMPLES, "testing/agents/*")
 _PACKAGES = (*_EXAMPLES, "tools/packaging/*", "distribution.ini", "deny.toml", "README.md")
 _GATE = (*_RUNTIME, "testing/bench/*")
 _TOOLS = ("tools/*", "examples/*", ".github/*", "distribution.ini", "sim/src/command/*")
@@ -75,7 +76,7 @@ _SUITES = (
 _ABOVE_THE_ENGINE = (
     *("core/src/*", "core/os/src/*", "core/stores/src/*", "core/tests/*", "cli/src/*"),
     *("cli/tests/*", "ffi-c/src/*", "include/*", "py/python/*", "py/src/*", "node/lib/*"),
-    *("node/src/*", "go/*", "java/*", "testing/lab/*", "docs/*"),
+    *("node/src/*", "go/*", "java/*", "testing/agents/*", "testing/lab/*", "docs/*"),
 )
 
 # The reasons for which a release can do without a test, as globs. Any other skip fails its check.
@@ -274,6 +275,10 @@ _LINT = (
     _types("examples/fenced/run_job.py", "examples/fenced/run_crawler.py"),
     _types("testing/lab", "--exclude", "/tests/"),
     _types("testing/lab/demo.py", "--platform=darwin", "--cache-dir=.mypy_cache/darwin"),
+    replace(
+        _types("testing/agents/python", "--exclude", "/(hold|listener|nested)"),
+        env={"MYPYPATH": "testing/agents/python"},
+    ),
     _types("testing/compat", "--exclude", "/(test_|conftest)"),
     _types("testing/bench/delivery"),
     replace(_types("testing/calls", "--exclude", "/tests/"), env={"MYPYPATH": "testing/calls"}),
@@ -448,7 +453,7 @@ _HOSTS = (
         "network",
         "pytest testing/scenarios/listening",
         pytest,
-        (*_EXAMPLES, "testing/scenarios/listening/*"),
+        _AGENTS,
         _WITH_JAR,
     ),
     Step(
@@ -456,7 +461,7 @@ _HOSTS = (
         "network",
         "pytest testing/scenarios/endings",
         pytest,
-        (*_EXAMPLES, "testing/scenarios/endings/*"),
+        _AGENTS,
         _WITH_JAR,
     ),
     Step(
@@ -479,7 +484,7 @@ _QUICK = (
     *_lane("c", *_LINT, *_on_linux(*_WITHOUT_BUILDS, *_C_AND_CPP)),
     *_lane("engine", *_IN_VIRTUAL_TIME, *_RUST_LINT),
     *_lane("hosts", _JAR, *_on_linux(*_HOSTS)),
-    *_lane("hosts", Step("make demo", "network", "make demo", None, _EXAMPLES, _WITH_JAR)),
+    *_lane("hosts", Step("make demo", "network", "make demo", None, _AGENTS, _WITH_JAR)),
     *_lane(
         "sockets", Step("proto", "unit", _PROTO_TESTS, cargo, ("proto/*",), env=bindings.LINTING)
     ),
@@ -660,7 +665,7 @@ _RELEASE = (
         _example("passages of the guides", "guides"),
         _page_example("service with axum", "axum"),
         _as_on_macos("guide", _page_example("guide", "guide")),
-        _as_on_macos("demo", Step("demo", "network", "make demo", None, _EXAMPLES, _WITH_JAR)),
+        _as_on_macos("demo", Step("demo", "network", "make demo", None, _AGENTS, _WITH_JAR)),
         _example("work is shared", "sharing"),
         _example("sharded sessions", "sessions"),
         _example("sharded cache", "sharded_cache", (*_GO_NEEDS, _GXX)),
@@ -721,7 +726,7 @@ _RELEASE = (
         _c("c with sanitizers", _make("ffi-c/tests", "-j2 sanitize"), _GCC),
         _c("c++ with sanitizers", _make("ffi-c/cpp", "-j2 sanitize"), _GXX),
     ),
-    *_part("lab", _target("faults in the lab", "lab", _EXAMPLES, ROOT)),
+    *_part("lab", _target("faults in the lab", "lab", _AGENTS, ROOT)),
     *_part(
         "kubernetes",
         _with_stores(
@@ -863,7 +868,7 @@ _NIGHTLY = (
             env={"PYTEST_ADDOPTS": "-n 3"},
         ),
     ),
-    *_part("soak", _target("soak", "soak SEED={seed}", _EXAMPLES, ROOT)),
+    *_part("soak", _target("soak", "soak SEED={seed}", _AGENTS, ROOT)),
     *_part(
         "fencing",
         *(

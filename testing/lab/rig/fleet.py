@@ -3,22 +3,17 @@
 import asyncio
 import contextlib
 import json
-import os
-import shutil
 import signal
 import sys
 import time
 from asyncio.subprocess import PIPE, Process
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
-from pathlib import Path
 
 from harness import clean_environment
+from rig.agents import command, missing_tool
 from rig.history import Heard, History, Tenure, Verdict, Woke, now
 
-TOP = Path(__file__).resolve().parents[3]
-AGENTS = TOP / "testing" / "lab" / "agents"
-LIBRARY = "libseafoam.dylib" if sys.platform == "darwin" else "libseafoam.so"
 # Long enough for a busy machine.
 START_S = 20.0
 END_S = 6.0
@@ -46,29 +41,10 @@ class Cast:
     eligible: bool = True
 
 
-def built() -> Path:
-    """Return the folder into which `make agents` builds."""
-    return Path(os.environ.get("CARGO_TARGET_DIR", TOP / "target")) / "lab"
-
-
-def command(language: str) -> list[str]:
-    """Return the command that starts the agent of a language."""
-    commands: Mapping[str, list[str]] = {
-        "python": [sys.executable, str(AGENTS / "agent.py")],
-        "node": [shutil.which("node") or "node", "--expose-gc", str(AGENTS / "agent.mjs")],
-        "c": [str(built() / "agent-c")],
-        "go": ["env", f"SEAFOAM_LIBRARY={built() / LIBRARY}", str(built() / "agent-go")],
-        "cpp": [str(built() / "agent-cpp")],
-        "rust": [str(built() / "agent-rust")],
-        "java": [str(built() / "agent-java")],
-    }
-    return commands[language]
-
-
 def languages(*further: str) -> list[str]:
-    """Return the languages whose agents are built: those of the lab, and the given ones."""
+    """Return the languages that this machine can build: those of the lab, and the given ones."""
     known = ("c", "go", "python", "node", "cpp", "rust", *further)
-    return [each for each in known if Path(command(each)[-1]).is_file()]
+    return [each for each in known if not missing_tool(each)]
 
 
 @dataclass
@@ -133,7 +109,7 @@ class Fleet:
 
     async def _spawn(self, cast: Cast) -> Agent:
         process = await asyncio.create_subprocess_exec(
-            *(*self._inside(cast.name), *command(cast.language)),
+            *(*self._inside(cast.name), *command(cast.language, "member")),
             stdin=PIPE,
             stdout=PIPE,
             stderr=PIPE,

@@ -10,6 +10,7 @@ from pathlib import Path
 
 from rich.console import Console
 
+from rig import agents
 from rig.cluster import SLACK_S, Cluster
 from rig.fleet import Cast, languages
 from rig.history import SECOND, History, Mark, Tenure, now
@@ -37,17 +38,12 @@ def fresh_key() -> str:
     return base64.b64encode(os.urandom(32)).decode()
 
 
-def obstacle(console: Console) -> int | None:
-    """If this machine cannot run a stage, print the reason and return the exit code."""
+def prepare(console: Console) -> int | None:
+    """Build the agents. If a stage cannot run, print the reason and return the exit code."""
     if lacking := missing():
         console.print(f"SKIP: {lacking}", style="yellow")
         return 0
-    if len(languages()) < 2:
-        console.print(
-            "the agents are not there; `make -C testing/lab agents` builds them", style="red"
-        )
-        return 1
-    return None
+    return None if agents.build(*languages()) else 1
 
 
 def casts(prefix: str, count: int, first: int = 1, *, lighthouse: bool = False) -> list[Cast]:

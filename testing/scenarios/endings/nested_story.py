@@ -12,9 +12,8 @@ class NestedStory(Story):
 
     def arguments(self):
         cell = self.cell
-        leases = [f"{cell.lease_s(hold)}000" for hold in HOLDS]
-        words = [cell.outer, cell.inner, cell.ending, cell.situation, cell.target]
-        return [*words, self.cue, str(self.scheduled_millis), *leases]
+        outer, inner = ((cell.kinds[hold], f"{cell.lease_s(hold)}000") for hold in HOLDS)
+        return [*outer, *inner, cell.situation, cell.target]
 
     def ask_for(self, hold):
         def work(_):

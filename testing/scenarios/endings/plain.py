@@ -70,7 +70,7 @@ def say(line):
     sys.stdout.flush()
 
 
-def main(kind, ending, cue, _scheduled_millis, _lease_millis):
+def main(ending, cue, _scheduled_millis, kind, _lease_millis):
     advisory = Advisory(os.environ["PLAIN_URL"], os.environ["PLAIN_NAME"])
     first_run = threading.Lock()
 

@@ -70,14 +70,13 @@ class Story:
         if cell.ending == "never":
             self.setup.await_grants()
         self.scheduled_millis = int(time.time() * 1000)
-        command = [*command, *self.arguments()]
+        command = [*command, cell.ending, self.cue, str(self.scheduled_millis), *self.arguments()]
         options = {"env": env, "stdin": subprocess.DEVNULL, "stdout": self.output}
         self.holder = stack.enter_context(Process(command, log=self.log, **options))
         self.successor = threading.Thread(target=self.succeed, daemon=True)
 
     def arguments(self):
-        cell = self.cell
-        return [cell.kind, cell.ending, self.cue, str(self.scheduled_millis), f"{cell.lease_s}000"]
+        return [self.cell.kind, f"{self.cell.lease_s}000"]
 
     def note(self, line):
         with contextlib.suppress(ValueError):  # the successor can outlive the story

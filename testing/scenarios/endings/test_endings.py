@@ -7,12 +7,9 @@ import contextlib
 import functools
 import multiprocessing
 import os
-import shutil
-import subprocess
 import sys
 import threading
 from concurrent.futures import ProcessPoolExecutor, ThreadPoolExecutor
-from pathlib import Path
 
 import nested_table
 import plain
@@ -24,10 +21,8 @@ from story import Story, play
 from table import LANGUAGES, Cell
 
 import stores
+from rig import agents
 
-HERE = Path(__file__).parent
-TARGET = HERE.parents[2] / os.environ.get("CARGO_TARGET_DIR", "target")
-PROFILE = os.environ.get("PROFILE", "debug")
 IS_SLOW = os.environ.get("SLOW_TESTS") == "1"
 # The stories mostly wait. PostgreSQL accepts 100 connections, and a story needs up to four.
 CONCURRENT_STORIES = 24
@@ -86,37 +81,15 @@ def plain_of(cell):
     return cell._replace(language="plain", setup="advisory")
 
 
-def command_of(language):
-    """Build the holder, and return its command. Skips the test if a compiler is missing."""
-    scripts = {"python-asyncio": "holder_asyncio.py", "python-threads": "holder.py"}
-    if script := (scripts | {"plain": "plain.py"}).get(language):
-        return [sys.executable, HERE / script]
-    if language == "node":
-        return ["node", HERE / "holder.mjs"]
-    if language == "rust":
-        return [TARGET / PROFILE / "holder-rust"]
-    return built_command(language, language)
-
-
-def built_command(language, program):
-    compiler = {"c": "cc", "cpp": "c++", "go": "go", "java": "javac"}[language]
-    if shutil.which(compiler) is None:
-        pytest.skip(f"{compiler} is not installed")
-    subprocess.run(["make", "-C", HERE, program, f"PROFILE={PROFILE}"], check=True)
-    return ["env", f"LD_LIBRARY_PATH={TARGET / 'endings'}", TARGET / "endings" / program]
-
-
-def nested_command_of(language):
-    """Return the command of the holder that nests its work."""
-    if script := {"python-asyncio": "nested_asyncio.py", "python-threads": "nested.py"}.get(
-        language
-    ):
-        return [sys.executable, HERE / script]
-    if language == "node":
-        return ["node", HERE / "nested.mjs"]
-    if language == "rust":
-        return [TARGET / PROFILE / "nested-rust"]
-    return built_command(language, f"nested-{language}")
+@functools.cache
+def command_of(language, role):
+    """Build the agent, and return its command. Skips the test if a compiler is missing."""
+    if language == "plain":
+        return [sys.executable, plain.__file__]
+    if reason := agents.missing_tool(language):
+        pytest.skip(reason)
+    assert agents.build(language)
+    return agents.command(language, role)
 
 
 class Stage:
@@ -124,8 +97,6 @@ class Stage:
 
     def __init__(self, stack):
         self.stories, self.preparing = {}, threading.Lock()
-        self.command_of = functools.cache(command_of)
-        self.nested_command_of = functools.cache(nested_command_of)
         self.servers = stack.enter_context(contextlib.ExitStack())
         # The nodes of a process share one thread, which would starve on a busy machine.
         context = multiprocessing.get_context("forkserver")
@@ -143,12 +114,11 @@ class Stage:
         return postgres.url()
 
     def play(self, cell):
-        is_nested = isinstance(cell, NestedCell)
+        role, story = ("nested", NestedStory) if isinstance(cell, NestedCell) else ("holder", Story)
         with self.preparing:
-            command = (self.nested_command_of if is_nested else self.command_of)(cell.language)
+            command = command_of(cell.language, role)
             url = self.database_url if cell.setup in ("postgres", "advisory") else None
-        story_type = NestedStory if is_nested else Story
-        return self.processes.submit(play, cell, command, url, story_type).result()
+        return self.processes.submit(play, cell, command, url, story).result()
 
     def begin(self, cell):
         if cell not in self.stories:

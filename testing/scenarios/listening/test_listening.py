@@ -7,26 +7,19 @@ README.md of the parent directory describes the ways and the lines.
 
 import asyncio
 import contextlib
-import os
-import shutil
 import subprocess
-import sys
 import threading
 import time
 import uuid
-from concurrent.futures import ThreadPoolExecutor
-from pathlib import Path
+from concurrent.futures import ThreadPoolExecutor, wait
 
 import pytest
 import seafoam.blocking
 
 from harness import LONG_S, Process, clean_environment, until
+from rig import agents
 from rig.relay import Relay
 
-HERE = Path(__file__).parent
-TREE = HERE.parents[2]
-TARGET = TREE / os.environ.get("CARGO_TARGET_DIR", "target")
-PROFILE = os.environ.get("PROFILE", "debug")
 WAYS = ("stream", "filtered", "single", "callbacks", "early", "unheard")
 LANGUAGES = ("python-asyncio", "python-threads", "node", "c", "cpp", "go", "java", "rust")
 CAPACITY = 8
@@ -38,21 +31,11 @@ SPAWNING = threading.Lock()
 
 
 def command_of(language):
-    """Build the listener, and return its command. Skips the test if a compiler is missing."""
-    if language.startswith("python-"):
-        return [sys.executable, HERE / "listener.py", language.removeprefix("python-")]
-    if language == "node":
-        return ["node", HERE / "listener.mjs"]
-    if language == "rust":
-        return [TARGET / PROFILE / "listener-rust"]
-    compiler = {"c": "cc", "cpp": "c++", "go": "go", "java": "javac"}[language]
-    if shutil.which(compiler) is None:
-        pytest.skip(f"{compiler} is not installed")
-    with SPAWNING:
-        make = Process(["make", "-C", HERE, language, f"PROFILE={PROFILE}"], stdout=None)
-    with make:
-        assert make.wait() == 0
-    return [TARGET / "listening" / language]
+    """Build the agent, and return its command. Skips the test if a compiler is missing."""
+    if reason := agents.missing_tool(language):
+        pytest.skip(reason)
+    assert agents.build(language)
+    return agents.command(language, "listener")
 
 
 class View:
@@ -102,7 +85,7 @@ class Story:
         for view in self.views:
             settings = self.settings(view.way, "none") | {"event_capacity": str(CAPACITY)}
             env = {f"SEAFOAM_{key.upper()}": value for key, value in settings.items()}
-            env |= clean_environment() | {"LD_LIBRARY_PATH": str(TARGET / "listening")}
+            env |= clean_environment()
             with SPAWNING:
                 process = Process([*command, view.way], env=env, stderr=subprocess.STDOUT)
             self.processes.append(stack.enter_context(process))
@@ -244,8 +227,8 @@ class Story:
         self.check_rings("after a cut")
 
 
-def play(language):
-    command, relay, loop = command_of(language), Relay(), asyncio.new_event_loop()
+def play(build):
+    command, relay, loop = build.result(), Relay(), asyncio.new_event_loop()
     threading.Thread(target=loop.run_forever, daemon=True).start()
     with contextlib.ExitStack() as stack:
         stack.callback(loop.call_soon_threadsafe, loop.stop)
@@ -259,7 +242,9 @@ def verdicts(request):
     """Play two languages at once. They mostly wait, but more nodes starve on a busy machine."""
     selected = [item.callspec.params["language"] for item in request.session.items]
     with ThreadPoolExecutor(2) as pool:
-        yield {language: pool.submit(play, language) for language in selected}
+        builds = {language: pool.submit(command_of, language) for language in selected}
+        wait(builds.values())  # they start children without `SPAWNING`
+        yield {language: pool.submit(play, build) for language, build in builds.items()}
 
 
 @pytest.mark.parametrize("language", LANGUAGES)

@@ -6,7 +6,7 @@ import uuid
 from pathlib import Path
 
 import pytest
-from test_listening import LANGUAGES, TARGET, command_of
+from test_listening import LANGUAGES, command_of
 
 from harness import Process, clean_environment, store_directory, until
 
@@ -31,7 +31,6 @@ def threads_of(pid):
 @pytest.mark.parametrize("language", LANGUAGES)
 def test_no_idle_thread_takes_signals(language):
     env = clean_environment() | {
-        "LD_LIBRARY_PATH": str(TARGET / "listening"),
         "SEAFOAM_CLUSTER_NAME": uuid.uuid4().hex,
         "SEAFOAM_ARBITER": "none",
         "SEAFOAM_STORE_DIR": store_directory(),

@@ -1,4 +1,4 @@
-"""The checks of what `agents/map_user.py` reports."""
+"""The checks of what `replicas/map_user.py` reports."""
 
 import json
 import re

@@ -1,4 +1,4 @@
-"""The checks of what `agents/messenger.py` reports."""
+"""The checks of what `replicas/messenger.py` reports."""
 
 import bisect
 from collections import defaultdict

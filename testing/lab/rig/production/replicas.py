@@ -25,7 +25,7 @@ from rig.production.history import (
     Win,
 )
 
-AGENT = Path(__file__).resolve().parents[2] / "agents" / "replica.py"
+AGENT = Path(__file__).resolve().parents[2] / "replicas" / "replica.py"
 KEYS = tuple(f"account {number}" for number in range(24))
 REPORTS: dict[str, type[Record]] = {
     "hold": Hold,
