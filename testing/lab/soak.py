@@ -125,10 +125,9 @@ async def _rounds(cluster: SoakCluster, chance: random.Random, end: int) -> None
 
 
 def _logged(cluster: SoakCluster) -> None:
-    """Check the standard error of an agent. A resignation may come too late."""
+    """Check the standard error of an agent."""
     for name, text in cluster.fleet.errors:
-        if not text.startswith(("resign:", "transfer")):
-            cluster.record.failures.append(f"{name} wrote: {text}")
+        cluster.record.failures.append(f"{name} wrote: {text}")
 
 
 async def _tell(cluster: SoakCluster, end: int) -> None:

@@ -160,11 +160,15 @@ static seafoam_code state(seafoam_error** error) {
   return code;
 }
 
-bool load_obey(const char* command, const char* argument) {
+void load_obey(const char* command, const char* argument) {
   char text[512] = "";
   seafoam_error* error = NULL;
   seafoam_code code;
-  if (is(command, "broadcast")) {
+  if (is(command, "resign")) {
+    code = seafoam_cluster_resign(cluster, &error);
+  } else if (is(command, "transfer")) {
+    code = seafoam_cluster_transfer_leadership(cluster, argument, &error);
+  } else if (is(command, "broadcast")) {
     code = broadcast(atoi(argument), &error);
   } else if (is(command, "receipt")) {
     code = receipt(text, sizeof text, &error);
@@ -185,7 +189,8 @@ bool load_obey(const char* command, const char* argument) {
   } else if (is(command, "state")) {
     code = state(&error);
   } else {
-    return false;
+    fprintf(stderr, "%s is not a command\n", command);
+    exit(1);
   }
   if (code != SEAFOAM_OK) {
     snprintf(text, sizeof text, "%s", error == NULL ? "" : seafoam_error_message(error));
@@ -196,7 +201,6 @@ bool load_obey(const char* command, const char* argument) {
   }
   printf("{\"event\":\"did\",\"what\":\"%s\",\"ok\":%s,\"text\":\"%s\"}\n", command,
          code == SEAFOAM_OK ? "true" : "false", text);
-  return true;
 }
 
 void load_close(void) {

@@ -13,8 +13,8 @@ void load_open(void);
 /* Reads all events of the fast subscription, and one every 200 ms of the slow one. */
 void load_look(uint64_t at);
 
-/* Runs a command and prints its answer. Returns false for an unknown command. */
-bool load_obey(const char* command, const char* argument);
+/* Runs a command and prints its answer. */
+void load_obey(const char* command, const char* argument);
 
 void load_close(void);
 

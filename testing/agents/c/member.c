@@ -16,16 +16,15 @@
 
 enum { SAMPLE_MILLIS = 5, LEAVE_MILLIS = 3000, NAME_BYTES = 65, LINE_BYTES = 256 };
 static const uint64_t gap_nanos = 1000000000; /* a longer gap between samples is a pause */
-static const uint64_t report_nanos = 20000000;
+static const uint64_t tick_nanos = 20000000;  /* between writes, and between calls of leader */
 
 struct watch {
   char name[NAME_BYTES];
-  int store;         /* the register, -1: none */
-  uint64_t term;     /* 0 while this node does not lead */
-  uint64_t from, to; /* the sampled period of that term */
-  uint64_t told, looked, last;
-  int valid;               /* -1: not reported yet */
-  char leader[NAME_BYTES]; /* "?": not reported yet; "": none */
+  int store; /* the register, -1: none */
+  uint64_t ticked, last;
+  uint64_t term;           /* of the previous sample */
+  char leader[LINE_BYTES]; /* as JSON */
+  char reported[2 * LINE_BYTES];
 };
 
 struct asked {
@@ -60,12 +59,6 @@ static void write_fenced(const struct watch* watch, const char* how, uint64_t te
   }
 }
 
-static void tell_lead(const struct watch* watch, bool ended) {
-  printf("{\"event\":\"lead\",\"term\":%" PRIu64 ",\"from\":%" PRIu64 ",\"to\":%" PRIu64
-         ",\"ended\":%s}\n",
-         watch->term, watch->from, watch->to, ended ? "true" : "false");
-}
-
 static struct asked ask(void) {
   struct asked asked = {.before = now()};
   bool held = false;
@@ -80,31 +73,16 @@ static struct asked ask(void) {
   return asked;
 }
 
-static void look(struct watch* watch, uint64_t at) {
-  int valid = seafoam_cluster_is_valid(cluster);
-  if (valid != watch->valid) {
-    watch->valid = valid;
-    printf("{\"event\":\"valid\",\"at\":%" PRIu64 ",\"valid\":%s}\n", at, valid ? "true" : "false");
-  }
-  if (at - watch->looked <= report_nanos) {
-    return;
-  }
-  watch->looked = at;
+static void read_leader(struct watch* watch) {
   seafoam_node* node = NULL;
-  if (seafoam_cluster_leader(cluster, &node, NULL) != SEAFOAM_OK) {
-    return;
-  }
-  const char* leader = node == NULL ? "" : seafoam_node_name(node);
-  if (!is(leader, watch->leader)) {
-    snprintf(watch->leader, sizeof watch->leader, "%s", leader);
-    const char* quote = node == NULL ? "" : "\"";
-    printf("{\"event\":\"leader\",\"at\":%" PRIu64 ",\"leader\":%s%s%s}\n", at, quote,
-           node == NULL ? "null" : leader, quote);
+  if (seafoam_cluster_leader(cluster, &node, NULL) == SEAFOAM_OK && node != NULL) {
+    snprintf(watch->leader, sizeof watch->leader, "\"%s\"", seafoam_node_name(node));
+  } else {
+    strcpy(watch->leader, "null");
   }
   seafoam_node_free(node);
 }
 
-/* Takes a sample. A tenure begins after the first true result, and ends before the last. */
 static void sample(struct watch* watch) {
   struct asked asked = ask();
   if (asked.after - watch->last > gap_nanos) {
@@ -117,66 +95,42 @@ static void sample(struct watch* watch) {
       write_fenced(watch, "late", watch->term);
     }
   }
+  const bool is_tick = asked.after - watch->ticked > tick_nanos || asked.term != watch->term;
+  if (is_tick) {
+    watch->ticked = asked.after;
+    read_leader(watch);
+  }
+  char view[sizeof watch->reported];
+  snprintf(view, sizeof view, "\"term\":%" PRIu64 ",\"valid\":%s,\"leader\":%s", asked.term,
+           seafoam_cluster_is_valid(cluster) ? "true" : "false", watch->leader);
+  if (asked.term != 0 || !is(view, watch->reported)) {
+    printf("{\"event\":\"sample\",\"before\":%" PRIu64 ",\"at\":%" PRIu64 ",%s}\n", asked.before,
+           asked.after, view);
+    strcpy(watch->reported, view);
+  }
+  if (asked.term != 0 && is_tick) {
+    write_fenced(watch, "write", asked.term);
+  }
   watch->last = asked.after;
-  if (watch->term != 0 && watch->term != asked.term) {
-    tell_lead(watch, true);
-    watch->term = 0;
-  }
-  if (asked.term != 0) {
-    if (watch->term == 0) {
-      watch->term = asked.term;
-      watch->from = watch->to = asked.after;
-    }
-    watch->to = asked.before > watch->to ? asked.before : watch->to;
-    if (asked.after - watch->told > report_nanos) {
-      tell_lead(watch, false);
-      watch->told = asked.after;
-      write_fenced(watch, "write", asked.term);
-    }
-  }
-  look(watch, asked.after);
-}
-
-/* Runs one command. Returns false at `quit`. */
-static bool obey(void) {
-  char line[LINE_BYTES];
-  if (fgets(line, sizeof line, stdin) == NULL || is(line, "quit\n")) {
-    return false;
-  }
-  seafoam_error* error = NULL;
-  uint64_t at = now();
-  line[strcspn(line, "\n")] = '\0';
-  char* argument = line + strcspn(line, " ");
-  if (*argument != '\0') {
-    *argument++ = '\0';
-  }
-  if (load_obey(line, argument)) {
-    return true;
-  }
-  seafoam_code code = is(line, "transfer")
-                          ? seafoam_cluster_transfer_leadership(cluster, argument, &error)
-                          : seafoam_cluster_resign(cluster, &error);
-  if (code == SEAFOAM_OK) {
-    printf("{\"event\":\"resigned\",\"at\":%" PRIu64 "}\n", at);
-  } else {
-    fprintf(stderr, "%s: %s\n", line, seafoam_error_message(error));
-    seafoam_error_free(error);
-  }
-  return true;
+  watch->term = asked.term;
 }
 
 static atomic_bool ended;
 
 /* Commands have a thread of their own, so that they do not delay the samples. */
 static void* obey_all(void*) {
-  while (obey()) {
+  char line[LINE_BYTES];
+  while (fgets(line, sizeof line, stdin) != NULL && !is(line, "quit\n")) {
+    char command[LINE_BYTES] = "", argument[LINE_BYTES] = "";
+    sscanf(line, "%s %s", command, argument);
+    load_obey(command, argument);
   }
   atomic_store(&ended, true);
   return NULL;
 }
 
 int run_member(void) {
-  struct watch watch = {.valid = -1, .leader = "?", .last = now()};
+  struct watch watch = {.last = now()};
   seafoam_node* node = NULL;
   start_node();
   must(seafoam_cluster_local_node(cluster, &node, NULL));

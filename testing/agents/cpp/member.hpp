@@ -15,7 +15,7 @@ namespace member {
 
 constexpr auto sample_every = 5ms;
 constexpr std::int64_t gap_nanos = 1'000'000'000; // a longer gap between samples is a pause
-constexpr std::int64_t report_nanos = 20'000'000;
+constexpr std::int64_t tick_nanos = 20'000'000;   // between writes, and between calls of leader()
 constexpr std::int64_t slow_nanos = 200'000'000;
 constexpr std::uint32_t slow_capacity = 64;
 constexpr seafoam::Millis leave_within = 3s, ready_within = 5s, receipt_within = 3s;
@@ -79,7 +79,6 @@ public:
   Watch(const seafoam::Cluster& cluster, const Register& store)
       : cluster_(cluster), store_(store), name_(cluster.local_node().name()) {}
 
-  /// Takes a sample. A tenure begins after the first true result, and ends before the last.
   void sample() {
     Asked asked = ask();
     if (asked.after - last_ > gap_nanos) {
@@ -92,24 +91,25 @@ public:
         store_.write("late", name_, term_);
       }
     }
+    const bool is_tick = asked.after - ticked_ > tick_nanos || asked.term != term_;
+    std::string leader = leader_;
+    if (is_tick) {
+      ticked_ = asked.after;
+      const auto node = cluster_.leader();
+      leader = node ? quoted(node->name()) : "null";
+    }
+    const bool valid = cluster_.is_valid();
+    if (asked.term != 0 || term_ != 0 || valid != valid_ || leader != leader_) {
+      say(R"({"event":"sample","before":)", asked.before, R"(,"at":)", asked.after, R"(,"term":)",
+          asked.term, R"(,"valid":)", word(valid), R"(,"leader":)", leader, '}');
+    }
+    if (asked.term != 0 && is_tick) {
+      store_.write("write", name_, asked.term);
+    }
     last_ = asked.after;
-    if (term_ != 0 && term_ != asked.term) {
-      tell(true);
-      term_ = 0;
-    }
-    if (asked.term != 0) {
-      if (term_ == 0) {
-        term_ = asked.term;
-        from_ = to_ = asked.after;
-      }
-      to_ = std::max(to_, asked.before);
-      if (asked.after - told_ > report_nanos) {
-        tell(false);
-        told_ = asked.after;
-        store_.write("write", name_, asked.term);
-      }
-    }
-    look(asked.after);
+    term_ = asked.term;
+    valid_ = valid;
+    leader_ = leader;
   }
 
 private:
@@ -128,36 +128,13 @@ private:
     return asked;
   }
 
-  void tell(bool ended) const {
-    say(R"({"event":"lead","term":)", term_, R"(,"from":)", from_, R"(,"to":)", to_, R"(,"ended":)",
-        word(ended), '}');
-  }
-
-  void look(std::int64_t at) {
-    const int valid = cluster_.is_valid() ? 1 : 0;
-    if (valid != valid_) {
-      valid_ = valid;
-      say(R"({"event":"valid","at":)", at, R"(,"valid":)", word(valid == 1), '}');
-    }
-    if (at - looked_ <= report_nanos) {
-      return;
-    }
-    looked_ = at;
-    const auto node = cluster_.leader();
-    const std::string leader = node ? quoted(node->name()) : "null";
-    if (leader != leader_) {
-      leader_ = leader;
-      say(R"({"event":"leader","at":)", at, R"(,"leader":)", leader, '}');
-    }
-  }
-
   const seafoam::Cluster& cluster_;
   const Register& store_;
   std::string name_;
-  std::uint64_t term_ = 0; // 0 while this node does not lead
-  std::int64_t from_ = 0, to_ = 0, told_ = 0, looked_ = 0, last_ = now();
-  int valid_ = -1; // not reported yet
-  std::string leader_;
+  std::int64_t ticked_ = 0, last_ = now();
+  std::uint64_t term_ = 0; // of the previous sample, as are the next two
+  bool valid_ = false;
+  std::string leader_; // as JSON
 };
 
 /// Starts a second cluster, reads one event, and closes it.
@@ -199,21 +176,18 @@ public:
     }
   }
 
-  /// Runs a command and prints its answer. Returns false for an unknown command.
-  bool obey(const std::string& command, const std::string& argument) {
+  /// Runs a command and prints its answer.
+  void obey(const std::string& command, const std::string& argument) {
     std::string text;
     bool ok = true;
     try {
-      if (!act(command, argument, text)) {
-        return false;
-      }
+      act(command, argument, text);
     } catch (const seafoam::Error& error) {
       ok = false;
       text = error.what();
     }
     say(R"({"event":"did","what":)", quoted(command), R"(,"ok":)", word(ok), R"(,"text":)",
         quoted(text), '}');
-    return true;
   }
 
 private:
@@ -240,8 +214,12 @@ private:
     }
   }
 
-  bool act(const std::string& command, const std::string& argument, std::string& text) {
-    if (command == "broadcast") {
+  void act(const std::string& command, const std::string& argument, std::string& text) {
+    if (command == "resign") {
+      cluster_.resign();
+    } else if (command == "transfer") {
+      cluster_.transfer_leadership(argument);
+    } else if (command == "broadcast") {
       for (int left = std::stoi(argument); left > 0; left--) {
         cluster_.broadcast("of the soak");
       }
@@ -268,9 +246,8 @@ private:
     } else if (command == "state") {
       state();
     } else {
-      return false;
+      throw std::invalid_argument(command + " is not a command");
     }
-    return true;
   }
 
   void state() const {
@@ -290,21 +267,11 @@ private:
 };
 
 /// Runs commands until `quit` or the end of the input.
-inline void obey(const seafoam::Cluster& cluster, Load& load, std::atomic<bool>& ended) {
+inline void obey(Load& load, std::atomic<bool>& ended) {
   for (std::string line; std::getline(std::cin, line) && line != "quit";) {
-    const auto space = std::min(line.find(' '), line.size());
-    const std::string command = line.substr(0, space);
-    const std::string argument = line.substr(std::min(space + 1, line.size()));
-    if (load.obey(command, argument)) {
-      continue;
-    }
-    const std::int64_t at = now();
-    try {
-      command == "transfer" ? cluster.transfer_leadership(argument) : cluster.resign();
-      say(R"({"event":"resigned","at":)", at, '}');
-    } catch (const seafoam::Error& error) {
-      std::cerr << line << ": " << error.what() << std::endl;
-    }
+    std::string command, argument;
+    std::istringstream(line) >> command >> argument;
+    load.obey(command, argument);
   }
   ended = true;
 }
@@ -317,7 +284,7 @@ inline void run() {
   const Register store(std::getenv("LAB_REGISTER"));
   Load load(cluster);
   std::atomic<bool> ended{false};
-  std::thread commands([&] { obey(cluster, load, ended); });
+  std::thread commands([&] { obey(load, ended); });
   Watch watch(cluster, store);
   while (!ended) {
     watch.sample();

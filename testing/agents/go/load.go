@@ -1,11 +1,14 @@
 package main
 
 import (
+	"bufio"
 	"context"
 	"encoding/json"
 	"fmt"
+	"os"
 	"runtime/debug"
 	"strconv"
+	"strings"
 	"sync/atomic"
 	"time"
 
@@ -60,10 +63,26 @@ func (l *load) readSlowly(ctx context.Context, events *seafoam.Subscription) {
 	}
 }
 
-// obey runs a command and prints its answer. It returns false for an unknown command.
-func (l *load) obey(ctx context.Context, command, argument string) bool {
-	text, err := "", error(nil)
+// obey runs commands until quit or the end of the input.
+func (l *load) obey(ctx context.Context, end context.CancelFunc) {
+	defer end()
+	lines := bufio.NewScanner(os.Stdin)
+	for lines.Scan() && lines.Text() != "quit" {
+		command, argument, _ := strings.Cut(lines.Text(), " ")
+		text, err := l.run(ctx, command, argument)
+		if err != nil {
+			text = err.Error()
+		}
+		say(`{"event":"did","what":%q,"ok":%t,"text":%q}`, command, err == nil, text)
+	}
+}
+
+func (l *load) run(ctx context.Context, command, argument string) (text string, err error) {
 	switch command {
+	case "resign":
+		err = l.cluster.Resign(ctx)
+	case "transfer":
+		err = l.cluster.TransferLeadership(ctx, argument)
 	case "broadcast":
 		err = repeat(argument, func() error {
 			_, err := l.cluster.Broadcast([]byte("of the soak"))
@@ -94,13 +113,9 @@ func (l *load) obey(ctx context.Context, command, argument string) bool {
 	case "state":
 		err = l.state()
 	default:
-		return false
+		err = fmt.Errorf("%s is not a command", command)
 	}
-	if err != nil {
-		text = err.Error()
-	}
-	say(`{"event":"did","what":%q,"ok":%t,"text":%q}`, command, err == nil, text)
-	return true
+	return text, err
 }
 
 func repeat(count string, act func() error) error {

@@ -1,12 +1,10 @@
 package main
 
 import (
-	"bufio"
 	"context"
 	"fmt"
 	"net"
 	"os"
-	"strings"
 	"time"
 	_ "unsafe" // for go:linkname
 
@@ -15,8 +13,8 @@ import (
 
 const (
 	sampleEvery = 5 * time.Millisecond
-	gapNanos    = int64(time.Second) // a longer gap between samples is a pause
-	reportNanos = int64(20 * time.Millisecond)
+	gapNanos    = int64(time.Second)           // a longer gap between samples is a pause
+	tickNanos   = int64(20 * time.Millisecond) // interval between writes, and between calls of Leader
 )
 
 // now reads the clock that the agents of all languages read; package time does not expose its value.
@@ -26,15 +24,13 @@ const (
 func now() int64
 
 type watch struct {
-	cluster       *seafoam.Cluster
-	name          string
-	register      net.Conn // nil: none
-	term          uint64   // 0 while this node does not lead
-	from, to      int64    // the sampled period of that term
-	told, looked  int64
-	last          int64
-	valid, judged bool
-	leader        string
+	cluster      *seafoam.Cluster
+	name         string
+	register     net.Conn // nil: none
+	ticked, last int64
+	term         uint64 // of the previous sample, as are valid and leader
+	valid        bool
+	leader       string // as JSON
 }
 
 type asked struct {
@@ -62,11 +58,6 @@ func (w *watch) write(how string, term uint64) {
 	}
 }
 
-func (w *watch) tell(ended bool) {
-	say(`{"event":"lead","term":%d,"from":%d,"to":%d,"ended":%t}`, w.term, w.from, w.to, ended)
-}
-
-// sample takes a sample. A tenure begins after the first true result, and ends before the last.
 func (w *watch) sample() {
 	found := w.ask()
 	if found.after-w.last > gapNanos {
@@ -78,66 +69,22 @@ func (w *watch) sample() {
 			w.write("late", w.term)
 		}
 	}
-	w.last = found.after
-	if w.term != 0 && w.term != found.term {
-		w.tell(true)
-		w.term = 0
-	}
-	if found.term != 0 {
-		if w.term == 0 {
-			w.term, w.from, w.to = found.term, found.after, found.after
-		}
-		w.to = max(w.to, found.before)
-		if found.after-w.told > reportNanos {
-			w.tell(false)
-			w.told = found.after
-			w.write("write", found.term)
+	leader, valid := w.leader, w.cluster.IsValid()
+	isTick := found.after-w.ticked > tickNanos || found.term != w.term
+	if isTick {
+		w.ticked, leader = found.after, "null"
+		if node, err := w.cluster.Leader(); err == nil && node != nil {
+			leader = fmt.Sprintf("%q", node.Name)
 		}
 	}
-	w.look(found.after)
-}
-
-func (w *watch) look(at int64) {
-	if valid := w.cluster.IsValid(); valid != w.valid || !w.judged {
-		w.valid, w.judged = valid, true
-		say(`{"event":"valid","at":%d,"valid":%t}`, at, valid)
+	if found.term != 0 || w.term != 0 || valid != w.valid || leader != w.leader {
+		say(`{"event":"sample","before":%d,"at":%d,"term":%d,"valid":%t,"leader":%s}`,
+			found.before, found.after, found.term, valid, leader)
 	}
-	if at-w.looked <= reportNanos {
-		return
+	if found.term != 0 && isTick {
+		w.write("write", found.term)
 	}
-	w.looked = at
-	leader := "null"
-	if node, err := w.cluster.Leader(); err == nil && node != nil {
-		leader = fmt.Sprintf("%q", node.Name)
-	}
-	if leader != w.leader {
-		w.leader = leader
-		say(`{"event":"leader","at":%d,"leader":%s}`, at, leader)
-	}
-}
-
-// obey runs commands until quit or the end of the input.
-func obey(ctx context.Context, load *load, end context.CancelFunc) {
-	defer end()
-	lines := bufio.NewScanner(os.Stdin)
-	for lines.Scan() && lines.Text() != "quit" {
-		command, argument, _ := strings.Cut(lines.Text(), " ")
-		if load.obey(ctx, command, argument) {
-			continue
-		}
-		at := now()
-		var err error
-		if command == "transfer" {
-			err = load.cluster.TransferLeadership(ctx, argument)
-		} else {
-			err = load.cluster.Resign(ctx)
-		}
-		if err != nil {
-			fmt.Fprintf(os.Stderr, "%s: %v\n", lines.Text(), err)
-			continue
-		}
-		say(`{"event":"resigned","at":%d}`, at)
-	}
+	w.last, w.term, w.valid, w.leader = found.after, found.term, valid, leader
 }
 
 // runMember runs a node that reports when it leads.
@@ -157,7 +104,7 @@ func runMember() {
 		go load.read(ctx, must(cluster.Subscribe(seafoam.Initial())))
 		go load.readSlowly(ctx, must(cluster.Subscribe(seafoam.Capacity(slowCapacity))))
 	}
-	go obey(ctx, load, end)
+	go load.obey(ctx, end)
 	ticks := time.NewTicker(sampleEvery)
 	defer ticks.Stop()
 	for {

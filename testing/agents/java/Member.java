@@ -25,7 +25,7 @@ import seafoam.StatusEvent;
  */
 class Member {
   private static final Duration SAMPLE_INTERVAL = Duration.ofMillis(5);
-  private static final long REPORT_NANOS = 20_000_000;
+  private static final long WRITE_NANOS = 20_000_000;
   private static final Duration RECEIPT_TIMEOUT = Duration.ofSeconds(3);
 
   private final Cluster cluster;
@@ -33,14 +33,10 @@ class Member {
   private final String name;
   private final AtomicLong broadcasts = new AtomicLong();
 
-  /** The term in which this node leads, or 0. */
-  private long term;
+  /** The fields of the last reported sample, without its times. */
+  private String reported = "";
 
-  private long from;
-  private long to;
-  private long reportedAt;
-  private Boolean valid;
-  private String leader = "";
+  private long writtenAt;
 
   Member(Cluster cluster, SocketChannel register) {
     this.cluster = cluster;
@@ -59,42 +55,24 @@ class Member {
       Thread.startVirtualThread(() -> member.read(events));
       var commands = Thread.ofPlatform().daemon().start(member::runCommands);
       while (!commands.join(SAMPLE_INTERVAL)) {
-        member.sampleLeadership();
-        member.sampleView();
+        member.sample();
       }
     }
   }
 
-  /** The reported period begins after the first true result, and ends before the last one. */
-  void sampleLeadership() throws IOException {
+  void sample() throws IOException {
     var before = System.nanoTime();
-    long current = cluster.isLeader() ? cluster.lease().map(Lease::term).orElse(0L) : 0;
+    long term = cluster.isLeader() ? cluster.lease().map(Lease::term).orElse(0L) : 0;
     var after = System.nanoTime();
-    if (current != term) {
-      if (term != 0) {
-        printLead(true);
-      }
-      term = current;
-      from = after;
+    var leader = cluster.leader().map(node -> "\"" + node.name() + "\"").orElse("null");
+    var view = "\"term\":" + term + ",\"valid\":" + cluster.isValid() + ",\"leader\":" + leader;
+    if (term != 0 || !view.equals(reported)) {
+      reported = view;
+      printAt(after, "sample", "\"before\":" + before + "," + view);
     }
-    to = Math.max(before, from);
-    if (term != 0 && after - reportedAt > REPORT_NANOS) {
-      reportedAt = after;
-      printLead(false);
+    if (term != 0 && after - writtenAt > WRITE_NANOS) {
+      writtenAt = after;
       register.write(UTF_8.encode("write " + name + " " + term + "\n"));
-    }
-  }
-
-  void sampleView() {
-    Boolean isValid = cluster.isValid();
-    if (!isValid.equals(valid)) {
-      valid = isValid;
-      print("valid", "\"valid\":%b", valid);
-    }
-    var current = cluster.leader().map(node -> "\"" + node.name() + "\"").orElse("null");
-    if (!current.equals(leader)) {
-      leader = current;
-      print("leader", "\"leader\":%s", leader);
     }
   }
 
@@ -131,10 +109,6 @@ class Member {
     }
   }
 
-  void printLead(boolean ended) {
-    print("lead", "\"term\":%d,\"from\":%d,\"to\":%d,\"ended\":%b", term, from, to, ended);
-  }
-
   static void printStatus(Node node) {
     var fields = "\"node\":\"%s\",\"generation\":%d,\"status\":\"%s\"";
     print("status", fields, node.name(), node.generation(), node.status());
@@ -142,7 +116,10 @@ class Member {
 
   /** Prints one event. On Linux, nanoTime reads CLOCK_MONOTONIC, as the other agents do. */
   static void print(String event, String fields, Object... values) {
-    var head = "{\"event\":\"" + event + "\",\"at\":" + System.nanoTime() + ",";
-    System.out.println(head + String.format(Locale.ROOT, fields, values) + "}");
+    printAt(System.nanoTime(), event, String.format(Locale.ROOT, fields, values));
+  }
+
+  static void printAt(long nanos, String event, String fields) {
+    System.out.println("{\"event\":\"" + event + "\",\"at\":" + nanos + "," + fields + "}");
   }
 }

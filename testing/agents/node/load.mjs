@@ -54,6 +54,8 @@ export function load(cluster) {
   }
 
   const commands = {
+    resign: () => cluster.resign(),
+    transfer: (name) => cluster.transferLeadership(name),
     broadcast: (count) => {
       for (let number = 0; number < Number(count); number++) cluster.broadcast('of the soak')
     },
@@ -84,13 +86,11 @@ export function load(cluster) {
     readSlowly(cluster.events({ capacity: SLOW_CAPACITY }))
   }
   return async (command, argument) => {
-    if (!Object.hasOwn(commands, command)) return false
     try {
       const text = (await commands[command](argument)) ?? ''
       report('did', { what: command, ok: true, text })
     } catch (error) {
       report('did', { what: command, ok: false, text: error.message })
     }
-    return true
   }
 }

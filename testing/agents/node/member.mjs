@@ -9,7 +9,7 @@ import { now, report } from './output.mjs'
 
 const SAMPLE_MILLIS = 5
 const GAP_NANOS = 1_000_000_000n // a longer gap between samples is a pause
-const REPORT_NANOS = 20_000_000n
+const TICK_NANOS = 20_000_000n // interval between writes, and between calls of leader()
 
 const cluster = await Cluster.start()
 const { name, generation } = cluster.localNode()
@@ -19,10 +19,8 @@ const register = process.env.LAB_REGISTER ? createConnection(process.env.LAB_REG
 register?.unref()
 const write = (how, term) => register?.write(`${how} ${name} ${term}\n`)
 
-let open = null // the interval in which this node leads
-let [told, looked, last] = [0n, 0n, now()]
-let valid
-let leader = ''
+let last = { term: 0, after: now() } // the previous sample
+let ticked = 0n
 
 function ask() {
   const before = now()
@@ -30,56 +28,30 @@ function ask() {
   return { before, term, after: now() }
 }
 
-// A tenure begins after the first true result, and ends before the last.
 function sample() {
   let asked = ask()
-  if (asked.after - last > GAP_NANOS) {
+  if (asked.after - last.after > GAP_NANOS) {
     if (asked.after - asked.before > GAP_NANOS) asked = ask() // paused between two calls
-    report('woke', { at: asked.after, gap: asked.after - last, leads: asked.term !== 0 })
-    if (open) write('late', open.term) // like a thread paused between check and write
+    report('woke', { at: asked.after, gap: asked.after - last.after, leads: asked.term !== 0 })
+    if (last.term) write('late', last.term) // like a thread paused between check and write
   }
   const { before, term, after } = asked
-  last = after
-  if (open && open.term !== term) {
-    report('lead', { ...open, ended: true })
-    open = null
+  const isTick = after - ticked > TICK_NANOS || term !== last.term
+  if (isTick) ticked = after
+  const leader = isTick ? (cluster.leader()?.name ?? null) : last.leader
+  const valid = cluster.isValid()
+  if (term || last.term || valid !== last.valid || leader !== last.leader) {
+    report('sample', { before, at: after, term, valid, leader })
   }
-  if (term !== 0) {
-    open ??= { term, from: after, to: after }
-    if (before > open.to) open.to = before
-    if (after - told > REPORT_NANOS) {
-      report('lead', { ...open, ended: false })
-      told = after
-      write('write', term)
-    }
-  }
-  look(after)
-}
-
-function look(at) {
-  if (cluster.isValid() !== valid) {
-    valid = cluster.isValid()
-    report('valid', { at, valid })
-  }
-  if (at - looked <= REPORT_NANOS) return
-  looked = at
-  const heard = cluster.leader()?.name ?? null
-  if (heard === leader) return
-  leader = heard
-  report('leader', { at, leader })
+  if (term && isTick) write('write', term)
+  last = { term, after, valid, leader }
 }
 
 const obey = load(cluster)
 const timer = setInterval(sample, SAMPLE_MILLIS)
 for await (const line of createInterface({ input: process.stdin })) {
   if (line === 'quit') break
-  const [command, heir] = line.split(' ')
-  if (await obey(command, heir)) continue
-  const at = now()
-  await (command === 'transfer' ? cluster.transferLeadership(heir) : cluster.resign()).then(
-    () => report('resigned', { at }),
-    (error) => report('error', { text: error.message }),
-  )
+  await obey(...line.split(' '))
 }
 clearInterval(timer)
 await cluster[Symbol.asyncDispose]()

@@ -1,6 +1,7 @@
 """The load of a member: readers, broadcasts, messages, tags, keys and short-lived clusters."""
 
 import gc
+import sys
 import threading
 import time
 
@@ -49,18 +50,25 @@ class Load:
                 self._missed += event.missed
             time.sleep(SLOW_S)
 
-    def obey(self, command: str, argument: str) -> bool:
-        """Run a command and print its answer. Return False for an unknown command."""
-        call = getattr(self, f"_do_{command}", None)
-        if call is None:
-            return False
-        try:
-            text = call(argument) or ""
-        except seafoam.SeafoamError as error:
-            report("did", what=command, ok=False, text=str(error))
-        else:
-            report("did", what=command, ok=True, text=text)
-        return True
+    def obey(self, ended: threading.Event) -> None:
+        """Run commands until `quit` or the end of the input, and then set `ended`."""
+        for line in sys.stdin:
+            command, _, argument = line.strip().partition(" ")
+            if command == "quit":
+                break
+            try:
+                text = getattr(self, f"_do_{command}")(argument)
+            except seafoam.SeafoamError as error:
+                report("did", what=command, ok=False, text=str(error))
+            else:
+                report("did", what=command, ok=True, text=text or "")
+        ended.set()
+
+    def _do_resign(self, _: str) -> None:
+        self._cluster.resign()
+
+    def _do_transfer(self, name: str) -> None:
+        self._cluster.transfer_leadership(name)
 
     def _do_broadcast(self, count: str) -> None:
         for _ in range(int(count)):

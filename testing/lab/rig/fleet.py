@@ -9,10 +9,12 @@ import time
 from asyncio.subprocess import PIPE, Process
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
+from functools import partial
 
 from harness import clean_environment
 from rig.agents import command, missing_tool
-from rig.history import Heard, History, Tenure, Verdict, Woke, now
+from rig.history import History, Woke, now
+from rig.samples import Samples
 
 # Long enough for a busy machine.
 START_S = 20.0
@@ -54,6 +56,7 @@ class Agent:
     cast: Cast
     process: Process
     run: int
+    samples: Samples
     started: bool = False
 
     @property
@@ -116,7 +119,8 @@ class Fleet:
             env={**clean_environment(), "SEAFOAM_NAME": cast.name, **self._settings(cast)},
             start_new_session=True,  # Ctrl-C reaches only this process, which ends the agents
         )
-        agent = Agent(cast, process, process.pid)
+        samples = Samples(self.history, cast.name, process.pid, partial(self._tell, cast.name))
+        agent = Agent(cast, process, process.pid, samples)
         self.agents[cast.name] = agent
         self.history.nodes[cast.name] = cast.language + (" lighthouse" * cast.lighthouse)
         for read in (self._read(agent), self._read_errors(agent)):
@@ -192,7 +196,7 @@ class Fleet:
             try:
                 row = json.loads(line)
                 if ahead:
-                    row |= {key: row[key] - ahead for key in ("at", "from", "to") if key in row}
+                    row |= {key: row[key] - ahead for key in ("before", "at") if key in row}
                 self._take(agent, row)
             except (ValueError, KeyError) as error:
                 self.complaints.append(f"{agent.cast.name} said {line!r}: {error!r}")
@@ -215,31 +219,18 @@ class Fleet:
             case "started":
                 agent.started = True
                 self._worked(node, row)
-            case "lead":
-                term, begin, end = _number(row, "term"), _number(row, "from"), _number(row, "to")
-                told = Tenure(node, agent.run, term, begin, end, bool(row["ended"]))
-                if history.lead(told):
-                    self._tell(node, f"LEADS in term {term}")
-                elif told.ended:
-                    self._tell(node, f"leads no more, after {(end - begin) / 1e9:.2f} s")
-            case "valid":
-                history.verdicts.append(Verdict(_number(row, "at"), node, bool(row["valid"])))
-                if row["valid"] or len(history.verdicts_of(node)) > 1:
-                    self._tell(node, "is VALID" if row["valid"] else "is INVALID")
-            case "leader":
-                leader = row["leader"]
-                history.heard.append(
-                    Heard(_number(row, "at"), node, None if leader is None else str(leader))
-                )
+            case "sample":
+                at, leader = _number(row, "at"), row["leader"]
+                agent.samples.lead(_number(row, "before"), _number(row, "term"), at)
+                agent.samples.view(at, bool(row["valid"]), None if leader is None else str(leader))
             case "woke":
                 gap, leads = _number(row, "gap"), bool(row["leads"])
                 history.woke.append(Woke(_number(row, "at"), node, gap, leads))
                 word = "true" if leads else "false"
                 self._tell(node, f"wakes after {gap / 1e9:.2f} s, is_leader() is {word}")
-            case "resigned":
-                history.resigned.append((_number(row, "at"), node))
-            case "error":
-                self._tell(node, str(row["text"]))
+            case "did" if row["what"] in ("resign", "transfer"):
+                if not row["ok"]:  # the node may have lost the lead meanwhile
+                    self._tell(node, f"{row['what']}: {row['text']}")
             case other if not self._worked(node, row):
                 raise ValueError(f"no such event: {other}")
 

@@ -4,7 +4,7 @@ import json
 import sys
 import time
 from collections.abc import Iterable
-from dataclasses import asdict, dataclass, field, replace
+from dataclasses import asdict, dataclass, field
 from pathlib import Path
 
 SECOND = 1_000_000_000
@@ -100,7 +100,6 @@ class History:
     verdicts: list[Verdict] = field(default_factory=list)
     heard: list[Heard] = field(default_factory=list)
     woke: list[Woke] = field(default_factory=list)
-    resigned: list[tuple[int, str]] = field(default_factory=list)
     marks: list[Mark] = field(default_factory=list)
 
     def mark(self, what: str, text: str) -> Mark:
@@ -108,15 +107,6 @@ class History:
         mark = Mark(now(), what, text)
         self.marks.append(mark)
         return mark
-
-    def lead(self, told: Tenure) -> bool:
-        """Add a report, and return whether it is the first one of its tenure."""
-        for known in reversed(self.tenures):
-            if replace(told, end=known.end, ended=known.ended) == known:
-                known.end, known.ended = max(known.end, told.end), told.ended
-                return False
-        self.tenures.append(told)
-        return True
 
     def is_valid(self, node: str) -> bool:
         """Return whether a node last reported a quorum."""

@@ -82,11 +82,3 @@ def test_a_node_that_still_leads_after_a_long_pause_is_found() -> None:
 
 def test_a_history_without_a_leader_fails() -> None:
     assert problems(History(begin=START))
-
-
-def test_reports_of_one_tenure_become_one() -> None:
-    history = History(begin=START)
-    assert history.lead(Tenure("a", 1, 16, at(1), at(1)))
-    assert not history.lead(Tenure("a", 1, 16, at(1), at(2), ended=True))
-    assert history.lead(Tenure("a", 9, 16, at(1), at(1))), "another process is another tenure"
-    assert [(each.end, each.ended) for each in history.tenures] == [(at(2), True), (at(1), False)]

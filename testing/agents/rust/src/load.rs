@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use seafoam::{Cluster, Config, Event, EventOptions, Events, Node, Result, Stats};
 
+use crate::Outcome;
 use crate::member::{now, quoted};
 
 const SLOW_CAPACITY: usize = 64;
@@ -66,11 +67,25 @@ impl Load {
         }
     }
 
-    /// Runs a command and prints its answer. Returns false for an unknown command.
-    pub(crate) fn obey(&self, cluster: &Cluster, command: &str, argument: &str) -> bool {
+    /// Runs commands until `quit` or the end of the input.
+    pub(crate) fn obey(&self, cluster: &Cluster) {
+        let lines = std::io::stdin().lines().map_while(std::io::Result::ok);
+        for line in lines.take_while(|line| line != "quit") {
+            let (command, argument) = line.split_once(' ').unwrap_or((&line, ""));
+            let (ok, text) = match self.run(cluster, command, argument) {
+                Ok(text) => (true, quoted(&text)),
+                Err(error) => (false, quoted(&error.to_string())),
+            };
+            println!(r#"{{"event":"did","what":"{command}","ok":{ok},"text":{text}}}"#);
+        }
+    }
+
+    fn run(&self, cluster: &Cluster, command: &str, argument: &str) -> Outcome<String> {
         let keyring = cluster.keyring();
         let nothing = |()| String::new();
         let done = match command {
+            "resign" => cluster.resign().wait().map(nothing),
+            "transfer" => cluster.transfer_leadership(argument).wait().map(nothing),
             "broadcast" => repeat(argument, || cluster.broadcast(b"of the soak").map(drop)),
             "receipt" => cluster
                 .broadcast_with_receipt(b"with a receipt", RECEIPT)
@@ -87,15 +102,9 @@ impl Load {
             "retire" => keyring.retire(argument).map(nothing),
             "cycle" => repeat(argument, cycle),
             "state" => cluster.stats().map(|stats| self.state(&stats)).map(nothing),
-            _ => return false,
+            _ => return Err(format!("{command} is not a command").into()),
         };
-        let (ok, text) = match done {
-            Ok(text) => (true, text),
-            Err(error) => (false, error.to_string()),
-        };
-        let text = quoted(&text);
-        println!(r#"{{"event":"did","what":"{command}","ok":{ok},"text":{text}}}"#);
-        true
+        Ok(done?)
     }
 
     fn state(&self, stats: &Stats) {

@@ -1,8 +1,7 @@
 //! The role `member`: a node that reports when it leads.
 
-use std::io::{BufRead, Write};
+use std::io::Write;
 use std::os::unix::net::UnixStream;
-use std::sync::atomic::{AtomicBool, Ordering};
 use std::thread;
 use std::time::Duration;
 
@@ -14,7 +13,7 @@ use crate::load::Load;
 
 const SAMPLE: Duration = Duration::from_millis(5);
 const GAP_NANOS: i64 = 1_000_000_000; // a longer gap between samples is a pause
-const REPORT_NANOS: i64 = 20_000_000;
+const TICK_NANOS: i64 = 20_000_000; // interval between writes, and between calls of `leader`
 const LEAVE: Duration = Duration::from_secs(3);
 
 /// The clock that the agents of all languages read; `Instant` does not expose its value.
@@ -36,118 +35,42 @@ pub(crate) fn quoted(text: &str) -> String {
     quoted + "\""
 }
 
-struct Asked {
-    before: i64,
-    term: u64,
-    after: i64,
+/// Returns the term in which this node leads, or 0, between two readings of the clock.
+fn ask(cluster: &Cluster) -> (i64, u64, i64) {
+    let before = now();
+    let lease = cluster.is_leader().then(|| cluster.lease().ok().flatten()).flatten();
+    (before, lease.map_or(0, |lease| lease.term), now())
 }
 
-struct Watch<'a> {
-    cluster: &'a Cluster,
-    name: String,
-    register: Option<UnixStream>,
-    term: u64, // 0 while this node does not lead
-    from: i64,
-    to: i64,
-    told: i64,
-    looked: i64,
-    last: i64,
-    valid: Option<bool>,
-    leader: Option<Option<String>>,
-}
-
-impl Watch<'_> {
-    fn ask(&self) -> Asked {
-        let before = now();
-        let lease = self.cluster.is_leader().then(|| self.cluster.lease().ok().flatten()).flatten();
-        Asked { before, term: lease.map_or(0, |lease| lease.term), after: now() }
-    }
-
-    fn write(&mut self, how: &str, term: u64) {
-        if let Some(register) = &mut self.register
-            && let Err(error) = writeln!(register, "{how} {} {term}", self.name)
-        {
-            eprintln!("register: {error}");
-        }
-    }
-
-    fn tell(&self, ended: bool) {
-        let Self { term, from, to, .. } = self;
-        println!(r#"{{"event":"lead","term":{term},"from":{from},"to":{to},"ended":{ended}}}"#);
-    }
-
-    /// Takes a sample. A tenure begins after the first true result, and ends before the last.
-    fn sample(&mut self) {
-        let mut asked = self.ask();
-        if asked.after - self.last > GAP_NANOS {
-            if asked.after - asked.before > GAP_NANOS {
-                asked = self.ask(); // paused between two calls
+/// Returns a function that takes one sample. `write` sends a write with a term to the register.
+fn sampler(cluster: &Cluster, write: impl Fn(&str, u64)) -> impl FnMut() {
+    let (mut held, mut ticked, mut last) = (0, 0, now());
+    let (mut leader, mut reported) = (String::from("null"), String::new());
+    move || {
+        let (mut before, mut term, mut at) = ask(cluster);
+        if at - last > GAP_NANOS {
+            if at - before > GAP_NANOS {
+                (before, term, at) = ask(cluster); // paused between two calls
             }
-            let (at, gap, leads) = (asked.after, asked.after - self.last, asked.term != 0);
+            let (gap, leads) = (at - last, term != 0);
             println!(r#"{{"event":"woke","at":{at},"gap":{gap},"leads":{leads}}}"#);
-            if self.term != 0 {
-                // Like a thread that was paused between check and write.
-                self.write("late", self.term);
+            if held != 0 {
+                write("late", held); // like a thread that was paused between check and write
             }
         }
-        self.last = asked.after;
-        if self.term != 0 && self.term != asked.term {
-            self.tell(true);
-            self.term = 0;
+        let is_tick = at - ticked > TICK_NANOS || term != held;
+        if is_tick && let Ok(node) = cluster.leader() {
+            leader = node.map_or_else(|| "null".to_owned(), |node| quoted(&node.name));
+            ticked = at;
         }
-        if asked.term != 0 {
-            if self.term == 0 {
-                (self.term, self.from, self.to) = (asked.term, asked.after, asked.after);
-            }
-            self.to = self.to.max(asked.before);
-            if asked.after - self.told > REPORT_NANOS {
-                self.tell(false);
-                self.told = asked.after;
-                self.write("write", asked.term);
-            }
+        let view = format!(r#""term":{term},"valid":{},"leader":{leader}"#, cluster.is_valid());
+        if term != 0 || view != reported {
+            println!(r#"{{"event":"sample","before":{before},"at":{at},{view}}}"#);
         }
-        self.look(asked.after);
-    }
-
-    fn look(&mut self, at: i64) {
-        let valid = self.cluster.is_valid();
-        if self.valid != Some(valid) {
-            self.valid = Some(valid);
-            println!(r#"{{"event":"valid","at":{at},"valid":{valid}}}"#);
+        if term != 0 && is_tick {
+            write("write", term);
         }
-        if at - self.looked <= REPORT_NANOS {
-            return;
-        }
-        self.looked = at;
-        let Ok(node) = self.cluster.leader() else { return };
-        let leader = node.map(|node| node.name.to_string());
-        if self.leader.as_ref() != Some(&leader) {
-            let word = leader.as_deref().map_or_else(|| "null".to_owned(), quoted);
-            println!(r#"{{"event":"leader","at":{at},"leader":{word}}}"#);
-            self.leader = Some(leader);
-        }
-    }
-}
-
-/// Runs commands until `quit` or the end of the input.
-fn obey(cluster: &Cluster, load: &Load) {
-    for line in std::io::stdin().lock().lines().map_while(Result::ok) {
-        if line == "quit" {
-            return;
-        }
-        let (command, argument) = line.split_once(' ').unwrap_or((&line, ""));
-        if load.obey(cluster, command, argument) {
-            continue;
-        }
-        let at = now();
-        let done = match command {
-            "transfer" => cluster.transfer_leadership(argument).wait(),
-            _ => cluster.resign().wait(),
-        };
-        match done {
-            Ok(()) => println!(r#"{{"event":"resigned","at":{at}}}"#),
-            Err(error) => eprintln!("{line}: {error}"),
-        }
+        (held, last, reported) = (term, at, view);
     }
 }
 
@@ -158,28 +81,18 @@ pub(crate) fn run() -> Outcome {
     let word = quoted(&name);
     println!(r#"{{"event":"started","at":{},"node":{word},"generation":{generation}}}"#, now());
     let register = std::env::var_os("LAB_REGISTER").map(UnixStream::connect).transpose()?;
+    let mut sample = sampler(&cluster, |how, term| {
+        if let Some(mut register) = register.as_ref()
+            && let Err(error) = writeln!(register, "{how} {name} {term}")
+        {
+            eprintln!("register: {error}");
+        }
+    });
     let load = Load::open(&cluster)?;
-    let ended = AtomicBool::new(false);
     thread::scope(|scope| {
-        scope.spawn(|| {
-            obey(&cluster, &load);
-            ended.store(true, Ordering::Relaxed);
-        });
-        let mut watch = Watch {
-            cluster: &cluster,
-            name,
-            register,
-            term: 0,
-            from: 0,
-            to: 0,
-            told: 0,
-            looked: 0,
-            last: now(),
-            valid: None,
-            leader: None,
-        };
-        while !ended.load(Ordering::Relaxed) {
-            watch.sample();
+        let commands = scope.spawn(|| load.obey(&cluster));
+        while !commands.is_finished() {
+            sample();
             load.look(now());
             thread::sleep(SAMPLE);
         }
