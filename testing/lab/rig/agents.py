@@ -19,6 +19,9 @@ PROFILE = os.environ.get("PROFILE", "debug")
 BUILT = TARGET / "agents" / PROFILE
 LIBRARY = BUILT / ("libseafoam.dylib" if sys.platform == "darwin" else "libseafoam.so")
 OLDEST_GO = 27
+# The soak test judges a member's memory. V8's compilers and its young generation add up to 10 MiB
+# over time without any leak, which would hide one.
+NODE_WITH_STEADY_MEMORY = ["--jitless", "--max-semi-space-size=1"]
 
 
 def _output_of(*words: str | Path) -> str:
@@ -55,7 +58,8 @@ def command(language: str, role: str) -> list[str]:
         case "python-asyncio":
             return command("python", f"{role}_asyncio")
         case "node":
-            return ["node", "--expose-gc", str(SOURCES / "node" / "agent.mjs"), role]
+            options = NODE_WITH_STEADY_MEMORY if role == "member" else []
+            return ["node", "--expose-gc", *options, str(SOURCES / "node" / "agent.mjs"), role]
         case "go":
             return ["env", f"SEAFOAM_LIBRARY={LIBRARY}", str(BUILT / "agent-go"), role]
         case "rust":
