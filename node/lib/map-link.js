@@ -8,7 +8,7 @@ const native = require('../native.js')
 const { refused, run } = require('./errors.js')
 const { clusterOption, started } = require('./link.js')
 const { log } = require('./log.js')
-const { MAP_OPTIONS, openLink, outcome, wellFormed } = require('./map.js')
+const { MAP_OPTIONS, wellFormed } = require('./map.js')
 
 const LINK_OPTIONS = ['name', 'cluster', ...MAP_OPTIONS]
 /** Maximum number of consecutive calls that reach the addon together. */
@@ -19,7 +19,7 @@ class MapLink {
   #name
   #clusterOption
   #options
-  /** Resolves to the cluster, the map and the addon's link. After a failure it is null, and the next call tries again. */
+  /** Resolves to the cluster, the map and its link. After a failure it is null, and the next call tries again. */
   #opened = null
   /** The batch of the last call, until it starts. */
   #batch = null
@@ -34,7 +34,7 @@ class MapLink {
   }
 
   /**
-   * Calls `action` with the map, its cluster and the addon's link. Logs the first of consecutive failures, which
+   * Calls `action` with the map, its cluster and its link. Logs the first of consecutive failures, which
    * frameworks can hide.
    */
   async call(action) {
@@ -115,7 +115,7 @@ class MapLink {
 
   /** Resolves to the result of the call that `start` makes on the addon's link. */
   #callLink(start) {
-    return this.call((_map, _cluster, link) => outcome(() => start(link)))
+    return this.call((_map, _cluster, link) => link.outcome(() => start(link.native)))
   }
 
   /**
@@ -142,7 +142,9 @@ class MapLink {
     try {
       const cluster = await started(this.#clusterOption)
       const map = cluster.map(this.#name, this.#options)
-      return { cluster, map, link: openLink(map) }
+      if (!(Symbol.for('seafoam.link') in map))
+        throw new Error('the cluster belongs to an older copy of seafoam; install only one version')
+      return { cluster, map, link: map[Symbol.for('seafoam.link')]() }
     } catch (error) {
       this.#opened = null
       throw error
@@ -152,7 +154,7 @@ class MapLink {
 
 /** Passes items to the addon's `getEach`, `setEach` or `deleteEach`. Returns a promise for each. */
 const startEach = (link, method, items) =>
-  run(startEach, () => link[method](items)).map((pending) => outcome(() => pending))
+  run(startEach, () => link.native[method](items)).map((pending) => link.outcome(() => pending))
 
 /** Returns the key, or its first characters and its hash if a map would reject it. Clients can choose keys. */
 function fittedKey(key, keptLength) {

@@ -10,16 +10,9 @@ const READY_MILLIS = 30_000
 /** A stack trace costs as much as the rest of a call, so `outcome` captures one only after a failure. */
 const NO_SITE = { stack: '\n' }
 
-/** For the adapters: returns a new `MapLink` of the addon for a map. */
-let openLink
-
 /** A map that all members share. */
 class SharedMap {
   #native
-
-  static {
-    openLink = (map) => run(openLink, () => map.#native.link())
-  }
 
   /** Only for `cluster.map()`. */
   constructor(cluster, name, options) {
@@ -92,6 +85,14 @@ class SharedMap {
     const { signal } = args.options(options, ['signal'])
     return events(this.#native, wellFormed('prefix', prefix), args.signal(signal))
   }
+
+  /**
+   * For the adapters, which can belong to another copy of this package. Returns a new `MapLink` of the addon, and
+   * the function that awaits its calls: each copy of the addon wakes only its own package.
+   */
+  [Symbol.for('seafoam.link')]() {
+    return { native: run(this.get, () => this.#native.link()), outcome }
+  }
 }
 
 /** Returns the events of a watch. Unlike that of a plain generator, its `return` ends a `next` that waits. */
@@ -152,4 +153,4 @@ function exactNumber(sum) {
   )
 }
 
-module.exports = { MAP_OPTIONS, SharedMap, openLink, outcome, wellFormed }
+module.exports = { MAP_OPTIONS, SharedMap, wellFormed }

@@ -8,7 +8,9 @@ import { join } from 'node:path'
 import { test } from 'node:test'
 import { fileURLToPath } from 'node:url'
 
-import { native } from './helpers.mjs'
+import { KeyvStore } from 'seafoam/keyv'
+
+import { freshName, local, native } from './helpers.mjs'
 
 const require = createRequire(import.meta.url)
 const { load } = require('../lib/addon.js')
@@ -101,7 +103,8 @@ for (const [what, addon, found] of [
   })
 }
 
-test('the real addon beside newer JavaScript does not load', (t) => {
+/** Returns the folder of a second copy of the package. */
+function copyOfPackage(t) {
   const root = fileURLToPath(new URL('..', import.meta.url))
   const copy = mkdtempSync(join(tmpdir(), 'seafoam-loader-'))
   t.after(() => rmSync(copy, { recursive: true }))
@@ -109,6 +112,19 @@ test('the real addon beside newer JavaScript does not load', (t) => {
     copyFileSync(join(root, name), join(copy, name))
   }
   cpSync(join(root, 'lib'), join(copy, 'lib'), { recursive: true })
+  return copy
+}
+
+test('a map adapter works with a cluster from another copy of the package', async (t) => {
+  const { Cluster } = require(copyOfPackage(t))
+  await using node = await Cluster.start(local(freshName()))
+  const store = new KeyvStore({ cluster: node })
+  await store.set('color', 'teal')
+  assert.deepEqual(await store.getMany(['color', 'size']), ['teal', undefined])
+})
+
+test('the real addon beside newer JavaScript does not load', (t) => {
+  const copy = copyOfPackage(t)
   const layout = join(copy, 'lib', 'layout.js')
   const newer = readFileSync(layout, 'utf8').replace(/FLAT_VERSION = .*/, "FLAT_VERSION = '2-00000000'")
   writeFileSync(layout, newer)
