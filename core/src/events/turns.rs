@@ -260,12 +260,13 @@ impl Turns {
                 && statuses.any(|reader| reader.queue.inner.lock().has_event_about(&node.name))
         };
         let event = event.filter(|event| !(*is_late && *is_slow && is_superseded(event)));
+        // Drops or updates the event if it would undo a later state that the other half has received.
         let event = event.and_then(|event| {
             self.delivered.deliver(half, turn, event, |member| inner.has_event_about(member))
         });
         let Some(event) = event else { return false };
         let member = member_of(&event).map(|node| Arc::clone(&node.name));
-        inner.returned.push_back(event);
+        inner.returned.push_back(event); // read before all other events
         drop(inner);
         self.begin(own, Some(turn), member, now);
         true

@@ -88,7 +88,8 @@ const CONFIRMERS: usize = 5;
 const LATER_CONFIRMER_ROUNDS: u32 = 8;
 
 impl Membership {
-    /// Raises or confirms a suspicion after a failed probe of this node.
+    /// Raises or confirms a suspicion with this node as a witness. A missing exit mark or a report of
+    /// the application counts as a failed probe.
     pub(super) fn suspect(
         &mut self,
         layers: &mut impl Layers,
@@ -596,8 +597,9 @@ impl Membership {
         node: &str,
         status: NodeStatus,
     ) -> Result<()> {
+        // The application has added this node, but it has not responded yet, so it is no member.
         if self.discovery.named.contains_key(node) {
-            return self.state_unanswered(layers.admission(), now, node, status);
+            return self.update_unanswered_node(layers.admission(), now, node, status);
         }
         let id = self.find(node)?;
         if id == SELF {

@@ -402,7 +402,8 @@ impl Membership {
         Some(response)
     }
 
-    /// Handles the response to a table exchange that this node has started.
+    /// Handles the result of an exchange that this node has started: of tables, of credentials only
+    /// (a query), or of departures only (a statement).
     pub(crate) fn end_exchange(
         &mut self,
         layers: &mut impl Layers,
@@ -413,7 +414,8 @@ impl Membership {
         let Some(to) = self.syncs.under_way.remove(&token) else { return };
         let is_statement = self.syncs.statements.remove(&token);
         self.note_exchange_end(to);
-        // A refusal shows that no process runs there. Other failures can hide a sender.
+        // A refusal shows that no process runs there. After other failures, a sender of group
+        // messages may have run there unnoticed (see `departures`).
         if matches!(response, Err(StreamFailure::TimedOut | StreamFailure::Broken)) {
             self.departures.last_unreached = now;
         }

@@ -157,7 +157,7 @@ impl Membership {
 
     /// Sets the status of an added node that has not responded yet. ALIVE contacts it immediately. Other
     /// values are rejected, because no instance could refute them.
-    pub(super) fn state_unanswered(
+    pub(super) fn update_unanswered_node(
         &mut self,
         admission: &mut dyn Admission,
         now: Time,

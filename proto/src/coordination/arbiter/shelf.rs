@@ -178,7 +178,8 @@ impl Shelf {
         frees_capacity
     }
 
-    /// Applies an operation. `admit` decides whether the budget allows new work.
+    /// Applies an operation. `admit` decides whether the budget allows new work. The times of a new content
+    /// do not begin to elapse before the local time `basis`.
     pub(super) fn apply(
         &mut self,
         ctx: &mut Context,
@@ -212,12 +213,13 @@ impl Shelf {
         // The names and queues of locks must not take the space that tasks need to grow.
         // The reserve is enough for 20 to 50 tasks in each of the 32 records.
         let is_queued = matches!(verdict, Verdict::Queued { .. });
-        let is_new =
+        let adds_register_or_waiter =
             is_vacant(&content.value) || (is_queued && new.value.len() > content.value.len());
         // Locks must not keep a job from starting, by their size or by their rate.
         let starts_job = operation.is_for_job() && !is_queued;
-        let lacks_capacity =
-            is_new && !starts_job && !others.fits(&new.value, size, FULL_BYTES, TASK_RESERVE_BYTES);
+        let lacks_capacity = adds_register_or_waiter
+            && !starts_job
+            && !others.fits(&new.value, size, FULL_BYTES, TASK_RESERVE_BYTES);
         if row_bytes > MAX_BYTES || lacks_capacity {
             return ShelfOutcome::Unchanged(Err(full()));
         }

@@ -430,9 +430,9 @@ impl Campaign {
     fn campaign_in_turn(&mut self, io: &mut ElectionIo<'_>) {
         let waited = io.now.since(self.round_began) >= RESEND;
         let (rank, lease) = (io.candidates.own_rank(io.ctx), io.voters.timing.lease);
-        // When this check was scheduled, the lost leader still came first.
-        let is_late = campaign_delay(rank + 1, lease) >= lease / RENEWALS;
-        let must_wait = rank > 0 && (waited || is_late);
+        // When this node computed its turn, the lost leader still ranked before it.
+        let has_long_turn = campaign_delay(rank + 1, lease) >= lease / RENEWALS;
+        let must_wait = rank > 0 && (waited || has_long_turn);
         if !must_wait {
             self.begin_round(io, false);
             return;

@@ -92,7 +92,7 @@ impl Receiving {
         connection: ConnectionId,
     ) -> Option<ConnectionId> {
         self.count_from(epoch, delivered);
-        self.owes_ack = false; // the answer to the request has the number
+        self.owes_ack = false; // the response to the opening acknowledges `self.delivered`
         self.pace = AckPace::default();
         self.connections += 1;
         self.streams.rewind();

@@ -138,6 +138,7 @@ impl Header {
         self.token = token_above_lost(self.token, needed, wall_micros);
         self.recovery = match self.integrity {
             Integrity::Intact | Integrity::OtherServer => self.recovery.max(needed),
+            // The stored time is unreliable: the header is missing or restored, or the clock was set back.
             Integrity::Lost => needed,
         };
         self
