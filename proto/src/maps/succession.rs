@@ -1,8 +1,9 @@
 //! What a member other than the primary asks of the register: when it takes over, and when it starts the map empty.
 //!
-//! An announced leave proves the exit of a listed copy. So does another process at its address, or a refused
-//! connection on this node's own IP address. Two networks can use the same addresses, so across hosts the last two
-//! signs count only if the record has also not been renewed for one lease of the cluster's leader.
+//! An announced leave proves the exit of a listed copy. So does a report of its exit, another process at its address,
+//! or a refused connection on this node's own IP address. Two networks can use the same addresses. Unless the cluster
+//! uses the store of one machine, the last three signs therefore count only if the record has also not been renewed for
+//! one lease of the cluster's leader.
 
 use std::time::Duration;
 

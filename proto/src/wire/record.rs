@@ -52,9 +52,10 @@
 //! broadcasts. A DATACENTER record replaces one with a lower version. Records with equal versions merge their
 //! witnesses.
 //!
-//! At the default settings, senders omit the optional last field of BEACON and LEADER, and a value out of range
-//! counts as absent. A receiver keeps the last value that it has seen, and uses its own setting until it has seen
-//! one. A BEACON with number 0 asks the voter to send its interval.
+//! Senders omit the optional last field of BEACON at the default settings, and that of LEADER if the lease is at most
+//! 3 s. A value out of range counts as absent. A receiver keeps a voter's last interval, and uses its own setting until
+//! it has seen one. It keeps an announced lease until the term changes, and uses its own lease if that is longer. A
+//! BEACON with number 0 asks the voter to send its interval.
 //!
 //! # Address and identity
 //!

@@ -1,7 +1,8 @@
 //! Decides when the application gets `lagged`.
 //!
 //! Copies, offers and tallies all add to the [`Account`] of their origin, and one timer reports what stays missing.
-//! Only if the origin is gone, or this node was absent, is a loss reported without a number.
+//! A loss is reported without a number only if the origin is gone or unknown, if this node was absent, or if the origin
+//! learned of this node only after a broadcast that this node was owed.
 //!
 //! If the origin is gone or unknown, that happens in these cases:
 //!
