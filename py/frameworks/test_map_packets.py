@@ -41,9 +41,7 @@ def packets(call: Callable[[], object]) -> float:
 
 
 @needs_proc
-def test_a_hundred_keys_need_one_round_trip_to_read_and_two_to_write(
-    seed, monkeypatch: pytest.MonkeyPatch
-) -> None:
+def test_a_hundred_keys_need_two_round_trips(seed, monkeypatch: pytest.MonkeyPatch) -> None:
     secrets = SimpleNamespace(SECRET_KEY="first", SECRET_KEY_FALLBACKS=[])
     monkeypatch.setattr("seafoam.django.settings", secrets)
     # The seed is the primary and has no backup, so a round trip has two packets.
@@ -53,8 +51,21 @@ def test_a_hundred_keys_need_one_round_trip_to_read_and_two_to_write(
     cache.set_many(values)
     assert cache.get_many(values) == values
     calls = (cache.set_many, cache.get_many, cache.delete_many)
-    written, read, removed = [packets(lambda call=call: call(values)) for call in calls]
+    counts = [packets(lambda call=call: call(values)) for call in calls]
     # The rest is for acknowledgements of the connection.
-    assert 2 <= read < 4
-    assert 4 <= written <= 8
-    assert 4 <= removed <= 8
+    assert all(4 <= count <= 8 for count in counts), counts
+
+
+@needs_proc
+def test_a_process_with_a_copy_reads_250_keys_in_one_round_trip(
+    seed, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    secrets = SimpleNamespace(SECRET_KEY="first", SECRET_KEY_FALLBACKS=[])
+    monkeypatch.setattr("seafoam.django.settings", secrets)
+    seed.map("copied", evict=True, timeout=SECONDS).ready(SECONDS)
+    cache = Cache("copied", {"OPTIONS": {"timeout": SECONDS}})
+    values = {f"key{number}": number for number in range(250)}
+    cache.set_many(values)
+    assert cache.get_many(values) == values
+    # Four slices would take four times the packets of one key.
+    assert packets(lambda: cache.get_many(values)) <= 2 * packets(lambda: cache.get("key0"))

@@ -12,17 +12,20 @@ use super::batches::Batches;
 use super::loading::{CopyState, Loading, POLL_INTERVAL, retries_scan};
 use crate::runtime::spawn;
 use crate::shared::pending::{Delivery, Pending, pending};
-use crate::{ErrorCode, MapEntry, Result};
+use crate::{ErrorCode, MapEntry, MapInfo, Result};
 
 /// The times to live that a map accepts.
 const TTL: RangeInclusive<Duration> = Duration::from_millis(1)..=Duration::from_hours(3650 * 24);
 
-/// Maximum number of concurrent reads of one call. Each slice costs a round trip to the primary and its backups.
-const READ_SLICE: usize = 256;
-/// Maximum number of concurrent writes or removals of one call.
-const WRITE_SLICE: usize = 64;
+/// Maximum number of concurrent operations of one call. Each slice costs a round trip to the primary and its backups,
+/// and must transfer its values within one timeout.
+const SLICE: usize = 64;
+/// Replaces [`SLICE`] for the reads of a process with a copy, which transfer no values.
+const COPY_SLICE: usize = 256;
 /// Approximate size of the values of concurrent writes.
 const WRITE_SLICE_BYTES: usize = 512 << 10;
+
+type Entries<K, V> = [(K, V)];
 
 const REMOVAL: MapOperation<'static> = MapOperation::Delete { if_version: None };
 
@@ -107,20 +110,20 @@ impl MapLink {
 
     /// Returns the value of each key.
     pub fn get_all(&self, keys: Vec<String>) -> Pending<Vec<Option<Vec<u8>>>> {
-        self.in_slices(keys, READ_SLICE, MapOperation::Get, |entry| entry.map(|entry| entry.value))
+        let has_copy = || self.info().ok().flatten().is_some_and(|info| info.has_copy);
+        let length = if keys.len() > SLICE && has_copy() { COPY_SLICE } else { SLICE };
+        self.in_slices(keys, length, MapOperation::Get, |entry| entry.map(|entry| entry.value))
     }
 
     /// Removes the entry of each key, and returns whether it existed.
     pub fn delete_all(&self, keys: Vec<String>) -> Pending<Vec<bool>> {
-        self.in_slices(keys, WRITE_SLICE, REMOVAL, |entry| entry.is_some())
+        self.in_slices(keys, SLICE, REMOVAL, |entry| entry.is_some())
     }
 
     /// Writes each value as [`set_each`](Self::set_each) does. An oversized one fails the call only after the others
     /// are written.
     pub fn set_all(&self, entries: &[(&str, &[u8])], ttl: Option<Duration>) -> Pending<()> {
-        let longest = entries.iter().map(|(_, value)| value.len()).max().unwrap_or(0);
-        let length = write_slice_length(longest);
-        let (first, later) = entries.split_at(length.min(entries.len()));
+        let (first, later) = split_writes(entries);
         let first: Vec<_> = first.iter().map(|&(key, value)| (key, value, ttl)).collect();
         let mut writes = self.set_each(&first);
         if entries.len() <= 1 {
@@ -129,7 +132,7 @@ impl MapLink {
         let later: Vec<_> =
             later.iter().map(|&(key, value)| (key.to_owned(), value.to_vec())).collect();
         self.in_background(|link, caller| async move {
-            let (mut slices, mut outcome) = (later.chunks(length), Ok(()));
+            let (mut rest, mut outcome) = (&*later, Ok(()));
             loop {
                 for write in writes {
                     match write.await {
@@ -139,9 +142,11 @@ impl MapLink {
                         other => other?,
                     }
                 }
-                let Some(slice) = slices.next().filter(|_| !caller.is_abandoned()) else {
+                if rest.is_empty() || caller.is_abandoned() {
                     return outcome;
-                };
+                }
+                let slice;
+                (slice, rest) = split_writes(rest);
                 let slice: Vec<_> =
                     slice.iter().map(|(key, value)| (&**key, &**value, ttl)).collect();
                 writes = link.set_each(&slice);
@@ -164,7 +169,7 @@ impl MapLink {
             let entries = link.retry_scan(first, &prefix, &caller).await?;
             let keys: Vec<_> = entries.into_iter().map(|entry| entry.key).collect();
             let mut count = 0;
-            for slice in keys.chunks(WRITE_SLICE).take_while(|_| !caller.is_abandoned()) {
+            for slice in keys.chunks(SLICE).take_while(|_| !caller.is_abandoned()) {
                 let removed = link.batches.all(slice, REMOVAL, |entry| entry.is_some()).await?;
                 count += removed.into_iter().filter(|has_existed| *has_existed).count();
             }
@@ -189,10 +194,13 @@ impl MapLink {
         outcome
     }
 
-    fn copy_state(&self) -> Result<CopyState> {
+    fn info(&self) -> Result<Option<MapInfo>> {
         let infos = self.map.shared.read_engine(|engine, now| Ok(engine.map_infos(now)))?;
-        let info = infos.into_iter().find(|info| info.name == self.map.name);
-        Ok(info.map_or_else(CopyState::default, |info| CopyState {
+        Ok(infos.into_iter().find(|info| info.name == self.map.name))
+    }
+
+    fn copy_state(&self) -> Result<CopyState> {
+        Ok(self.info()?.map_or_else(CopyState::default, |info| CopyState {
             is_loading: info.problem.is_none() && !info.has_copy,
             may_be_held: info.may_be_held,
         }))
@@ -242,9 +250,14 @@ impl fmt::Debug for MapLink {
     }
 }
 
-/// Returns the number of concurrent writes if the longest value has this length.
-fn write_slice_length(longest_bytes: usize) -> usize {
-    WRITE_SLICE.min(1 + WRITE_SLICE_BYTES / (longest_bytes + 1))
+/// Splits off the first slice of writes. It ends with the value that reaches [`WRITE_SLICE_BYTES`].
+fn split_writes<K, V: AsRef<[u8]>>(entries: &Entries<K, V>) -> (&Entries<K, V>, &Entries<K, V>) {
+    let (mut length, mut bytes) = (0, 0);
+    while length < SLICE.min(entries.len()) && bytes < WRITE_SLICE_BYTES {
+        bytes += entries[length].1.as_ref().len();
+        length += 1;
+    }
+    entries.split_at(length)
 }
 
 #[cfg(test)]
@@ -253,7 +266,16 @@ mod tests {
 
     #[test]
     fn few_long_values_are_written_at_a_time() {
-        assert_eq!([0, 100, 300_000, 1 << 20].map(write_slice_length), [64, 64, 2, 1]);
+        let first_slice = |bytes| split_writes(&vec![((), vec![0; bytes]); 70]).0.len();
+        assert_eq!([0, 100, 300_000, 1 << 20].map(first_slice), [64, 64, 2, 1]);
+    }
+
+    #[test]
+    fn a_long_value_ends_only_its_own_slice() {
+        let mut entries = vec![((), Vec::new()); 100];
+        entries[9].1 = vec![0; 600_000];
+        let (first, rest) = split_writes(&entries);
+        assert_eq!((first.len(), split_writes(rest).0.len()), (10, 64));
     }
 
     #[test]
