@@ -454,7 +454,7 @@ fn late_candidates_do_not_split_the_votes() {
 #[test]
 fn a_split_vote_delays_the_leader_but_breaks_no_other_promise() {
     let violations = swarm_regions::run(248).violations;
-    let is_known = matches!(&violations[..], [only] if only.contains("has no leader for 12."));
+    let is_known = matches!(&violations[..], [only] if only.contains("has no leader for 8."));
     assert!(is_known, "{violations:?}");
 }
 
