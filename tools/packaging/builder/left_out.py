@@ -53,6 +53,11 @@ LEFT_OUT: tuple[LeftOut, ...] = (
     ),
     LeftOut(
         "node",
+        "loader.test.mjs: a map adapter works with a cluster from another copy",
+        "needs the addon in the source tree",
+    ),
+    LeftOut(
+        "node",
         "lifecycle.test.mjs: 200 starts and closes",
         "reads /proc",
         ("windows",),
