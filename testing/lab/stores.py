@@ -243,6 +243,8 @@ class Postgres:
             f"server_round_robin = 1\n{settings}"
         )
         self.servers.start("pooler", ["pgbouncer", "pooler.ini"], rejects_root=True)
+        log = directory / "pooler.log"
+        until("PgBouncer listens", lambda: f"listening on {ip}:{port}" in log.read_text())
         return self.url("pgbouncer=true", hosts=f"{ip}:{port}")
 
     def delete_leader(self) -> None:
