@@ -53,6 +53,8 @@ struct Shared<T> {
 
 struct State<T> {
     result: Option<Stored<T>>,
+    /// Replaces the result when that is taken.
+    failure: Option<Box<Error>>,
     delivered: bool,
     abandoned: bool,
     /// Whether a thread waits or has waited. Otherwise there is no need for a system call to wake it.
@@ -73,9 +75,10 @@ type Maker<T> = dyn Fn(usize) -> T + Send + Sync;
 impl<T> State<T> {
     fn take(&mut self) -> Option<Result<T>> {
         let result = self.result.take()?;
-        Some(match result {
-            Stored::Made(result) => result,
-            Stored::OneOf(make, index) => Ok(make(index)),
+        Some(match (self.failure.take(), result) {
+            (Some(failure), _) => Err(*failure),
+            (None, Stored::Made(result)) => result,
+            (None, Stored::OneOf(make, index)) => Ok(make(index)),
         })
     }
 }
@@ -86,6 +89,7 @@ pub(crate) fn pending<T>() -> (Promise<T>, Pending<T>) {
         home: Home::here(),
         state: Mutex::new(State {
             result: None,
+            failure: None,
             delivered: false,
             abandoned: false,
             blocks: false,
@@ -249,6 +253,12 @@ impl<T> Pending<T> {
     /// Sets a function that runs when this value is dropped, after the sender can see that.
     pub(crate) fn notify_on_drop(mut self, notify: impl Fn() + Send + Sync + 'static) -> Self {
         self.on_drop = Some(Box::new(notify));
+        self
+    }
+
+    /// Makes this fail with an error when its result arrives, whatever that is.
+    pub(crate) fn failing_with(self, error: Error) -> Self {
+        self.shared.state.lock().failure = Some(Box::new(error));
         self
     }
 

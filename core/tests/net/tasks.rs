@@ -161,12 +161,15 @@ fn an_extension_replaces_both_hold_times() {
 }
 
 #[test]
-fn a_lock_is_lost_if_nobody_can_decide_its_extension() {
+fn a_lock_is_lost_if_nobody_can_decide_its_extension_and_its_release_still_waits() {
     let (voter, member) = pair();
     let options = LockOptions::default().at_most(HOUR).timeout(Duration::from_secs(3));
     let lock = try_lock(&member, options).unwrap();
     crash(voter);
     assert!(!lock.extend(Duration::ZERO, 2 * HOUR).wait().unwrap() && !lock.is_held());
+    let began = std::time::Instant::now();
+    assert_eq!(lock.release().wait().unwrap_err().code(), ErrorCode::NotLeader);
+    assert!(began.elapsed() > Duration::from_secs(1), "no voter has recorded the release");
 }
 
 #[test]
