@@ -98,8 +98,8 @@ func (m *Map) Ready(ctx context.Context) error {
 //
 // Errors: ErrInvalidConfig unless the key has 1 to 1024 bytes and no NUL; ErrTimeout if the call
 // does not complete within the map's timeout; ErrNotAvailable, immediately, if the map has been
-// unavailable for longer than that timeout; ErrBusy if too many calls are waiting; ErrNotFound if
-// the key has no entry; ErrClosed, the context's error.
+// unavailable for longer than that timeout and than 5 s; ErrBusy if too many calls are waiting;
+// ErrNotFound if the key has no entry; ErrClosed, the context's error.
 func (m *Map) Get(ctx context.Context, key string) (MapEntry, error) {
 	return awaitWithGrace(ctx, "get", 0, func(call uintptr) error {
 		return m.call(seafoamMapGetAsync, pass().text("key", key), call)

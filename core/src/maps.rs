@@ -128,8 +128,8 @@ impl Map {
     /// # Errors
     /// `invalid_config` unless the key has 1 to 1024 bytes and no NUL; `timeout` if the call does
     /// not complete within the map's timeout; `not_available`, immediately, if the map has been
-    /// unavailable for longer than that timeout; `busy` if too many calls are waiting; `closed`,
-    /// `forked`.
+    /// unavailable for longer than that timeout and than 5 s; `busy` if too many calls are waiting;
+    /// `closed`, `forked`.
     pub fn get(&self, key: &str) -> Pending<Option<MapEntry>> {
         self.operate(Call::MapEntry, key, MapOperation::Get)
     }

@@ -7058,7 +7058,8 @@ pub unsafe extern "C" fn seafoam_map_ready(
 /// Errors: `SEAFOAM_INVALID_CONFIG` unless the key has 1 to 1024 bytes and no NUL;
 /// `SEAFOAM_TIMEOUT` if the call does not complete within the map's timeout;
 /// `SEAFOAM_NOT_AVAILABLE`, immediately, if the map has been unavailable for longer than that
-/// timeout; `SEAFOAM_BUSY` if too many calls are waiting; `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
+/// timeout and than 5 s; `SEAFOAM_BUSY` if too many calls are waiting; `SEAFOAM_CLOSED`,
+/// `SEAFOAM_FORKED`.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn seafoam_map_get(
     map: *const seafoam_map,

@@ -97,7 +97,8 @@ pub(crate) fn seafoam_map_ready(map: &Map, timeout: Duration) -> Result<()> {
 /// Errors: `SEAFOAM_INVALID_CONFIG` unless the key has 1 to 1024 bytes and no NUL;
 /// `SEAFOAM_TIMEOUT` if the call does not complete within the map's timeout;
 /// `SEAFOAM_NOT_AVAILABLE`, immediately, if the map has been unavailable for longer than that
-/// timeout; `SEAFOAM_BUSY` if too many calls are waiting; `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
+/// timeout and than 5 s; `SEAFOAM_BUSY` if too many calls are waiting; `SEAFOAM_CLOSED`,
+/// `SEAFOAM_FORKED`.
 pub(crate) fn seafoam_map_get(map: &Map, key: &str, entry: Out<*mut seafoam_entry>) -> Result<()> {
     let call = map.get(key);
     entry.give_some(call.wait()?.map(seafoam_entry::new));

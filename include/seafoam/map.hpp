@@ -173,7 +173,7 @@ public:
   ///
   /// Throws `invalid_config` unless the key has 1 to 1024 bytes and no NUL; `timeout` if the call
   /// does not complete within the map's timeout; `not_available`, immediately, if the map has been
-  /// unavailable for longer than that timeout; `busy` if too many calls are waiting.
+  /// unavailable for longer than that timeout and than 5 s; `busy` if too many calls are waiting.
   std::optional<MapEntry> get(std::string_view key) const { return entry(seafoam_map_get, key); }
 
   /// Writes an entry of up to 1 MiB, and returns its version.

@@ -112,8 +112,8 @@ export interface SharedMap {
    *
    * @throws {SeafoamError} `invalid_config` unless the key has 1 to 1024 bytes and no NUL;
    * `timeout` if the call does not complete within the map's timeout; `not_available`, immediately,
-   * if the map has been unavailable for longer than that timeout; `busy` if too many calls are
-   * waiting.
+   * if the map has been unavailable for longer than that timeout and than 5 s; `busy` if too many
+   * calls are waiting.
    */
   get(key: string, options?: WaitOptions): Promise<MapEntry | null>
 

@@ -45,7 +45,8 @@ class Map(MapCalls):
 
         Raises `invalid_config` unless the key has 1 to 1024 bytes and no NUL; `timeout` if the call
         does not complete within the map's timeout; `not_available`, immediately, if the map has
-        been unavailable for longer than that timeout; `busy` if too many calls are waiting.
+        been unavailable for longer than that timeout and than 5 s; `busy` if too many calls are
+        waiting.
         """
         entry: MapEntry | None = await result(self._native.get(key))
         return entry

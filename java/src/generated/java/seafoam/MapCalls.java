@@ -45,8 +45,8 @@ abstract sealed class MapCalls permits SharedMap {
    *
    * @throws SeafoamException {@code INVALID_CONFIG} unless the key has 1 to 1024 bytes and no NUL;
    *     {@code TIMEOUT} if the call does not complete within the map's timeout; {@code
-   *     NOT_AVAILABLE}, immediately, if the map has been unavailable for longer than that timeout;
-   *     {@code BUSY} if too many calls are waiting.
+   *     NOT_AVAILABLE}, immediately, if the map has been unavailable for longer than that timeout
+   *     and than 5 s; {@code BUSY} if too many calls are waiting.
    */
   public Optional<MapEntry> get(String key) throws InterruptedException {
     return getCall(key).get();
