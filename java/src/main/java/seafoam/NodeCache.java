@@ -55,8 +55,9 @@ final class NodeCache {
     var listed = lists.get(key);
     if (listed == null) {
       var local = Results.node(C.clusterLocalNode(cluster)).name();
+      var readAt = System.nanoTime(); // the ages precede the decoding, which can be slow
       var nodes = read.get();
-      lists.put(key, new Listed(nodes, System.nanoTime(), local));
+      lists.put(key, new Listed(nodes, readAt, local));
       return nodes;
     }
     var millis = TimeUnit.NANOSECONDS.toMillis(System.nanoTime() - listed.nanos);
