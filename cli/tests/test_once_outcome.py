@@ -29,11 +29,7 @@ needs_postgres = [
     pytest.mark.skipif(POSTGRES is None, reason="PostgreSQL is not installed"),
     pytest.mark.xdist_group("once-postgres"),
 ]
-needs_kubernetes = [
-    pytest.mark.slow,
-    pytest.mark.skipif(not find("kube-apiserver"), reason="run tools/setup_kubernetes.sh"),
-    pytest.mark.xdist_group("once-kubernetes"),
-]
+needs_kubernetes = [pytest.mark.slow, pytest.mark.xdist_group("once-kubernetes")]
 MEMBERS = [
     "machine",
     "voter",
@@ -122,6 +118,9 @@ def postgres() -> Iterator[Postgres]:
 
 @pytest.fixture(scope="module")
 def kubernetes() -> Iterator[Kubernetes]:
+    # A mark would also apply in runs without slow tests, which install no Kubernetes.
+    if not find("kube-apiserver"):
+        pytest.skip("run tools/setup_kubernetes.sh")
     with servers() as made:
         yield Kubernetes(made).create()
 

@@ -681,7 +681,7 @@ _RELEASE = (
         _slow("python"),
         _slow("python frameworks", (*_BINDINGS, *_PROGRAM)),
         replace(
-            _slow("command", (*_BINDINGS, *_PROGRAM)),
+            _slow("command", (*_WITH_KUBERNETES, *_PROGRAM)),
             # The part `kubernetes` runs the slow tests of this file.
             command=f"{_slow('command').command} -m slow --ignore cli/tests/test_without_peers.py",
         ),
