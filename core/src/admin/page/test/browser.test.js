@@ -284,6 +284,7 @@ test('long names and other writing directions stay in their place', { skip: need
   await ownMock(t, '--members', '9', '--story', 'names')
   await open()
   await row('constructor').getByText('constructor=a\\u202eb').waitFor()
+  await page.locator('#verdict bdi').first().waitFor() // the verdict has its own request
   const lefts = await page
     .locator('#verdict bdi')
     .evaluateAll((all) => all.map((each) => each.getBoundingClientRect().left))
