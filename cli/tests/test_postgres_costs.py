@@ -2,6 +2,8 @@
 
 import re
 from collections.abc import Callable, Iterator
+from concurrent.futures import ThreadPoolExecutor
+from functools import partial
 
 import pytest
 from seafoam.blocking import Cluster
@@ -15,6 +17,15 @@ pytestmark = [
 ]
 
 CALLS = 40
+OTHER_ROWS = 50_000
+FILL_TABLE = f"""
+INSERT INTO seafoam_names SELECT 'shop', 'tasks-00', decode(md5(number::text), 'hex'), 'lock',
+    '', '', 1, now(), now() + '1 h', '' FROM generate_series(1, {OTHER_ROWS}) number
+"""
+READ_ROWS = """
+SELECT seq_tup_read + idx_tup_read FROM pg_stat_user_tables t
+    JOIN pg_stat_user_indexes USING (relid) WHERE t.relname = 'seafoam_names'
+"""
 RECORD_SETTINGS = """
 CREATE TABLE seen (isolation text, durability text, lock_timeout text, statement_timeout text);
 CREATE FUNCTION record_settings() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN
@@ -139,3 +150,27 @@ def test_a_node_follows_a_change_of_the_default_isolation(postgres: Postgres) ->
             postgres.ask("ALTER SYSTEM RESET default_transaction_isolation")
             postgres.ask("SELECT pg_reload_conf()")
     assert postgres.ask("SELECT DISTINCT isolation FROM seen") == "read committed"
+
+
+@pytest.mark.parametrize("statistics", ["SELECT", "ANALYZE"])
+def test_plans_from_an_empty_table_read_few_rows_of_a_large_one(
+    postgres: Postgres, statistics: str
+) -> None:
+    def work(cluster: Cluster, prefix: str) -> None:
+        # Calls of several threads share exchanges, which have another statement than a single one.
+        with ThreadPoolExecutor(8) as threads:
+            for call in (lock, claim, task):
+                names = [f"{prefix} {call.__name__} {number}" for number in range(CALLS)]
+                call(cluster, names.pop())
+                list(threads.map(partial(call, cluster), names))
+
+    with node(postgres.url()) as cluster:
+        lock(cluster, "first")
+        postgres.ask(f"ALTER TABLE seafoam_names SET (autovacuum_enabled = off); {statistics}")
+        work(cluster, "early")
+        postgres.ask(FILL_TABLE)
+        work(cluster, "late")
+    # A session reports its counts when it ends.
+    sessions = "SELECT count(*) FROM pg_stat_activity WHERE usename = 'shop'"
+    until("the node's session has ended", lambda: postgres.ask(sessions) == "0")
+    assert 0 < int(postgres.ask(READ_ROWS)) < OTHER_ROWS

@@ -1,7 +1,9 @@
 //! The row format: one row of the table `seafoam_names` for each claim, task and lock.
 
+mod accesses;
 pub(crate) mod conversion;
 pub(super) mod grants;
+mod results;
 mod sql;
 pub(super) mod start;
 mod sweep;
@@ -85,7 +87,7 @@ impl Rows {
             result => result?,
         };
         *self.missing_since.lock() = None;
-        let (response, visible) = sql::decode(rows)?;
+        let (response, visible) = results::decode(&rows)?;
         if records.follow_search_path(&schema, &visible).await {
             return Err(io::Error::other("the search path leads to another table now").into());
         }

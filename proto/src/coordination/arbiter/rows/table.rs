@@ -73,7 +73,7 @@ pub struct RowAccess {
 }
 
 /// A row to write. Its texts are only for people, and an empty one keeps the stored text.
-#[derive(Clone, PartialEq, Eq, Debug)]
+#[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct NewRow {
     /// `lock`, `task` or `claim`.
     pub kind: &'static str,
