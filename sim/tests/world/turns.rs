@@ -251,3 +251,38 @@ fn a_waiter_that_is_entered_after_its_timeout_does_not_keep_the_lock_idle() {
     assert!(matches!(call.status(world), RunStatus::Over(Err(_))));
     assert!((millis(150)..seconds(1)).contains(&near.longest_gap), "{:?}", near.longest_gap);
 }
+
+/// Lets three nodes take one lock in a loop, and hold it for `work`. Returns the requests to the store per 100 holds.
+fn requests_to_pass_on(work: Duration) -> u64 {
+    let world = &mut with_rows(3);
+    world.store().distances.extend((0..3).map(|node| (node, millis(4))));
+    let mut calls = [0, 1, 2].map(|node| Call::waiter(world, node, NAME, None));
+    let mut hold = |world: &mut World| {
+        let deadline = world.now + seconds(5);
+        let holder = loop {
+            assert!(world.now < deadline, "nobody gets the lock");
+            world.run(Duration::from_micros(100));
+            if let Some(holder) = calls.into_iter().find(|call| call.start(world).is_some()) {
+                break holder;
+            }
+        };
+        world.run(work);
+        holder.end(world, None);
+        while holder.status(world) == RunStatus::Ending {
+            assert!(world.now < deadline, "the release is not recorded");
+            world.run(Duration::from_micros(100));
+        }
+        calls[holder.node] = Call::waiter(world, holder.node, NAME, None);
+    };
+    (0..10).for_each(|_| hold(world));
+    let before = world.store().row_requests;
+    (0..100).for_each(|_| hold(world));
+    world.store().row_requests - before
+}
+
+#[test]
+fn a_caller_that_passes_a_lock_on_enters_its_queue_again_without_a_read() {
+    let requests = [0, 20].map(|work| requests_to_pass_on(millis(work)));
+    // The next holder reads and writes, and the last one writes twice: to release the lock, and to wait again.
+    assert!(requests.iter().all(|requests| (400..450).contains(requests)), "{requests:?}");
+}

@@ -30,6 +30,7 @@ use crate::coordination::node_of;
 use crate::coordination::register::LINGER;
 use crate::coordination::tasks::encoding::holder_of;
 use crate::coordination::tasks::entry::{LockEntry, LockState};
+use crate::coordination::tasks::lock_rules::is_promised;
 use crate::coordination::tasks::operation::{Found, StoreState, Verdict};
 use crate::coordination::tasks::registers::{Request, Response};
 use crate::coordination::times::CLOCK_RATE_DIVISOR;
@@ -55,6 +56,13 @@ const PROBE: ClaimKey = [0; 16];
 struct KnownRow {
     row: Option<StoredRow>,
     received: Time,
+}
+
+impl KnownRow {
+    /// Returns whether it is a lock that is kept for a waiter.
+    fn is_promised(&self) -> bool {
+        self.row.as_ref().is_some_and(|row| is_promised(&row.content.value))
+    }
 }
 
 /// The open requests for one row, and what this node knows about that row.
@@ -218,12 +226,13 @@ impl RowQueue {
     }
 
     /// Forgets the row unless this node holds it. Another node can change any other row, so that is no better a
-    /// guess than a vacant one.
+    /// guess than a vacant one. A promised lock stays for a moment, because the caller that has passed it on often
+    /// wants it again.
     fn forget_row_unless_held(&mut self, ctx: &Context) {
         self.known.take_if(|known| {
             let held = known.row.as_ref().filter(|row| !row.content.held.is_zero());
             let holder = held.and_then(|row| holder_of(&row.content.value));
-            holder.is_none_or(|caller| node_of(caller) != ctx.short_id())
+            holder.is_none_or(|caller| node_of(caller) != ctx.short_id()) && !known.is_promised()
         });
     }
 }
@@ -247,6 +256,11 @@ impl RowRegisters {
             self.follow_ups = self.follow_ups.saturating_sub(1);
         }
         let name = self.names.get_or_default(key);
+        if name.requests.is_empty() {
+            // The next holder reads the row before it writes it, which takes about one exchange.
+            name.known
+                .take_if(|known| known.is_promised() && now > known.received + self.last_duration);
+        }
         name.requests.push(request);
         if name.sent.is_none() {
             self.make_ready(key, due);
