@@ -116,6 +116,26 @@ def _descriptors() -> int:
     return len(list(Path("/proc/self/fd").iterdir()))
 
 
+def test_an_arrival_resumes_a_task_that_ctrl_c_cancels_meanwhile() -> None:
+    async def main() -> bool:
+        class Interrupted(Arrival):
+            def remove_done_callback(self, fn, /):
+                removed = super().remove_done_callback(fn)
+                task.cancel()  # as the signal handler of `asyncio.run` does
+                return removed
+
+        async def wait() -> None:
+            await arrival
+
+        loop = asyncio.get_running_loop()
+        arrival, task = Interrupted(loop=loop), asyncio.create_task(wait())
+        loop.call_soon(arrival.arrive, True)
+        await asyncio.wait([task], timeout=5)
+        return task.cancelled()
+
+    assert run(main())
+
+
 # Safety test: never retried.
 def test_an_arrival_resumes_its_task_once_and_in_the_context_of_the_task() -> None:
     name = ContextVar("name", default="loop")

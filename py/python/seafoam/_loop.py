@@ -34,16 +34,18 @@ class Arrival(asyncio.Future[None]):
 
     def arrive(self, resumes: bool = False) -> None:
         """Complete the future. With `resumes`, run the task immediately: no task may be running."""
-        if self.done():
-            return
         waiter, self._waiter = self._waiter, None
         # Removing the task's callback keeps `set_result` from scheduling it a second time.
-        if resumes and waiter is not None and self.remove_done_callback(waiter[0]):
+        if not (resumes and waiter is not None and self.remove_done_callback(waiter[0])):
+            waiter = None
+        # A check of `done` would not do: the handler of Ctrl-C can cancel the future at any line.
+        try:  # noqa: SIM105
+            self.set_result(None)
+        except asyncio.InvalidStateError:
+            pass
+        if waiter is not None:
             wake_task, context = waiter
-            self.set_result(None)
             context.run(wake_task, self)
-        else:
-            self.set_result(None)
 
 
 def _may_run_nested(loop: asyncio.AbstractEventLoop) -> bool:
