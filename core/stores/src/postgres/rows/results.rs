@@ -15,18 +15,18 @@ pub(super) fn micros(time: &str) -> String {
 }
 
 /// Returns the columns that [`decode`] expects. `new_writer` is the transaction if it has written the row, or else
-/// NULL. `outcome` is one of these:
+/// NULL. `value` is needed only if the row was found. `outcome` is one of these:
 ///
 /// - `allowed`: the row has met the conditions of its write
 /// - `found`: it has not, or was only read
 /// - `not moved`: its record has no marker
 /// - `last`: it ends a page, and has its record in the column `writer`
-pub(super) fn result_columns(outcome: &str, new_writer: &str) -> String {
+pub(super) fn result_columns(outcome: &str, new_writer: &str, value: &str) -> String {
     let [clock, recovery_end, held_until, kept_until] =
         ["clock", "recovery_end", "held_until", "kept_until"].map(micros);
     format!(
         "{clock}, server, visible_schema, integrity, header_writer, header_token, {recovery_end}, \
-         {outcome}, encode(key, 'hex'), {new_writer}, writer, token, {held_until}, {kept_until}, encode(value, 'hex')"
+         {outcome}, encode(key, 'hex'), {new_writer}, writer, token, {held_until}, {kept_until}, encode({value}, 'hex')"
     )
 }
 

@@ -140,7 +140,8 @@ impl Tables {
             columns = result_columns(
                 "CASE WHEN is_allowed THEN 'allowed' WHEN is_moved THEN 'found' ELSE 'not moved' END",
                 // Asking for the id assigns one, and the commit then writes WAL.
-                &format!("CASE WHEN {is_written} THEN {TRANSACTION} END")
+                &format!("CASE WHEN {is_written} THEN {TRANSACTION} END"),
+                "CASE WHEN is_allowed THEN NULL ELSE value END"
             ),
         )
     }
@@ -204,7 +205,7 @@ impl Tables {
 
     /// Selects the rows of `seen`, or only the header if there are none.
     fn list(&self, wait: Duration) -> String {
-        let (columns, header) = (result_columns("outcome", "NULL"), self.header(wait));
+        let (columns, header) = (result_columns("outcome", "NULL", "value"), self.header(wait));
         format!("SELECT {columns} FROM {header} LEFT JOIN seen ON true")
     }
 
