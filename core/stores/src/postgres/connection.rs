@@ -16,7 +16,6 @@ use fallible_iterator::FallibleIterator;
 use postgres_protocol::IsNull;
 use postgres_protocol::message::backend::{DataRowBody, ErrorResponseBody, Message};
 use postgres_protocol::message::frontend;
-use seafoam_proto::hash::checksum;
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite};
 
 use super::closed::CloseGuard;
@@ -141,15 +140,16 @@ impl Connection {
     /// Returns the name under which the server has a statement, and queues its preparation if
     /// needed.
     fn prepare(&mut self, statement: &str) -> io::Result<String> {
-        let sum = checksum(statement.as_bytes());
-        let mut name = format!("seafoam_{sum:x}");
-        match self.prepared.add(sum, self.is_direct) {
-            Preparation::Reuse => return Ok(name),
-            // Preparing an existing name fails, and the server may still have it from before an
-            // error.
-            Preparation::Named => frontend::close(b'S', &name, &mut self.output)?,
-            Preparation::Unnamed => name.clear(),
-        }
+        let name = match self.prepared.add(statement, self.is_direct) {
+            Preparation::Reuse(name) => return Ok(name),
+            Preparation::Named(name) => {
+                // Preparing an existing name fails, and the server may still have it from before an
+                // error.
+                frontend::close(b'S', &name, &mut self.output)?;
+                name
+            }
+            Preparation::Unnamed => String::new(),
+        };
         frontend::parse(&name, statement, [], &mut self.output)?;
         Ok(name)
     }

@@ -3,25 +3,30 @@
 //! A name is used only after the server has confirmed it. A locked table makes the preparation fail, and each
 //! transaction that was sent meanwhile would fail too.
 
-use std::collections::{BTreeSet, VecDeque};
+use std::collections::{BTreeMap, VecDeque};
+
+use seafoam_proto::hash::checksum;
 
 /// Maximum number of statements that a connection reuses.
 const LIMIT: usize = 32;
 
-/// How to send a statement.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+/// How to send a statement, and under which name.
+#[derive(Clone, PartialEq, Eq, Debug)]
 pub(super) enum Preparation {
-    Reuse,
-    Named,
+    Reuse(String),
+    Named(String),
     Unnamed,
 }
 
-/// Statements are known by their checksums, which are also their names.
+/// The text of a statement, and its name.
+type NamedStatement = (String, String);
+
 #[derive(Default)]
 pub(super) struct PreparedStatements {
-    confirmed: BTreeSet<u64>,
+    /// The names of statements, by their texts.
+    confirmed: BTreeMap<String, String>,
     /// The unconfirmed `Parse` messages of each transaction in flight. `None` is an unnamed statement.
-    pending: VecDeque<VecDeque<Option<u64>>>,
+    pending: VecDeque<VecDeque<Option<NamedStatement>>>,
 }
 
 impl PreparedStatements {
@@ -30,18 +35,20 @@ impl PreparedStatements {
     }
 
     /// Adds a statement to the newest transaction.
-    pub(super) fn add(&mut self, checksum: u64, may_name: bool) -> Preparation {
-        if self.confirmed.contains(&checksum) {
-            return Preparation::Reuse;
+    pub(super) fn add(&mut self, sql: &str, may_name: bool) -> Preparation {
+        if let Some(name) = self.confirmed.get(sql) {
+            return Preparation::Reuse(name.clone());
         }
         let pending = || self.pending.iter().flatten().flatten();
         let is_named = may_name
             && self.confirmed.len() + pending().count() < LIMIT
-            && pending().all(|other| *other != checksum);
+            && pending().all(|(other, _)| other != sql);
+        // A name stands for one text in all sessions, in case a proxy switches between them.
+        let name = is_named.then(|| format!("seafoam_{:x}", checksum(sql.as_bytes())));
         if let Some(newest) = self.pending.back_mut() {
-            newest.push_back(is_named.then_some(checksum));
+            newest.push_back(name.clone().map(|name| (sql.to_owned(), name)));
         }
-        if is_named { Preparation::Named } else { Preparation::Unnamed }
+        name.map_or(Preparation::Unnamed, Preparation::Named)
     }
 
     /// Handles `ParseComplete`, which confirms the oldest pending statement.
@@ -63,28 +70,28 @@ impl PreparedStatements {
 mod tests {
     use super::*;
 
-    fn send(statements: &mut PreparedStatements, checksum: u64) -> Preparation {
+    fn send(statements: &mut PreparedStatements, sql: &str) -> Preparation {
         statements.begin_transaction();
-        statements.add(checksum, true)
+        statements.add(sql, true)
     }
 
     #[test]
     fn a_name_is_reused_only_after_the_server_has_confirmed_it() {
         let mut statements = PreparedStatements::default();
-        assert_eq!(send(&mut statements, 7), Preparation::Named);
-        assert_eq!(send(&mut statements, 7), Preparation::Unnamed);
+        let Preparation::Named(name) = send(&mut statements, "SELECT") else { panic!("no name") };
+        assert_eq!(send(&mut statements, "SELECT"), Preparation::Unnamed);
         statements.on_ended(true);
         statements.on_parsed();
         statements.on_ended(false);
-        assert_eq!(send(&mut statements, 7), Preparation::Named);
+        assert_eq!(send(&mut statements, "SELECT"), Preparation::Named(name.clone()));
         statements.on_parsed();
-        assert_eq!(send(&mut statements, 7), Preparation::Reuse);
+        assert_eq!(send(&mut statements, "SELECT"), Preparation::Reuse(name));
     }
 
     #[test]
     fn the_number_of_names_is_bounded() {
         let mut statements = PreparedStatements::default();
-        let named = (0..100).filter(|sum| send(&mut statements, *sum) == Preparation::Named);
-        assert_eq!(named.count(), LIMIT);
+        let sent = (0..100).map(|number| send(&mut statements, &format!("SELECT {number}")));
+        assert_eq!(sent.filter(|sent| matches!(sent, Preparation::Named(_))).count(), LIMIT);
     }
 }

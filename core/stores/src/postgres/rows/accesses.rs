@@ -33,8 +33,8 @@ pub(super) struct Accesses {
 }
 
 impl Accesses {
-    pub(super) fn of(accesses: &[RowAccess]) -> Self {
-        if accesses.len() == 1 {
+    pub(super) fn new(is_single: bool) -> Self {
+        if is_single {
             let column = |(number, (name, kind))| format!("${number}::{kind} AS {name}");
             let columns: Vec<_> = (FIRST..).zip(FIELDS).map(column).collect();
             let join = format!("CROSS JOIN (SELECT {}) access", columns.join(", "));
@@ -85,10 +85,5 @@ fn fields(RowAccess { record, key, expected, write }: &RowAccess) -> [String; FI
 }
 
 fn bytea(bytes: &[u8]) -> String {
-    format!(r"\x{}", to_hex(bytes))
-}
-
-pub(super) fn to_hex(bytes: &[u8]) -> String {
-    let halves = bytes.iter().flat_map(|byte| [byte >> 4, byte & 15]);
-    halves.filter_map(|half| char::from_digit(half.into(), 16)).collect()
+    [r"\x", &base16ct::lower::encode_string(bytes)].concat()
 }

@@ -8,7 +8,9 @@ mod sql;
 pub(super) mod start;
 mod sweep;
 
+use std::collections::BTreeMap;
 use std::io;
+use std::sync::Arc;
 use std::time::Duration;
 
 use seafoam_os::sync::Mutex;
@@ -24,7 +26,7 @@ use super::pool::TABLE_TIMEOUT;
 use super::records::{LOCK_NOT_AVAILABLE, Records, UNDEFINED_TABLE, lock_timeout};
 use super::table::columns;
 use crate::host::{Reminder, logged};
-use sql::Tables;
+use sql::{Form, Tables};
 use sweep::Sweeper;
 
 /// Makes the planner use the primary key. A plan is made once, perhaps for an empty table, and must
@@ -56,8 +58,13 @@ fn advisory_lock(cluster: &str) -> i64 {
     checksum(format!("seafoam {cluster}").as_bytes()).cast_signed()
 }
 
+/// A schema, a form, and the wait for a row. A schema has at most a dozen of them.
+type StatementKey = (String, Form, Duration);
+
 #[derive(Default)]
 pub(super) struct Rows {
+    /// Formatting a statement takes longer than the engine needs for its request.
+    statements: Mutex<BTreeMap<StatementKey, Arc<str>>>,
     sweeper: Mutex<Sweeper>,
     missing_since: Mutex<Option<Instant>>,
     locked_reminder: Mutex<Reminder>,
@@ -73,13 +80,12 @@ impl Rows {
         request: &RowRequest,
     ) -> Result<RowResponse, Failure> {
         let schema = records.schema()?;
-        let tables = Tables::new(&schema);
-        let rows = match self.query(records, &tables, request).await {
+        let rows = match self.query(records, &schema, request).await {
             Err(failure) if failure.has_code(INSUFFICIENT_PRIVILEGE) => {
                 if !grants::copy(&records.pool, &schema).await? {
                     return Err(failure);
                 }
-                self.query(records, &tables, request).await?
+                self.query(records, &schema, request).await?
             }
             Err(failure) if failure.has_code(UNDEFINED_TABLE) => {
                 return self.without_table(records, request).await?.ok_or(failure);
@@ -107,7 +113,7 @@ impl Rows {
     async fn query(
         &self,
         records: &Records,
-        tables: &Tables,
+        schema: &str,
         request: &RowRequest,
     ) -> Result<Vec<Row>, Failure> {
         let first_record = match request {
@@ -116,16 +122,17 @@ impl Rows {
         };
         let (order, began) = (first_record.unwrap_or(HEADER_ORDER), Instant::now());
         let wait = if records.pool.outlasts_row_wait() { SHORT_ROW_WAIT } else { ROW_WAIT };
-        let (sql, values) = tables.statement(&records.cluster, request, wait);
+        let (form, values) = (Form::of(request), sql::parameters(&records.cluster, request));
+        let sql = self.statement(schema, form, wait);
         let result = run(records, order, wait, TABLE_TIMEOUT, &sql, &values).await;
-        let (Err(failure), RowRequest::Exchange(exchange)) = (&result, request) else {
+        let (Err(failure), Form::Exchange(form)) = (&result, form) else {
             return result;
         };
         // A request that fails sooner has waited for a table, and not for a row.
         if !failure.has_code(LOCK_NOT_AVAILABLE) || began.elapsed() < wait {
             return result;
         }
-        let sql = tables.exchange_unlocked(exchange, SHORT_ROW_WAIT);
+        let sql = Tables::new(schema).exchange_unlocked(form, SHORT_ROW_WAIT);
         let rows = run(records, order, SHORT_ROW_WAIT, TABLE_TIMEOUT, &sql, &values).await?;
         // While commits are slow, it is normal that another node keeps a row locked for that long.
         if !records.pool.outlasts_row_wait() && self.locked_reminder.lock().is_due(Instant::now()) {
@@ -136,6 +143,13 @@ impl Rows {
             );
         }
         Ok(rows)
+    }
+
+    fn statement(&self, schema: &str, form: Form, wait: Duration) -> Arc<str> {
+        let format = || Tables::new(schema).statement(form, wait).into();
+        Arc::clone(
+            self.statements.lock().entry((schema.to_owned(), form, wait)).or_insert_with(format),
+        )
     }
 
     /// Creates the tables that are needed. Returns a response if no record has moved.

@@ -3,6 +3,7 @@
 use std::io;
 use std::time::Duration;
 
+use base16ct::lower::decode_vec;
 use seafoam_proto::unstable::rows::{
     Content, Header, Integrity, RowOutcome, RowResponse, StoredRow,
 };
@@ -66,7 +67,7 @@ fn decode_row(row: &Row, server: &str, response: &mut RowResponse) -> Option<()>
     if key.is_empty() {
         return Some(()); // the result has only the header
     }
-    let (key, clock) = (from_hex(key)?.try_into().ok()?, response.clock);
+    let (key, clock) = (decode_vec(key).ok()?.try_into().ok()?, response.clock);
     let outcome = match &**outcome {
         "allowed" if new_writer.is_empty() => return Some(()), // another write has prevented it
         "allowed" => RowOutcome::Written(format!("{server}{new_writer}")),
@@ -74,7 +75,7 @@ fn decode_row(row: &Row, server: &str, response: &mut RowResponse) -> Option<()>
         "found" => {
             let held_until = time(held_until)?;
             let content = Content {
-                value: from_hex(value)?.into(),
+                value: decode_vec(value).ok()?.into(),
                 held: held_until.saturating_sub(clock),
                 kept: time(kept_until)?.saturating_sub(clock),
             };
@@ -99,9 +100,4 @@ fn decode_row(row: &Row, server: &str, response: &mut RowResponse) -> Option<()>
 fn time(micros: &str) -> Option<Duration> {
     let micros: i64 = if micros.is_empty() { 0 } else { micros.parse().ok()? };
     Some(Duration::from_micros(micros.try_into().unwrap_or(0)))
-}
-
-fn from_hex(digits: &str) -> Option<Vec<u8>> {
-    let byte = |start| u8::from_str_radix(digits.get(start..start + 2)?, 16).ok();
-    (0..digits.len()).step_by(2).map(byte).collect()
 }

@@ -12,9 +12,10 @@
 
 use std::time::Duration;
 
+use base16ct::lower::encode_string;
 use seafoam_proto::unstable::rows::{Exchange, Header, MARKER, Page, RowRequest};
 
-use super::accesses::{Accesses, parameters, to_hex};
+use super::accesses::{self, Accesses};
 use super::results::{micros, result_columns};
 use crate::postgres::migration::Table;
 use crate::postgres::records::{SERVER, TRANSACTION, await_row, lock_timeout};
@@ -28,6 +29,57 @@ const IS_HEADER: &str = "r.cluster = $1 AND r.record = '' AND r.key = ''";
 /// Whether the header is as a node has written it, on this server or on one that it has replaced.
 const IS_ORIGINAL: &str = "split_part(encode(r.value, 'escape'), '/', 2) = r.xmin::text";
 const MICROSECOND: &str = "interval '1 microsecond'";
+
+/// What the text of a request's statement depends on.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Form {
+    Exchange(ExchangeForm),
+    Recover,
+    List,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct ExchangeForm {
+    is_single: bool,
+    may_add_rows: bool,
+}
+
+impl Form {
+    pub(super) fn of(request: &RowRequest) -> Self {
+        match request {
+            RowRequest::Exchange(Exchange { rows, .. }) => Self::Exchange(ExchangeForm {
+                is_single: rows.len() == 1,
+                may_add_rows: rows.iter().any(|row| row.write.is_some() && row.expected.is_none()),
+            }),
+            RowRequest::Recover(_) => Self::Recover,
+            RowRequest::List(_) => Self::List,
+        }
+    }
+}
+
+/// Returns the values of the parameters in the statement of a request.
+pub(super) fn parameters(cluster: &str, request: &RowRequest) -> Vec<String> {
+    let mut values = vec![cluster.to_owned()];
+    match request {
+        RowRequest::Exchange(exchange) => {
+            values.push(exchange.deadline.as_micros().to_string());
+            values.extend(exchange.premise.map_or_else(
+                || [i64::MAX.to_string(), String::new()],
+                |premise| [premise.least_token.to_string(), premise.is_recovering.to_string()],
+            ));
+            values.extend(accesses::parameters(&exchange.rows));
+        }
+        RowRequest::Recover(Header { version, token, recovery, .. }) => {
+            values.extend([version.clone(), token.to_string(), recovery.as_micros().to_string()]);
+        }
+        RowRequest::List(Page { after: (record, key), examined, records, has_locks }) => {
+            let kind = if *has_locks { "lock" } else { "task" };
+            values.extend([record.to_string(), encode_string(key), examined.to_string()]);
+            values.extend([records.join(","), kind.to_owned()]);
+        }
+    }
+    values
+}
 
 /// The tables in one schema.
 pub(super) struct Tables {
@@ -43,47 +95,23 @@ impl Tables {
         }
     }
 
-    /// Returns the statement of a request, and its parameters. A write waits for a locked row for `wait`.
-    pub(super) fn statement(
-        &self,
-        cluster: &str,
-        request: &RowRequest,
-        wait: Duration,
-    ) -> (String, Vec<String>) {
-        let mut values = vec![cluster.to_owned()];
-        let sql = match request {
-            RowRequest::Exchange(exchange) => {
-                values.push(exchange.deadline.as_micros().to_string());
-                values.extend(exchange.premise.map_or_else(
-                    || [i64::MAX.to_string(), String::new()],
-                    |premise| [premise.least_token.to_string(), premise.is_recovering.to_string()],
-                ));
-                values.extend(parameters(&exchange.rows));
-                self.exchange(exchange, "is_allowed", wait)
-            }
-            RowRequest::Recover(Header { version, token, recovery, .. }) => {
-                values.extend([version.clone(), token.to_string()]);
-                values.push(recovery.as_micros().to_string());
-                self.recover(wait)
-            }
-            RowRequest::List(Page { after: (record, key), examined, records, has_locks }) => {
-                let kind = if *has_locks { "lock" } else { "task" };
-                values.extend([record.to_string(), to_hex(key), examined.to_string()]);
-                values.extend([records.join(","), kind.to_owned()]);
-                self.page(wait)
-            }
-        };
-        (sql, values)
+    /// Returns the statement for the requests of a form. A write waits for a locked row for `wait`.
+    pub(super) fn statement(&self, form: Form, wait: Duration) -> String {
+        match form {
+            Form::Exchange(form) => self.exchange(form, "is_allowed", wait),
+            Form::Recover => self.recover(wait),
+            Form::List => self.page(wait),
+        }
     }
 
     /// Returns a statement with the same parameters that leaves out the rows which other transactions have locked.
-    pub(super) fn exchange_unlocked(&self, exchange: &Exchange, wait: Duration) -> String {
+    pub(super) fn exchange_unlocked(&self, form: ExchangeForm, wait: Duration) -> String {
         let condition = format!(
             "is_allowed AND (place IS NULL OR EXISTS ( \
                SELECT FROM {} WHERE ctid = place FOR NO KEY UPDATE SKIP LOCKED))",
             self.names
         );
-        self.exchange(exchange, &condition, wait)
+        self.exchange(form, &condition, wait)
     }
 
     /// Returns a subquery with one row: the clock and the header. The statement has locked its tables when this is
@@ -117,11 +145,10 @@ impl Tables {
     ///
     /// The conditions are checked in the snapshot, so a caller that loses takes no lock and writes
     /// no WAL. The write then demands the row of that snapshot.
-    fn exchange(&self, exchange: &Exchange, condition: &str, wait: Duration) -> String {
-        let Accesses { join, order, is_written } = Accesses::of(&exchange.rows);
+    fn exchange(&self, form: ExchangeForm, condition: &str, wait: Duration) -> String {
+        let Accesses { join, order, is_written } = Accesses::new(form.is_single);
         let chosen = format!("seen WHERE {condition} {order}");
-        let adds = exchange.rows.iter().any(|row| row.write.is_some() && row.expected.is_none());
-        let write = if adds { self.upsert(&chosen) } else { self.update(&chosen) };
+        let write = if form.may_add_rows { self.upsert(&chosen) } else { self.update(&chosen) };
         let (Self { records, names }, header) = (self, self.header(wait));
         format!(
             "WITH seen AS MATERIALIZED (SELECT *, is_moved AND is_write AND {clock} < $2::bigint \
