@@ -11,25 +11,37 @@ from report import Goal
 from servers import ETCD_PORT, raft_leader, start_etcd
 from team import Cluster, Worker, client_of, together
 
-TABLES = """SET ROLE shop;
+_SERVER = "pg_postmaster_start_time()"
+TABLES = f"""SET ROLE shop;
     CREATE TABLE locks (name text PRIMARY KEY, holder int, until timestamptz, token bigserial);
-    CREATE TABLE claims (name text PRIMARY KEY, until timestamptz, is_done bool)"""
+    CREATE TABLE claims (name text PRIMARY KEY, until timestamptz, is_done bool);
+    CREATE TABLE formats (record int PRIMARY KEY, is_rows bool);
+    CREATE TABLE headers (id int PRIMARY KEY, server timestamptz, writer xid, recovery timestamptz);
+    INSERT INTO formats VALUES (1, true);
+    INSERT INTO headers VALUES (1, {_SERVER}, xid(pg_current_xact_id()), 'epoch')"""
+_CHECKS = f"""clock_timestamp() < now() + '5 s' AND (SELECT is_rows FROM formats WHERE record = 1)
+    AND (SELECT server = {_SERVER} AND writer = xmin AND recovery < now()
+        FROM headers WHERE id = 1)"""
+"""The least that detects a late write, a change of the format, a failover and a restore."""
 _LEASE = "pg_backend_pid(), now() + '30 s'"
 _TAKE_OVER = """ON CONFLICT (name) DO UPDATE
     SET holder = excluded.holder, until = excluded.until, token = excluded.token
     WHERE locks.until < now() RETURNING token"""
-_RELEASE = "DELETE FROM locks WHERE name = $1 AND holder = pg_backend_pid() RETURNING"
+_RELEASE = "DELETE FROM locks WHERE name = $1 AND holder = pg_backend_pid()"
 _CLAIM = "INSERT INTO claims VALUES ($1, now() + '1 h') ON CONFLICT DO NOTHING RETURNING true"
 SCRIPTS = {
-    "lock": f"INSERT INTO locks VALUES ($1, {_LEASE}) {_TAKE_OVER};{_RELEASE} true",
+    "lock": f"INSERT INTO locks VALUES ($1, {_LEASE}) {_TAKE_OVER};{_RELEASE} RETURNING true",
+    "checked": f"INSERT INTO locks SELECT $1, {_LEASE} WHERE {_CHECKS} {_TAKE_OVER};"
+    f"{_RELEASE} AND {_CHECKS} RETURNING true",
     "claim": _CLAIM,
     "task": f"{_CLAIM};UPDATE claims SET is_done = true WHERE name = $1 RETURNING true",
     "advisory": "SELECT pg_advisory_lock(hashtext($1));SELECT pg_advisory_unlock(hashtext($1))",
     # A row cannot be waited for, so an advisory lock queues the callers.
     "queued": f"INSERT INTO locks SELECT $1, {_LEASE} FROM pg_advisory_lock(1) {_TAKE_OVER};"
-    f"{_RELEASE} pg_advisory_unlock(1)",
+    f"{_RELEASE} RETURNING pg_advisory_unlock(1)",
 }
 """Prepared statements, each a transaction that takes a name and must return one row."""
+LABELS = {"checked": "that row with checks for a failover", "advisory": "advisory lock"}
 CALLS = ("lock", "claim", "task")
 CONTENDERS = "abc"
 ONE_NAME = f"{len(CONTENDERS)} processes"
@@ -59,8 +71,7 @@ class Database:
     def side(self, script: str, clients: list[Worker], operation: str = "sql") -> Side:
         """Return a baseline. The clients run only this script from now on."""
         together(clients, "sql.prepare", list(SCRIPTS).index(script))
-        label = "advisory lock" if script == "advisory" else "a durable row in SQL"
-        return Side(label, clients, operation, others=[self])
+        return Side(LABELS.get(script, "a durable row in SQL"), clients, operation, others=[self])
 
     def client(self, language: str) -> Worker:
         """Start a client."""
@@ -81,11 +92,11 @@ def _database() -> Iterator[Database]:
 
 def _measure_calls(bench: Bench, language: str, ours: Database, theirs: Database) -> None:
     callers = ours.cluster().start(language, "a")
-    clients, advisers = [theirs.client(language)], [theirs.client(language)]
+    clients = [theirs.client(language)]
     for call in CALLS:
         baselines = [theirs.side(call, clients)]
         if call == "lock":
-            baselines.append(theirs.side("advisory", advisers))
+            baselines += [theirs.side(script, [theirs.client(language)]) for script in LABELS]
         own = Side("seafoam", callers, call, others=[ours])
         bench.compare(f"postgres.{call}", Goal(1), own, *baselines)
 
