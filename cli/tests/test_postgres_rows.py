@@ -305,6 +305,11 @@ def test_a_locked_row_delays_only_its_own_name(postgres: Postgres) -> None:
     block = "SELECT FROM seafoam_names WHERE name = 'blocked' FOR UPDATE; SELECT pg_sleep(300)"
     sleepers = "FROM pg_stat_activity WHERE wait_event = 'PgSleep'"
     expiry = "SELECT held_until FROM seafoam_names WHERE name = 'other'"
+
+    def count_waits() -> int:
+        log = postgres.servers.directory / f"{postgres.name}.log"
+        return log.read_text().count("due to lock timeout")
+
     with (
         node(url, "north") as north,
         north.try_lock("blocked", lease=300, timeout=60) as blocked,
@@ -321,8 +326,12 @@ def test_a_locked_row_delays_only_its_own_name(postgres: Postgres) -> None:
                 return len(expiries) > 4
 
             until("the other lock is renewed", is_renewed)
-            with north.try_lock("new", timeout=60) as new:
-                assert new
+            waits = count_waits()
+            for number in range(30):
+                with north.try_lock(f"new {number}", timeout=60) as new:
+                    assert new
+            # A busy machine can make a few requests wait for their table. Each lock would add two.
+            assert count_waits() - waits < 10
         finally:
             postgres.ask(f"SELECT pg_cancel_backend(pid) {sleepers}")
         assert blocked.held()

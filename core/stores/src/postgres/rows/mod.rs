@@ -3,6 +3,7 @@
 mod accesses;
 pub(crate) mod conversion;
 pub(super) mod grants;
+mod locked;
 mod results;
 mod sql;
 pub(super) mod start;
@@ -15,8 +16,8 @@ use std::time::Duration;
 
 use seafoam_os::sync::Mutex;
 use seafoam_proto::hash::checksum;
-use seafoam_proto::unstable::rows::{MARKER, RowOutcome, RowRequest, RowResponse};
-use tokio::time::Instant;
+use seafoam_proto::unstable::rows::{Exchange, MARKER, RowOutcome, RowRequest, RowResponse};
+use tokio::time::{Instant, sleep};
 
 use super::connection::{Failure, Row};
 use super::migration::Table;
@@ -26,7 +27,8 @@ use super::pool::TABLE_TIMEOUT;
 use super::records::{LOCK_NOT_AVAILABLE, Records, UNDEFINED_TABLE, lock_timeout};
 use super::table::columns;
 use crate::host::{Reminder, logged};
-use sql::{Form, Tables};
+use locked::LockedRows;
+use sql::{ExchangeForm, Form, Tables};
 use sweep::Sweeper;
 
 /// Makes the planner use the primary key. A plan is made once, perhaps for an empty table, and must
@@ -35,7 +37,7 @@ const PLANS: &str = "set_config('enable_seqscan', 'off', true), set_config('enab
     set_config('jit', 'off', true), set_config('plan_cache_mode', 'force_generic_plan', true)";
 
 /// Replaces [`ROW_WAIT`] while commits outlast it. The wait is then likely to fail, and renewals would be late by it.
-/// It also applies to the retry that skips locked rows, and to a sweep.
+/// It also applies to a statement that skips locked rows, and to a sweep.
 const SHORT_ROW_WAIT: Duration = Duration::from_millis(50);
 /// Renewals wait behind a sweep, and a long transaction can leave any number of dead rows in its way.
 const SWEEP_TIMEOUT: &str = "set_config('statement_timeout', '400ms', true)";
@@ -65,6 +67,7 @@ type StatementKey = (String, Form, Duration);
 pub(super) struct Rows {
     /// Formatting a statement takes longer than the engine needs for its request.
     statements: Mutex<BTreeMap<StatementKey, Arc<str>>>,
+    locked: Mutex<LockedRows>,
     sweeper: Mutex<Sweeper>,
     missing_since: Mutex<Option<Instant>>,
     locked_reminder: Mutex<Reminder>,
@@ -80,7 +83,7 @@ impl Rows {
         request: &RowRequest,
     ) -> Result<RowResponse, Failure> {
         let schema = records.schema()?;
-        let rows = match self.query(records, &schema, request).await {
+        let (response, visible) = match self.query(records, &schema, request).await {
             Err(failure) if failure.has_code(INSUFFICIENT_PRIVILEGE) => {
                 if !grants::copy(&records.pool, &schema).await? {
                     return Err(failure);
@@ -93,7 +96,6 @@ impl Rows {
             result => result?,
         };
         *self.missing_since.lock() = None;
-        let (response, visible) = results::decode(&rows)?;
         if records.follow_search_path(&schema, &visible).await {
             return Err(io::Error::other("the search path leads to another table now").into());
         }
@@ -107,33 +109,52 @@ impl Rows {
         Ok(response)
     }
 
-    /// Runs the statement of a request. If it fails on a locked row, it runs again without the
-    /// locked rows: one statement renews all leases of a node, so one such row must not fail the
-    /// others.
+    /// Runs the statement of a request. Returns its response, and the schema that the search path shows.
+    ///
+    /// One statement renews all leases of a node, so a locked row must not fail the others. An exchange that has
+    /// waited for such a row in vain runs again without it, and the following ones do not wait for it.
     async fn query(
         &self,
         records: &Records,
         schema: &str,
         request: &RowRequest,
-    ) -> Result<Vec<Row>, Failure> {
-        let first_record = match request {
-            RowRequest::Exchange(exchange) => exchange.rows.first().map(|row| &*row.record),
-            RowRequest::Recover(_) | RowRequest::List(_) => None,
-        };
-        let (order, began) = (first_record.unwrap_or(HEADER_ORDER), Instant::now());
+    ) -> Result<(RowResponse, String), Failure> {
+        let values = sql::parameters(&records.cluster, request);
         let wait = if records.pool.outlasts_row_wait() { SHORT_ROW_WAIT } else { ROW_WAIT };
-        let (form, values) = (Form::of(request), sql::parameters(&records.cluster, request));
-        let sql = self.statement(schema, form, wait);
-        let result = run(records, order, wait, TABLE_TIMEOUT, &sql, &values).await;
-        let (Err(failure), Form::Exchange(form)) = (&result, form) else {
-            return result;
+        let sql = self.statement(schema, Form::of(request), wait);
+        let RowRequest::Exchange(exchange) = request else {
+            let rows = run(records, HEADER_ORDER, wait, TABLE_TIMEOUT, &sql, &values).await?;
+            return Ok(results::decode(&rows)?);
         };
-        // A request that fails sooner has waited for a table, and not for a row.
-        if !failure.has_code(LOCK_NOT_AVAILABLE) || began.elapsed() < wait {
-            return result;
+        let locked = self.locked.lock().count_in(exchange);
+        if locked == 0 {
+            let began = Instant::now();
+            match run(records, order_of(exchange), wait, TABLE_TIMEOUT, &sql, &values).await {
+                // A request that fails sooner has waited for a table, and not for a row.
+                Err(failure) if failure.has_code(LOCK_NOT_AVAILABLE) && began.elapsed() >= wait => {
+                }
+                rows => return Ok(results::decode(&rows?)?),
+            }
+        } else if locked == exchange.rows.len() {
+            // The engine retries a skipped row immediately.
+            sleep(SHORT_ROW_WAIT).await;
         }
-        let sql = Tables::new(schema).exchange_unlocked(form, SHORT_ROW_WAIT);
-        let rows = run(records, order, SHORT_ROW_WAIT, TABLE_TIMEOUT, &sql, &values).await?;
+        self.skip_locked(records, schema, exchange, &values).await
+    }
+
+    /// Runs an exchange without the writes whose rows are locked.
+    async fn skip_locked(
+        &self,
+        records: &Records,
+        schema: &str,
+        exchange: &Exchange,
+        values: &[String],
+    ) -> Result<(RowResponse, String), Failure> {
+        let sql = Tables::new(schema).exchange_unlocked(ExchangeForm::of(exchange), SHORT_ROW_WAIT);
+        let rows =
+            run(records, order_of(exchange), SHORT_ROW_WAIT, TABLE_TIMEOUT, &sql, values).await?;
+        let (response, visible) = results::decode(&rows)?;
+        self.locked.lock().on_response(exchange, &response);
         // While commits are slow, it is normal that another node keeps a row locked for that long.
         if !records.pool.outlasts_row_wait() && self.locked_reminder.lock().is_due(Instant::now()) {
             logged!(
@@ -142,7 +163,7 @@ impl Rows {
                  A slow commit of another node can cause this too"
             );
         }
-        Ok(rows)
+        Ok((response, visible))
     }
 
     fn statement(&self, schema: &str, form: Form, wait: Duration) -> Arc<str> {
@@ -211,6 +232,11 @@ impl Rows {
             logged!(Debug, "arbiter: expired rows stay for now: {failure}");
         }
     }
+}
+
+/// Returns the first record whose rows an exchange locks.
+fn order_of(exchange: &Exchange) -> &str {
+    exchange.rows.first().map_or(HEADER_ORDER, |row| &row.record)
 }
 
 /// Runs a statement on the rows under `timeouts`, after it has waited at most `wait` for the shared advisory lock.

@@ -44,13 +44,19 @@ pub(super) struct ExchangeForm {
     may_add_rows: bool,
 }
 
+impl ExchangeForm {
+    pub(super) fn of(Exchange { rows, .. }: &Exchange) -> Self {
+        Self {
+            is_single: rows.len() == 1,
+            may_add_rows: rows.iter().any(|row| row.write.is_some() && row.expected.is_none()),
+        }
+    }
+}
+
 impl Form {
     pub(super) fn of(request: &RowRequest) -> Self {
         match request {
-            RowRequest::Exchange(Exchange { rows, .. }) => Self::Exchange(ExchangeForm {
-                is_single: rows.len() == 1,
-                may_add_rows: rows.iter().any(|row| row.write.is_some() && row.expected.is_none()),
-            }),
+            RowRequest::Exchange(exchange) => Self::Exchange(ExchangeForm::of(exchange)),
             RowRequest::Recover(_) => Self::Recover,
             RowRequest::List(_) => Self::List,
         }
