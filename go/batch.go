@@ -15,7 +15,7 @@ const (
 	// batchEvents is the maximum number of events that one C call returns. A larger batch would not
 	// reduce the cost of an event, and an event that the program keeps would keep more memory alive.
 	batchEvents = 256
-	// batchBytes is the initial size of a buffer. Any single event fits.
+	// batchBytes is the initial size of a buffer. Any single event fits, except work with many keys.
 	batchBytes = flatAnyEventBytes
 	// batchBytesMost is the maximum size of a buffer, in case an event does not fit in batchBytes.
 	batchBytesMost = 128 << 20
@@ -73,7 +73,7 @@ func pull(raw uintptr, like **Node) (*batch, error) {
 	for {
 		// The buffer is on the heap, and refers to the memory until the call has returned.
 		buffer.target, buffer.loan, buffer.failure = into, 0, 0
-		code := seafoamFlatBorrowEvents.call(raw, batchEvents, uintptr(unsafe.Pointer(unsafe.SliceData(into))),
+		code := seafoamFlatBorrowEvents.call(raw, 0, batchEvents, uintptr(unsafe.Pointer(unsafe.SliceData(into))),
 			uintptr(len(into)), uintptr(unsafe.Pointer(&buffer.loan)), uintptr(unsafe.Pointer(&buffer.failure)))
 		buffer.target = nil
 		if ErrorCode(int32(code)) == ErrTimeout {

@@ -771,8 +771,8 @@ enum {
 #define SEAFOAM_FLAT_VERSION 1
 
 /**
- * Size of a buffer that has room for any single event, in bytes. A larger buffer can receive more
- * events per call.
+ * Size of a buffer that has room for any single event of a cluster, in bytes. An event of a group
+ * can need more. A larger buffer can also receive more events per call.
  */
 #define SEAFOAM_FLAT_ANY_EVENT_BYTES 131072
 
@@ -4303,8 +4303,7 @@ void seafoam_events_free(seafoam_events *events);
  * borrowed.
  * Threads: any.
  * Errors: `SEAFOAM_INVALID_CONFIG` if `most` is 0, or if the next event does not fit: it stays in
- * the queue, and a buffer of `SEAFOAM_FLAT_ANY_EVENT_BYTES` is always large enough. Those of
- * `seafoam_events_next`.
+ * the queue, and the message names its size. Those of `seafoam_events_next`.
  */
 seafoam_code seafoam_events_next_flat(seafoam_events *events,
                                       int64_t timeout_millis,

@@ -4773,8 +4773,7 @@ pub unsafe extern "C" fn seafoam_events_free(
 /// borrowed.
 /// Threads: any.
 /// Errors: `SEAFOAM_INVALID_CONFIG` if `most` is 0, or if the next event does not fit: it stays in
-/// the queue, and a buffer of `SEAFOAM_FLAT_ANY_EVENT_BYTES` is always large enough. Those of
-/// `seafoam_events_next`.
+/// the queue, and the message names its size. Those of `seafoam_events_next`.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn seafoam_events_next_flat(
     events: *mut seafoam_events,
@@ -4997,13 +4996,14 @@ pub unsafe extern "C" fn seafoam_flat_command_fail(
     }) }
 }
 
-/// Writes a batch as `seafoam_events_next_flat` does, without waiting. Unless `*loan` is NULL, the batch can point
+/// Writes a batch as `seafoam_events_next_flat` does. Unless `*loan` is NULL, the batch can point
 /// to payloads, which are valid until `seafoam_flat_loan_free`.
 ///
 /// cbindgen:ignore
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn seafoam_flat_borrow_events(
     events: *mut seafoam_events,
+    timeout_millis: i64,
     most: usize,
     buffer: *mut c_void,
     capacity: usize,
@@ -5013,7 +5013,7 @@ pub unsafe extern "C" fn seafoam_flat_borrow_events(
     // SAFETY: the caller passes the pointers that the header describes.
     unsafe { abi::run_fallible(error, || {
         let loan = Out::new(loan).required("loan")?;
-        crate::flat_loan::seafoam_flat_borrow_events(abi::borrow(events, "events")?, most, abi::buffer_at(buffer, capacity)?, loan)
+        crate::flat_loan::seafoam_flat_borrow_events(abi::borrow(events, "events")?, abi::timeout(timeout_millis), most, abi::buffer_at(buffer, capacity)?, loan)
     }) }
 }
 

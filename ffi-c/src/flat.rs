@@ -15,8 +15,8 @@ use crate::events::{BATCH, seafoam_events};
 /// of the structs without a new version, so step from record to record by `event_size` and
 /// `node_size`. Any other change raises the version.
 pub const SEAFOAM_FLAT_VERSION: u32 = 1;
-/// Size of a buffer that has room for any single event, in bytes. A larger buffer can receive more
-/// events per call.
+/// Size of a buffer that has room for any single event of a cluster, in bytes. An event of a group
+/// can need more. A larger buffer can also receive more events per call.
 pub const SEAFOAM_FLAT_ANY_EVENT_BYTES: usize = 131_072;
 /// Value of `node` for a flat event without a node.
 pub const SEAFOAM_FLAT_NO_NODE: u32 = 0xffff_ffff;
@@ -199,8 +199,7 @@ fn read<E: EventType + Flat>(
 /// borrowed.
 /// Threads: any.
 /// Errors: `SEAFOAM_INVALID_CONFIG` if `most` is 0, or if the next event does not fit: it stays in
-/// the queue, and a buffer of `SEAFOAM_FLAT_ANY_EVENT_BYTES` is always large enough. Those of
-/// `seafoam_events_next`.
+/// the queue, and the message names its size. Those of `seafoam_events_next`.
 pub(crate) fn seafoam_events_next_flat(
     events: &NonConst<seafoam_events>,
     timeout: Duration,

@@ -1,4 +1,4 @@
-//! Flat batches that point to long payloads instead of containing them, so that the Go package copies each only
+//! Flat batches that point to long payloads instead of containing them, so that Go and Java copy each only
 //! once. Not in the header and not part of the ABI.
 
 use std::any::Any;
@@ -63,17 +63,18 @@ impl<E: Flat> Flat for Lending<'_, E> {
     }
 }
 
-/// Writes a batch of the queued events to `memory`, without waiting. If the batch points to
+/// Writes a batch of the events that fit to `memory`. If the batch points to
 /// payloads, `loan` receives the handle that keeps them alive.
 fn lend<E: EventType + Flat>(
     source: (&Events<E>, &seafoam_events),
+    timeout: Duration,
     most: usize,
     memory: &mut Buffer,
     loan: Out<*mut seafoam_flat_loan>,
 ) -> Result<seafoam_code> {
     let mut lent_bytes = 0;
     let mut events =
-        take_fitting(source, Duration::ZERO, most, memory.len(), |size: Size, event| {
+        take_fitting(source, timeout, most, memory.len(), |size: Size, event| {
             (lent_bytes < MAX_LOAN_BYTES).then(|| {
                 let event = Lending::new(event);
                 lent_bytes += event.lent_bytes;
@@ -93,17 +94,18 @@ fn lend<E: EventType + Flat>(
     Ok(OK)
 }
 
-/// Writes a batch as `seafoam_events_next_flat` does, without waiting. Unless `*loan` is NULL, the batch can point
+/// Writes a batch as `seafoam_events_next_flat` does. Unless `*loan` is NULL, the batch can point
 /// to payloads, which are valid until `seafoam_flat_loan_free`.
 pub(crate) fn seafoam_flat_borrow_events(
     events: &NonConst<seafoam_events>,
+    timeout: Duration,
     most: usize,
     buffer: &mut Buffer,
     loan: Out<*mut seafoam_flat_loan>,
 ) -> Result<seafoam_code> {
     match &events.events {
-        AnyEvents::Cluster(own) => lend((own, events), most, buffer, loan),
-        AnyEvents::Group(own) => lend((own, events), most, buffer, loan),
+        AnyEvents::Cluster(own) => lend((own, events), timeout, most, buffer, loan),
+        AnyEvents::Group(own) => lend((own, events), timeout, most, buffer, loan),
     }
 }
 

@@ -468,15 +468,6 @@ super::define_methods! {
         => crate::exports::seafoam_events_close(events.get());
     c"eventsFree" c"(J[J)J" (events: Long) []
         => crate::exports::seafoam_events_free(events.get());
-    c"eventsNextFlat" c"(JJJLjava/nio/ByteBuffer;[J)J" (events: Long, timeout_millis: Long, most: Long, buffer: Buffer) [count, error]
-        => crate::exports::seafoam_events_next_flat(
-            events.get(),
-            timeout_millis.get(),
-            most.get(),
-            buffer.get(),
-            buffer.len(),
-            &raw mut count,
-            &raw mut error);
     c"flatCacheOpen" c"(J[B[J)J" (cluster: Long, name: Bytes) [cache, error]
         => crate::exports::seafoam_flat_cache_open(
             cluster.get(),
@@ -536,6 +527,17 @@ super::define_methods! {
             state.get(),
             message.get(),
             &raw mut error);
+    c"flatBorrowEvents" c"(JJJLjava/nio/ByteBuffer;[J)J" (events: Long, timeout_millis: Long, most: Long, buffer: Buffer) [loan, error]
+        => crate::exports::seafoam_flat_borrow_events(
+            events.get(),
+            timeout_millis.get(),
+            most.get(),
+            buffer.get(),
+            buffer.len(),
+            &raw mut loan,
+            &raw mut error);
+    c"flatLoanFree" c"(J[J)J" (loan: Long) []
+        => crate::exports::seafoam_flat_loan_free(loan.get());
     c"flatLogOfCluster" c"(J[J)J" (cluster: Long) [log, error]
         => crate::exports::seafoam_flat_log_of_cluster(cluster.get(), &raw mut log, &raw mut error);
     c"flatLogNextOfCluster" c"(J[J)J" (log: Long) [level, cluster, node, line]

@@ -1142,23 +1142,6 @@ final class C {
     Jni.eventsFree(events, null);
   }
 
-  static long eventsNextFlat(Handle events, long timeoutMillis, long most, ByteBuffer buffer) {
-    var raw = events.acquire();
-    try {
-      var stored = new long[2];
-      var result = Jni.eventsNextFlat(
-          raw,
-          timeoutMillis,
-          Arguments.notNegative("most", most),
-          buffer,
-          stored);
-      Native.check((int) result, stored[1]);
-      return stored[0];
-    } finally {
-      events.release();
-    }
-  }
-
   static long flatCacheOpen(Handle cluster, String name) {
     var raw = cluster.acquire();
     try {
@@ -1281,6 +1264,27 @@ final class C {
         Native.text("message", message),
         stored);
     Native.check((int) result, stored[0]);
+  }
+
+  static long flatBorrowEvents(Handle events, long timeoutMillis, long most, ByteBuffer buffer) {
+    var raw = events.acquire();
+    try {
+      var stored = new long[2];
+      var result = Jni.flatBorrowEvents(
+          raw,
+          timeoutMillis,
+          Arguments.notNegative("most", most),
+          buffer,
+          stored);
+      Native.check((int) result, stored[1]);
+      return stored[0];
+    } finally {
+      events.release();
+    }
+  }
+
+  static void flatLoanFree(long loan) {
+    Jni.flatLoanFree(loan, null);
   }
 
   static long flatLogOfCluster(Handle cluster) {

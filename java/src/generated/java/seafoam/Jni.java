@@ -331,13 +331,6 @@ final class Jni {
 
   static native long eventsFree(long events, long[] stored);
 
-  static native long eventsNextFlat(
-      long events,
-      long timeoutMillis,
-      long most,
-      ByteBuffer buffer,
-      long[] stored);
-
   static native long flatCacheOpen(long cluster, byte[] name, long[] stored);
 
   static native long flatCacheSend(long cache, long hasKey, byte[] key, long[] stored);
@@ -363,6 +356,15 @@ final class Jni {
   static native long flatCommandSucceed(long command, long columns, byte[] values, long[] stored);
 
   static native long flatCommandFail(long command, byte[] state, byte[] message, long[] stored);
+
+  static native long flatBorrowEvents(
+      long events,
+      long timeoutMillis,
+      long most,
+      ByteBuffer buffer,
+      long[] stored);
+
+  static native long flatLoanFree(long loan, long[] stored);
 
   static native long flatLogOfCluster(long cluster, long[] stored);
 

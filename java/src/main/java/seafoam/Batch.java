@@ -21,6 +21,9 @@ final class Batch {
   private static final int BUFFER_BYTES = Layout.FLAT_ANY_EVENT_BYTES;
   private static final int LARGEST_BUFFER_BYTES = 128 << 20;
 
+  /** Marks an event whose bytes are the address and length of its payload: see flat_loan.rs. */
+  private static final int IS_LENT = -1;
+
   /** How long events wait for space on the heap. */
   private static final long DECODE_NANOS = 10_000_000_000L;
 
@@ -54,8 +57,13 @@ final class Batch {
 
   private static Event[] pull(Handle events, long millis, ByteBuffer buffer, Recovery recovery) {
     try {
-      var count = C.eventsNextFlat(events, millis, MOST_EVENTS, buffer);
-      return count == 0 ? null : decode(buffer, recovery);
+      buffer.putInt(Layout.BATCH_EVENTS, 0); // a call that finds no event writes nothing
+      var loan = C.flatBorrowEvents(events, millis, MOST_EVENTS, buffer);
+      try {
+        return buffer.getInt(Layout.BATCH_EVENTS) == 0 ? null : decode(buffer, recovery);
+      } finally {
+        C.flatLoanFree(loan);
+      }
     } catch (SeafoamException failure) {
       var isTooSmall = failure.code() == ErrorCode.INVALID_CONFIG;
       if (!isTooSmall || buffer.capacity() >= LARGEST_BUFFER_BYTES) {
@@ -155,7 +163,10 @@ final class Batch {
   }
 
   byte[] bytes(int event) {
-    return copy(start(event + Layout.EVENT_BYTES), length(event + Layout.EVENT_BYTES));
+    var at = start(event + Layout.EVENT_BYTES);
+    return previous(event) == IS_LENT
+        ? Jni.readBytes(memory.getLong(at), memory.getLong(at + Long.BYTES))
+        : copy(at, length(event + Layout.EVENT_BYTES));
   }
 
   List<String> textLines(int event) {

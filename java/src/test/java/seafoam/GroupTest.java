@@ -133,6 +133,21 @@ class GroupTest extends Support {
     assertArrayEquals(large, client.ask(large, PATIENCE).toList().get(0).bytes());
   }
 
+  @Test
+  void copiedAndLentPayloadsShareABatch() throws Exception {
+    var random = new Random(1);
+    var payloads = IntStream.of(0, 16, 2047, 2048, 1, 200_000, 16, 1 << 20, 2048, 0)
+        .mapToObj(byte[]::new)
+        .toList();
+    for (var payload : payloads) {
+      random.nextBytes(payload);
+      client.send("b", payload, PATIENCE);
+    }
+    for (var payload : payloads) {
+      assertArrayEquals(payload, next(server.events(), MessageEvent.class).bytes());
+    }
+  }
+
   // Safety test: never retried.
   @Test
   void whatWasPostedBeforeCloseArrives() throws Exception {
