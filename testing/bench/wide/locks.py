@@ -8,8 +8,8 @@ from pathlib import Path
 import stores
 from measure import Bench, Side
 from report import Goal
-from servers import ETCD_PORT, raft_leader, start_etcd
-from team import Cluster, Worker, client_of, together
+from servers import start_etcd
+from team import Cluster, Worker, client_of, start_etcd_clients, together
 
 _SERVER = "pg_postmaster_start_time()"
 TABLES = f"""SET ROLE shop;
@@ -134,10 +134,7 @@ def measure_voters(bench: Bench) -> None:
         return
     etcd, cluster = start_etcd(), Cluster(["v1", "v2", "v3"])
     voters = cluster.start("c", ["v1", "v2", "v3"])
-    raft_leader()
-    urls = " ".join(f"http://127.0.0.1:{ETCD_PORT + index}" for index in range(3))
-    clients = [Worker("go", {"WIDE_ETCD": urls}) for _ in CONTENDERS]
-    together(clients, "etcd.connect")
+    clients = start_etcd_clients(len(CONTENDERS))
     for language in languages:
         with bench.part(f"voters in {language}"):
             own = Side("seafoam", cluster.start(language, [language]), "lock", others=voters)

@@ -99,7 +99,7 @@ class Bench:
             print("not measured:", self.problems[-1], file=sys.stderr)
 
     def compare(self, name: str, goal: Goal, own: Side, *baselines: Side, size: str = "") -> None:
-        """Measure a row, if it is chosen. Further baselines have a weaker guarantee."""
+        """Measure a row, if it is chosen. The goal is for the first baseline."""
         language, sides = own.callers[0].language, [own, *baselines]
         if not self.languages(name, among=[language]):
             return

@@ -54,7 +54,7 @@ class Row:
     size: str
     goal: Goal
     sides: list[Figures]
-    """Seafoam, the baseline, and any alternatives with a weaker guarantee."""
+    """Seafoam, the baseline, and any further comparisons."""
 
     def ratio(self, side: int = 1, clock: Clock | None = None) -> float:
         """Return the median of the ratios within a turn. Above 1, seafoam is better."""

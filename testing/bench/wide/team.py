@@ -14,6 +14,7 @@ from collections.abc import Iterable, Sequence
 from pathlib import Path
 
 from processes import NETWORK, TOOLS, WORK, Process, collect
+from servers import ETCD_PORT, raft_leader
 
 LANGUAGES = ("c", "cpp", "rust", "go", "java", "node", "python", "asyncio")
 CORES = os.sched_getaffinity(0)
@@ -100,6 +101,15 @@ def together(workers: Sequence[Worker], operation: str, size: int = 0, count: in
 def client_of(language: str, variables: Variables | None = None, name: str = "a") -> Worker:
     """Start a worker that has clients of Redis and PostgreSQL for this language."""
     return Worker("clients" if language in ("c", "cpp", "rust") else language, variables, name)
+
+
+def start_etcd_clients(count: int) -> list[Worker]:
+    """Start clients of the running etcd servers, once those have a leader."""
+    raft_leader()
+    urls = " ".join(f"http://127.0.0.1:{ETCD_PORT + index}" for index in range(3))
+    clients = [Worker("go", {"WIDE_ETCD": urls}) for _ in range(count)]
+    together(clients, "etcd.connect")
+    return clients
 
 
 class Cluster:

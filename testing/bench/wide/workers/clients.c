@@ -1,6 +1,10 @@
-// Calls Redis with hiredis, and PostgreSQL with libpq: the baselines of C, C++ and Rust.
+// Calls Redis with hiredis, and PostgreSQL with libpq: the baselines of C, C++ and Rust. Also
+// relays bare packets, which is the least that a confirmed read costs.
 #include <hiredis/hiredis.h>
 #include <libpq-fe.h>
+#include <netinet/in.h>
+#include <pthread.h>
+#include <unistd.h>
 
 #include "protocol.h"
 
@@ -9,6 +13,8 @@ static const char* const STATEMENTS[] = {"first", "second"};
 static redisContext* redis;
 static PGconn* postgres;
 static int statement_count;
+static int relay_listener = -1;
+static int next_relay = -1;
 
 static void connect_redis(long) {
   redis = redisConnect("127.0.0.1", (int)size);
@@ -68,6 +74,41 @@ static void execute(long number) {
   }
 }
 
+// Returns a TCP socket that `attach` has bound or connected to the port `size` on loopback.
+static int open_socket(typeof(connect) attach) {
+  const struct sockaddr_in address = {
+      .sin_family = AF_INET, .sin_port = htons(size), .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
+  const int opened = socket(AF_INET, SOCK_STREAM, 0);
+  expect(attach(opened, (const struct sockaddr*)&address, sizeof address) == 0, "no socket");
+  return opened;
+}
+
+static void connect_relay(long) { next_relay = open_socket(connect); }
+
+static void ask_relay(long) {
+  char byte = 0;
+  expect(write(next_relay, &byte, 1) == 1 && read(next_relay, &byte, 1) == 1, "no response");
+}
+
+// Responds to each byte of one client, after the next relay has if there is one.
+static void* relay(void*) {
+  const int client = accept(relay_listener, nullptr, nullptr);
+  for (char byte; read(client, &byte, 1) == 1;) {
+    if (next_relay >= 0) {
+      ask_relay(0);
+    }
+    expect(write(client, &byte, 1) == 1, "not sent");
+  }
+  return nullptr;
+}
+
+static void start_relay(long) {
+  relay_listener = open_socket(bind);
+  pthread_t thread;
+  expect(listen(relay_listener, 1) == 0, "not listening");
+  expect(pthread_create(&thread, nullptr, relay, nullptr) == 0, "no thread");
+}
+
 int main() {
   obey((Operation[]){
       {"redis.connect", connect_redis},
@@ -76,6 +117,9 @@ int main() {
       {"redis.get", get},
       {"sql.prepare", prepare},
       {"sql", execute},
+      {"relay.start", start_relay},
+      {"relay.connect", connect_relay},
+      {"relay.ask", ask_relay},
       {},
   });
 }

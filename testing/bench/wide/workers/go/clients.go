@@ -118,6 +118,8 @@ func init() {
 			client := must(etcd.NewFromURLs(strings.Fields(os.Getenv("WIDE_ETCD"))))
 			session = must(concurrency.NewSession(client))
 		},
+		"etcd.put":     func(int) { must(session.Client().Put(ctx, keys[0], string(payload))) },
+		"etcd.get":     func(int) { expect(bytes.Equal(must(session.Client().Get(ctx, keys[0])).Kvs[0].Value, payload)) },
 		"etcd.lock":    func(n int) { lockInEtcd(nameOf(n), func() {}) },
 		"etcd.contend": func(int) { lockInEtcd("contended", exclusive) },
 	})
