@@ -286,3 +286,29 @@ fn a_caller_that_passes_a_lock_on_enters_its_queue_again_without_a_read() {
     // The next holder reads and writes, and the last one writes twice: to release the lock, and to wait again.
     assert!(requests.iter().all(|requests| (400..450).contains(requests)), "{requests:?}");
 }
+
+#[test]
+fn locked_rows_neither_flood_the_store_nor_delay_other_names() {
+    let world = &mut with_rows(1);
+    world.store().distances.insert(0, millis(1));
+    let blocked = ["a", "b", "c"].map(|name| Call::waiter(world, 0, name, None).held(world));
+    world.store().lock_rows(true);
+    for call in blocked {
+        call.end(world, None);
+        world.run(millis(13));
+    }
+    let before = world.store().row_requests;
+    world.run(seconds(1));
+    // A read and a write after each pause.
+    let requests = world.store().row_requests - before;
+    assert!((10..=25).contains(&requests), "{requests}");
+    for number in 0..20 {
+        let other = Call::waiter(world, 0, &format!("other {number}"), None);
+        world.run(millis(15));
+        assert!(other.start(world).is_some(), "{number}");
+    }
+    assert!(blocked.iter().all(|call| call.status(world) == RunStatus::Ending));
+    world.store().lock_rows(false);
+    world.run(millis(150));
+    assert!(blocked.iter().all(|call| call.status(world) == RunStatus::Over(Ok(None))));
+}

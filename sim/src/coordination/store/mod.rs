@@ -103,6 +103,11 @@ impl Store {
         self.rows.delete_all();
     }
 
+    /// Lets another transaction lock the rows that the table has now, or ends that transaction.
+    pub fn lock_rows(&mut self, are_locked: bool) {
+        self.rows.set_locked(are_locked);
+    }
+
     /// Returns the number of names in that table.
     #[must_use]
     pub fn row_count(&self) -> usize {

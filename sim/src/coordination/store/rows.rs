@@ -1,6 +1,6 @@
 //! The table of names, as the statements for PostgreSQL change it.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -25,6 +25,8 @@ struct Row {
 #[derive(Clone, Debug, Default)]
 pub(super) struct Rows {
     rows: BTreeMap<Place, Row>,
+    /// The rows that another transaction keeps locked.
+    locked: BTreeSet<Place>,
     header: Header,
     recovery_began: Duration,
     /// The first part of each version.
@@ -41,6 +43,10 @@ impl Rows {
     pub(super) fn delete_all(&mut self) {
         self.rows.clear();
         self.header = Header { integrity: Integrity::Lost, ..Header::default() };
+    }
+
+    pub(super) fn set_locked(&mut self, are_locked: bool) {
+        self.locked = self.rows.keys().filter(|_| are_locked).cloned().collect();
     }
 
     pub(super) fn restart(&mut self, server: u64) {
@@ -121,11 +127,11 @@ impl Rows {
                 && premise.is_recovering != header.recovery.is_zero()
                 && (access.expected.is_some() || token < premise.least_token)
         });
-        match &access.write {
-            Some(row) if is_expected && has_premise && clock < exchange.deadline => {
-                RowOutcome::Written(self.write(place, row, clock))
-            }
-            Some(_) | None => RowOutcome::Found(found),
+        let is_allowed = is_expected && has_premise && clock < exchange.deadline;
+        match access.write.as_ref().filter(|_| is_allowed) {
+            Some(_) if self.locked.contains(&place) => RowOutcome::Locked,
+            Some(row) => RowOutcome::Written(self.write(place, row, clock)),
+            None => RowOutcome::Found(found),
         }
     }
 

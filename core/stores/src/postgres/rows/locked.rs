@@ -6,7 +6,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use seafoam_proto::unstable::rows::{Exchange, RowResponse};
+use seafoam_proto::unstable::rows::{Exchange, RowOutcome, RowResponse};
 use tokio::time::Instant;
 
 /// Time after which a row that no request has tried to write is forgotten.
@@ -17,24 +17,19 @@ const MEMORY: Duration = Duration::from_secs(3);
 pub(super) struct LockedRows(BTreeMap<[u8; 16], Instant>);
 
 impl LockedRows {
-    /// Returns the number of locked rows that an exchange would write.
-    pub(super) fn count_in(&mut self, exchange: &Exchange) -> usize {
+    /// Returns whether an exchange would write one of these rows.
+    pub(super) fn is_written_by(&mut self, exchange: &Exchange) -> bool {
         self.0.retain(|_, skipped_at| skipped_at.elapsed() < MEMORY);
-        exchange
-            .rows
-            .iter()
-            .filter(|row| row.write.is_some() && self.0.contains_key(&row.key))
-            .count()
+        exchange.rows.iter().any(|row| row.write.is_some() && self.0.contains_key(&row.key))
     }
 
-    /// Handles the response to an exchange that has skipped locked rows. Those have no outcome.
-    pub(super) fn on_response(&mut self, exchange: &Exchange, response: &RowResponse) {
+    /// Remembers the rows that an exchange has skipped, and gives them the outcome that they lack.
+    pub(super) fn note_skipped(&mut self, exchange: &Exchange, response: &mut RowResponse) {
         for row in exchange.rows.iter().filter(|row| row.write.is_some()) {
-            if response.rows.contains_key(&row.key) {
-                self.0.remove(&row.key);
-            } else {
-                self.0.insert(row.key, Instant::now());
-            }
+            match response.rows.entry(row.key).or_insert(RowOutcome::Locked) {
+                RowOutcome::Locked => self.0.insert(row.key, Instant::now()),
+                _ => self.0.remove(&row.key),
+            };
         }
     }
 }

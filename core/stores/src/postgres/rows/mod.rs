@@ -17,7 +17,7 @@ use std::time::Duration;
 use seafoam_os::sync::Mutex;
 use seafoam_proto::hash::checksum;
 use seafoam_proto::unstable::rows::{Exchange, MARKER, RowOutcome, RowRequest, RowResponse};
-use tokio::time::{Instant, sleep};
+use tokio::time::Instant;
 
 use super::connection::{Failure, Row};
 use super::migration::Table;
@@ -126,8 +126,7 @@ impl Rows {
             let rows = run(records, HEADER_ORDER, wait, TABLE_TIMEOUT, &sql, &values).await?;
             return Ok(results::decode(&rows)?);
         };
-        let locked = self.locked.lock().count_in(exchange);
-        if locked == 0 {
+        if !self.locked.lock().is_written_by(exchange) {
             let began = Instant::now();
             match run(records, order_of(exchange), wait, TABLE_TIMEOUT, &sql, &values).await {
                 // A request that fails sooner has waited for a table, and not for a row.
@@ -135,9 +134,6 @@ impl Rows {
                 }
                 rows => return Ok(results::decode(&rows?)?),
             }
-        } else if locked == exchange.rows.len() {
-            // The engine retries a skipped row immediately.
-            sleep(SHORT_ROW_WAIT).await;
         }
         self.skip_locked(records, schema, exchange, &values).await
     }
@@ -153,8 +149,8 @@ impl Rows {
         let sql = Tables::new(schema).exchange_unlocked(ExchangeForm::of(exchange), SHORT_ROW_WAIT);
         let rows =
             run(records, order_of(exchange), SHORT_ROW_WAIT, TABLE_TIMEOUT, &sql, values).await?;
-        let (response, visible) = results::decode(&rows)?;
-        self.locked.lock().on_response(exchange, &response);
+        let (mut response, visible) = results::decode(&rows)?;
+        self.locked.lock().note_skipped(exchange, &mut response);
         // While commits are slow, it is normal that another node keeps a row locked for that long.
         if !records.pool.outlasts_row_wait() && self.locked_reminder.lock().is_due(Instant::now()) {
             logged!(

@@ -42,6 +42,8 @@ use crate::wire::ClaimKey;
 /// Bounds of the pause after a failure. It doubles each time.
 const FIRST_PAUSE: Duration = Duration::from_millis(100);
 const LONGEST_PAUSE: Duration = Duration::from_millis(500);
+/// Pause before the next access to rows that another transaction keeps locked.
+const LOCKED_PAUSE: Duration = Duration::from_millis(100);
 /// Time for which a renewal waits for the others that are due at the same instant.
 const RENEWAL_BATCH_DELAY: Duration = Duration::from_millis(1);
 /// Longest time for which a request waits for the next calls of callers that have just released a lock. It is at most
@@ -118,6 +120,9 @@ pub(crate) struct RowRegisters {
     due: Time,
     /// The names without an urgent request, which wait until an exchange has capacity.
     queue: VecDeque<ClaimKey>,
+    /// The names whose rows were locked, and when they become ready again.
+    locked: PagedSet<ClaimKey>,
+    locked_until: Time,
     in_flight: Option<RowsInFlight>,
     sample: StoreSample,
     pruned_at: Time,
@@ -309,6 +314,25 @@ impl RowRegisters {
     /// Sends what is due. Returns when to call this again.
     pub(crate) fn update(&mut self, ctx: &mut Context, now: Time, store: &StoreState) -> Time {
         self.prune(now, ctx.lease());
+        let retry_at = self.retry_locked(now);
+        self.send_due(ctx, now, store).min(retry_at)
+    }
+
+    /// Makes the names of locked rows ready after their pause. Returns when that is due.
+    fn retry_locked(&mut self, now: Time) -> Time {
+        if now < self.locked_until {
+            return self.locked_until;
+        }
+        for key in mem::take(&mut self.locked) {
+            if self.names.get(&key).is_some_and(|name| name.sent.is_none()) {
+                self.make_ready(key, now);
+            }
+        }
+        Time::NEVER
+    }
+
+    /// Begins an exchange if one is due. Returns when the next one can be.
+    fn send_due(&mut self, ctx: &mut Context, now: Time, store: &StoreState) -> Time {
         let gathered_at = if self.follow_ups > 0 { self.follow_ups_until } else { Time::ZERO };
         let wanted = if self.has_waiting_names() { self.due.max(gathered_at) } else { Time::NEVER };
         let due =
@@ -434,12 +458,19 @@ impl RowRegisters {
         self.sample = StoreSample { received: now, clock, header, token };
         for key in keys {
             let mut name = self.names.remove(&key).unwrap_or_default();
-            self.on_outcome(ctx, store, began, key, &mut name, rows.remove(&key));
+            let outcome = rows.remove(&key);
+            let is_locked = matches!(outcome, Some(RowOutcome::Locked));
+            self.on_outcome(ctx, store, began, key, &mut name, outcome);
             let is_open = !name.requests.is_empty();
             if is_open || name.known.is_some() {
                 self.names.insert(key, name);
             }
-            if is_open {
+            if is_open && is_locked {
+                if self.locked.is_empty() {
+                    self.locked_until = now + LOCKED_PAUSE;
+                }
+                self.locked.insert(key);
+            } else if is_open {
                 self.make_ready(key, now);
             }
         }
@@ -502,7 +533,7 @@ impl RowRegisters {
             (Some(RowOutcome::NotMoved), _) => {
                 return self.returned.extend(name.requests.drain(..).map(|request| (key, request)));
             }
-            (Some(RowOutcome::Written(_)) | None, _) => return,
+            (Some(RowOutcome::Written(_) | RowOutcome::Locked) | None, _) => return,
         };
         for request in name.requests.drain(..sent) {
             self.follow_ups += usize::from(request.operation.is_end());

@@ -166,6 +166,8 @@ pub enum RowOutcome {
     Found(Option<StoredRow>),
     /// Its record has no marker.
     NotMoved,
+    /// Its write was skipped, because another transaction keeps the row locked.
+    Locked,
 }
 
 /// The result of a request. A list has only `rows` and `last`, and a recovery has nothing.
