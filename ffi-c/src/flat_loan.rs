@@ -73,14 +73,13 @@ fn lend<E: EventType + Flat>(
     loan: Out<*mut seafoam_flat_loan>,
 ) -> Result<seafoam_code> {
     let mut lent_bytes = 0;
-    let mut events =
-        take_fitting(source, timeout, most, memory.len(), |size: Size, event| {
-            (lent_bytes < MAX_LOAN_BYTES).then(|| {
-                let event = Lending::new(event);
-                lent_bytes += event.lent_bytes;
-                size.with_event(&event)
-            })
-        })?;
+    let mut events = take_fitting(source, timeout, most, memory.len(), |size: Size, event| {
+        (lent_bytes < MAX_LOAN_BYTES).then(|| {
+            let event = Lending::new(event);
+            lent_bytes += event.lent_bytes;
+            size.with_event(&event)
+        })
+    })?;
     if events.is_empty() {
         return Ok(code_of(ErrorCode::Timeout));
     }

@@ -86,8 +86,10 @@ final class Batch {
         return new Batch(buffer).events();
       } catch (OutOfMemoryError full) {
         if (System.nanoTime() - begin > DECODE_NANOS) {
-          recovery.close("events were lost because the heap has no space for them", full);
-          return new Event[] {new LaggedEvent(0)};
+          var reason = "events were lost because the heap has no space for them";
+          recovery.close(reason, full);
+          var error = new SeafoamException(ErrorCode.CLOSED, reason);
+          return new Event[] {new ClosedEvent(Optional.of(error))};
         }
         Recovery.pause();
       }

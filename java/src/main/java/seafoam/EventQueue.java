@@ -19,11 +19,12 @@ import java.util.concurrent.locks.ReentrantLock;
  */
 final class EventQueue {
   private static final long DIRECT_NANOS = TimeUnit.MILLISECONDS.toNanos(Call.DIRECT_MILLIS);
+  private static final Pulled NOTHING = new Pulled();
 
   private final Handle handle;
   private final ReentrantLock lock = new ReentrantLock();
   private final Condition changed = lock.newCondition();
-  private volatile Pulled pulled = new Pulled();
+  private volatile Pulled pulled = NOTHING;
 
   /** Whether a callback gets the events. Each pull can then wait for other callbacks. */
   private volatile boolean feedsCallback;
@@ -111,13 +112,13 @@ final class EventQueue {
   /** Returns false if nothing has changed. A wait in C releases the lock. */
   private boolean pull(long millis, Recovery recovery) {
     var next = new Pulled(); // before any event is taken, which a full heap would lose
+    pulled = NOTHING; // frees the payloads that were read, whose space the next ones may need
     var mayWait = millis > 0 || feedsCallback;
     var events = mayWait ? pullUnlocked(millis, recovery) : Batch.pull(handle, 0, recovery);
     if (isEnded) {
       return true;
     }
     if (events == null) {
-      pulled = next; // so that a waiting reader keeps no payloads alive
       return false;
     }
     next.events = events;
@@ -186,7 +187,8 @@ final class EventQueue {
       Class<T> type, List<T> found, CompletableFuture<List<T>> all, Recovery recovery) {
     try {
       for (Event event; (event = refill(0, recovery)) != null; ) {
-        if (event instanceof ClosedEvent) {
+        if (event instanceof ClosedEvent closed) {
+          closed.error().ifPresent(Blocking::here);
           all.complete(List.copyOf(found));
           return;
         }

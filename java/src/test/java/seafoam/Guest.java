@@ -55,6 +55,11 @@ public final class Guest {
         cluster.tryLock("never released");
         System.exit(0);
       }
+      case "asks" -> {
+        var group = Seafoam.shared().group("g");
+        group.ready(2);
+        group.ask(new byte[0], Duration.ofMinutes(1)).forEach(_ -> {});
+      }
       case "served" -> Seafoam.shared().group("g").serve(new Handlers());
       case "busy" -> new Troubles().busyCarrier();
       case "heap" -> new Troubles().fullHeap();

@@ -55,8 +55,17 @@ class ProcessTest extends Support {
     host = start("host");
     var group = host.group("g");
     group.readyAsync(2, PATIENCE).thenRun(() -> group.post(new byte[25 << 20]));
-    var said = run(0, "served", "-Xmx24m");
+    var said = run(1, "served", "-Xmx24m");
     assertTrue(said.contains("has no space for them, so the cluster is closed"), said);
+    assertTrue(said.contains("SeafoamException: closed: events were lost"), said);
+  }
+
+  @Test
+  void aResponseThatTheHeapCannotHoldFailsTheCall() throws Exception {
+    host = start("host");
+    host.group("g").serveAsync(new Handlers().onRequest(_ -> new byte[25 << 20]));
+    var said = run(1, "asks", "-Xmx24m");
+    assertTrue(said.contains("SeafoamException: closed: events were lost"), said);
   }
 
   // Safety test: never retried.
