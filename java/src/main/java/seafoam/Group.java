@@ -409,13 +409,14 @@ public final class Group implements AutoCloseable {
    */
   public Stream<AnswerEvent> ask(byte[] bytes, Duration timeout) {
     var answers = new Events(C.groupAsk(handle, bytes, Arguments.millis(timeout)), recovery);
-    return answers.stream().mapMulti((event, sink) -> {
-      if (event instanceof AnswerEvent answer) {
-        sink.accept(answer);
-      } else if (event instanceof ClosedEvent closed) {
-        closed.error().ifPresent(Blocking::here);
-      }
-    });
+    return answers.stream()
+        .mapMulti((event, sink) -> {
+          if (event instanceof AnswerEvent answer) {
+            sink.accept(answer);
+          } else if (event instanceof ClosedEvent closed) {
+            closed.error().ifPresent(Blocking::here);
+          }
+        });
   }
 
   /** Collects the answers of {@link #ask}. */

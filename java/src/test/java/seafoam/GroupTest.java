@@ -136,9 +136,10 @@ class GroupTest extends Support {
   @Test
   void copiedAndLentPayloadsShareABatch() throws Exception {
     var random = new Random(1);
-    var payloads = IntStream.of(0, 16, 2047, 2048, 1, 200_000, 16, 1 << 20, 2048, 0)
-        .mapToObj(byte[]::new)
-        .toList();
+    var payloads =
+        IntStream.of(0, 16, 2047, 2048, 1, 200_000, 16, 1 << 20, 2048, 0)
+            .mapToObj(byte[]::new)
+            .toList();
     for (var payload : payloads) {
       random.nextBytes(payload);
       client.send("b", payload, PATIENCE);
