@@ -104,6 +104,8 @@ final class Server {
           call(event, true);
         } else if (event instanceof WorkEvent notice) { // here, it reports a cancelled request
           Optional.ofNullable(openRequests.get(notice.id())).ifPresent(Work::stop);
+        } else if (event instanceof ClosedEvent closed && failure == null) {
+          closed.error().ifPresent(error -> failure = error);
         }
       } catch (InterruptedException interrupted) {
         wasInterrupted = true;

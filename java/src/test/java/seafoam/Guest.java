@@ -55,6 +55,8 @@ public final class Guest {
         cluster.tryLock("never released");
         System.exit(0);
       }
+      case "overdue" ->
+          Seafoam.shared().group("g").serve(new Handlers().onMessage(_ -> Thread.sleep(60_000)));
       case "asks" -> {
         var group = Seafoam.shared().group("g");
         group.ready(2);

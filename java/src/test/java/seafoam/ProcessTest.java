@@ -61,6 +61,20 @@ class ProcessTest extends Support {
   }
 
   @Test
+  void anOverdueRequestThatTheHeapCannotHoldFailsServe() throws Exception {
+    host = start("host");
+    var group = host.group("g");
+    group
+        .readyAsync(2, PATIENCE)
+        .thenRun(() -> {
+          group.post("keeps the handler busy");
+          group.askAsync(new byte[25 << 20], PATIENCE);
+        });
+    var said = run(1, "overdue", "-Xmx24m");
+    assertTrue(said.contains("SeafoamException: closed: events were lost"), said);
+  }
+
+  @Test
   void aResponseThatTheHeapCannotHoldFailsTheCall() throws Exception {
     host = start("host");
     host.group("g").serveAsync(new Handlers().onRequest(_ -> new byte[25 << 20]));
