@@ -339,6 +339,47 @@ def test_a_locked_row_delays_only_its_own_name(postgres: Postgres) -> None:
 
 
 @pytest.mark.slow
+def test_uncommitted_insertions_delay_no_renewal(postgres: Postgres) -> None:
+    url, names = postgres.url(), [f"blocked {number}" for number in range(6)]
+    assert "uses rows" in store(url, "rows")
+    remove = """CREATE TABLE saved AS SELECT * FROM seafoam_names WHERE name LIKE 'blocked%';
+        DELETE FROM seafoam_names WHERE name LIKE 'blocked%'"""
+    restore = "INSERT INTO seafoam_names SELECT * FROM saved; SELECT pg_sleep(300)"
+    sleepers = "FROM pg_stat_activity WHERE wait_event = 'PgSleep'"
+    expiry = "SELECT held_until FROM seafoam_names WHERE name = 'other'"
+    with (
+        node(url, "north") as north,
+        north.try_lock("other", lease=300, timeout=60) as other,
+        ThreadPoolExecutor(len(names) + 1) as pool,
+    ):
+
+        def takes(name: str) -> bool:
+            with north.try_lock(name, timeout=120) as lock:
+                return bool(lock)
+
+        def await_renewal() -> None:
+            before = postgres.ask(expiry)
+            until("the other lock is renewed", lambda: postgres.ask(expiry) != before)
+
+        assert all(map(takes, names))
+        postgres.ask(remove)
+        pool.submit(postgres.ask, restore)
+        try:
+            until("the rows are inserted", lambda: postgres.ask(f"SELECT pid {sleepers}"))
+            calls = []
+            # Calls that begin at different times do not write in the same requests.
+            for name in names:
+                calls.append(pool.submit(takes, name))
+                await_renewal()
+                await_renewal()
+            assert not any(call.done() for call in calls)
+        finally:
+            postgres.ask(f"SELECT pg_cancel_backend(pid) {sleepers}")
+        assert all(call.result() for call in calls)
+        assert other.held()
+
+
+@pytest.mark.slow
 def test_a_busy_node_follows_its_url_to_another_writable_server(
     postgres: Postgres, tmp_path: Path
 ) -> None:

@@ -146,9 +146,18 @@ impl Rows {
         exchange: &Exchange,
         values: &[String],
     ) -> Result<(RowResponse, String), Failure> {
-        let sql = Tables::new(schema).exchange_unlocked(ExchangeForm::of(exchange), SHORT_ROW_WAIT);
-        let rows =
-            run(records, order_of(exchange), SHORT_ROW_WAIT, TABLE_TIMEOUT, &sql, values).await?;
+        let form = ExchangeForm::of(exchange);
+        let attempt = async |adds_rows| {
+            let sql = Tables::new(schema).exchange_unlocked(form, adds_rows, SHORT_ROW_WAIT);
+            run(records, order_of(exchange), SHORT_ROW_WAIT, TABLE_TIMEOUT, &sql, values).await
+        };
+        let rows = match attempt(true).await {
+            // No statement can see a row whose insertion is not committed, so it cannot skip only that one.
+            Err(failure) if failure.has_code(LOCK_NOT_AVAILABLE) && form.may_add_rows => {
+                attempt(false).await?
+            }
+            rows => rows?,
+        };
         let (mut response, visible) = results::decode(&rows)?;
         self.locked.lock().note_skipped(exchange, &mut response);
         // While commits are slow, it is normal that another node keeps a row locked for that long.

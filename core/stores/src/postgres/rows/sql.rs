@@ -41,7 +41,7 @@ pub(super) enum Form {
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct ExchangeForm {
     is_single: bool,
-    may_add_rows: bool,
+    pub(super) may_add_rows: bool,
 }
 
 impl ExchangeForm {
@@ -111,9 +111,15 @@ impl Tables {
     }
 
     /// Returns a statement with the same parameters that leaves out the rows which other transactions have locked.
-    pub(super) fn exchange_unlocked(&self, form: ExchangeForm, wait: Duration) -> String {
+    /// Unless it `adds_rows`, it also leaves out missing ones, which another transaction may be inserting.
+    pub(super) fn exchange_unlocked(
+        &self,
+        form: ExchangeForm,
+        adds_rows: bool,
+        wait: Duration,
+    ) -> String {
         let condition = format!(
-            "is_allowed AND (place IS NULL OR EXISTS ( \
+            "is_allowed AND (place IS NULL AND {adds_rows} OR EXISTS ( \
                SELECT FROM {} WHERE ctid = place FOR NO KEY UPDATE SKIP LOCKED))",
             self.names
         );
