@@ -83,7 +83,9 @@ static int open_socket(typeof(connect) attach) {
   return opened;
 }
 
-static void connect_relay(long) { next_relay = open_socket(connect); }
+static void connect_relay(long) {
+  next_relay = open_socket(connect);
+}
 
 static void ask_relay(long) {
   char byte = 0;
