@@ -26,10 +26,12 @@ impl LockedRows {
     /// Remembers the rows that an exchange has skipped, and gives them the outcome that they lack.
     pub(super) fn note_skipped(&mut self, exchange: &Exchange, response: &mut RowResponse) {
         for row in exchange.rows.iter().filter(|row| row.write.is_some()) {
-            match response.rows.entry(row.key).or_insert(RowOutcome::Locked) {
-                RowOutcome::Locked => self.0.insert(row.key, Instant::now()),
-                _ => self.0.remove(&row.key),
-            };
+            let outcome = response.rows.entry(row.key).or_insert(RowOutcome::Locked);
+            if *outcome == RowOutcome::Locked {
+                self.0.insert(row.key, Instant::now());
+            } else {
+                self.0.remove(&row.key);
+            }
         }
     }
 }
