@@ -1,4 +1,5 @@
 use std::sync::Barrier;
+use std::time::Instant;
 
 use super::*;
 use crate::Config;
@@ -37,6 +38,18 @@ fn keys(bytes: &[u8]) -> KeyList {
     KeyList(bytes.iter().map(key).collect())
 }
 
+/// Retries a call that needs dropped names. A child of another test has a copy of their sockets until its `exec`.
+fn once_released<T>(call: impl Fn() -> Result<T, String>) -> T {
+    let deadline = Instant::now() + Duration::from_secs(30);
+    loop {
+        match call() {
+            Ok(result) => return result,
+            Err(error) => assert!(Instant::now() < deadline, "{error}"),
+        }
+        std::thread::sleep(PAUSE);
+    }
+}
+
 #[test]
 fn another_store_is_rejected_until_the_last_node_of_the_first_has_gone() {
     let machine = Machine::new("stores");
@@ -46,7 +59,7 @@ fn another_store_is_rejected_until_the_last_node_of_the_first_has_gone() {
     assert!(error.starts_with(&format!("process {} ", std::process::id())), "{error}");
     assert!(error.contains("store_dir"), "{error}");
     drop(second);
-    assert!(machine.join(&[], 2).is_ok());
+    once_released(|| machine.join(&[], 2));
 }
 
 #[test]
@@ -69,7 +82,7 @@ fn only_a_common_key_makes_nodes_share_a_store() {
     assert!(second.add_keys(&keys(&[1])).is_err());
     assert!(second.check().is_err());
     drop(first);
-    assert_eq!(second.check(), Ok(()));
+    once_released(|| second.check());
 }
 
 #[test]
@@ -88,5 +101,5 @@ fn a_node_that_gets_no_mark_of_its_user_fails() {
     let mut others: Vec<_> = (0..SLOTS.len()).map(occupy).collect();
     assert!(users::UserMark::take(&settings).err().unwrap().contains("restart the node"));
     others.pop();
-    assert!(users::UserMark::take(&settings).unwrap().is_some());
+    assert!(once_released(|| users::UserMark::take(&settings)).is_some());
 }
