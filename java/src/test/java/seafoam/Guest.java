@@ -8,6 +8,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
+import java.util.concurrent.CountDownLatch;
 
 /** The programs that {@link ProcessTest} runs in virtual machines of their own. */
 public final class Guest {
@@ -55,8 +56,10 @@ public final class Guest {
         cluster.tryLock("never released");
         System.exit(0);
       }
-      case "overdue" ->
-          Seafoam.shared().group("g").serve(new Handlers().onMessage(_ -> Thread.sleep(60_000)));
+      case "overdue" -> {
+        var never = new CountDownLatch(1);
+        Seafoam.shared().group("g").serve(new Handlers().onMessage(_ -> never.await()));
+      }
       case "asks" -> {
         var group = Seafoam.shared().group("g");
         group.ready(2);
