@@ -203,7 +203,7 @@ const (
 )
 
 var configKeys = []ConfigKey{
-	{"cluster_name", "SEAFOAM_CLUSTER_NAME", "seafoam", "a text of 1 to 255 bytes", false, false, "Name of the cluster, part of every packet. A node ignores packets of other clusters. Required with an `arbiter`. Groups, maps, jobs, tasks, locks and claims require it too, unless the cluster has voters or a key."},
+	{"cluster_name", "SEAFOAM_CLUSTER_NAME", "seafoam", "a text of 1 to 255 bytes", false, false, "Name of the cluster, part of every packet. A node ignores packets of other clusters. Leaders, jobs, tasks, locks, claims and maps require it, unless the cluster has voters. Groups require it too, unless the cluster has voters or a key."},
 	{"listen_ip", "SEAFOAM_LISTEN_IP", "127.0.0.1", "an IPv4 or IPv6 address", false, false, "IPv4 or IPv6 address to listen on. An address beyond loopback requires a key or `insecure`. Default: `127.0.0.1`, or `0.0.0.0` with a store as `arbiter`."},
 	{"listen_port", "SEAFOAM_LISTEN_PORT", "9999", "a whole number from 0 to 65535, or a range of at most 64 ports such as 9999-10030", false, false, "UDP and TCP port to listen on. A range such as `9999-10030` means its first free port, and 0 any free port. Default: `9999-10030` on loopback or with an `arbiter`, or any free port if that is full; otherwise, and always with voters or a port in `advertise_address`, `9999`."},
 	{"advertise_address", "SEAFOAM_ADVERTISE_ADDRESS", "", "host:port, ip:port or [ipv6]:port, or only the host", false, false, "The `host:port` that other members use to reach this node. Without a port, the port that the node listens on. Default: the listen address."},
@@ -222,7 +222,7 @@ var configKeys = []ConfigKey{
 	{"datacenter", "SEAFOAM_DATACENTER", "255", "a whole number from 0 to 255", false, false, "Datacenter of this node. 255 means none."},
 	{"is_lighthouse", "SEAFOAM_IS_LIGHTHOUSE", "false", "true or false", false, false, "Whether this node is a lighthouse, that is, a voter. Must agree with `lighthouses` if that is set."},
 	{"lighthouses", "SEAFOAM_LIGHTHOUSES", "", "a comma list of at most 15 entries with different names, each ip:port, [ipv6]:port or name=host:port, optionally followed by @datacenter", true, false, "The lighthouses (voters) of the cluster: the same list on every node, in any order, each as `ip:port` or `name=host:port`. They also serve as seeds. The leader can add or remove one while the cluster runs."},
-	{"arbiter", "SEAFOAM_ARBITER", "", "a text of 1 to 8192 bytes", false, true, "The store that decides leaders, jobs and claims instead of voters, and in which nodes find each other: the URL of a PostgreSQL database, `kubernetes`, or `in-process` for tests. `none` states that having no store is intended. Only its kind is ever shown."},
+	{"arbiter", "SEAFOAM_ARBITER", "", "a text of 1 to 8192 bytes", false, true, "The store that decides leaders, jobs and claims instead of voters: the URL of a PostgreSQL database or `kubernetes`, in which nodes also find each other, or `in-process` for tests. Only its kind is ever shown. The path of a directory sets `store_dir`, and states that no other container takes part. `none` states only the latter."},
 	{"peers_enabled", "SEAFOAM_PEERS_ENABLED", "true", "true or false", false, false, "Whether this node communicates with other nodes. With `false`, it uses only its `arbiter`, opens no port and needs no key: leaders, jobs, tasks, locks and claims work, and calls that need other members fail with `not_available`."},
 	{"validity_rule", "SEAFOAM_VALIDITY_RULE", "majority", "majority, all, any, or a number from 1 to 15", false, false, "Number of voters that a side of a partition must reach to have a quorum."},
 	{"fallback", "SEAFOAM_FALLBACK", "false", "true or false", false, false, "Membership only: no quorum and no leader."},
@@ -236,7 +236,7 @@ var configKeys = []ConfigKey{
 	{"last_will_awaits_children", "SEAFOAM_LAST_WILL_AWAITS_CHILDREN", "false", "true or false", false, false, "Report the exit of this process only when its child processes have exited too. They inherit a file descriptor for this."},
 	{"wait_for_name", "SEAFOAM_WAIT_FOR_NAME", "false", "true or false", false, false, "If a running member has this node's name at the start, wait until it has exited instead of closing with `conflict`. Until then, this node is not a member and does not vote, lead or decide claims. Default: `true` with a `name`, except for a sole voter; otherwise `false`."},
 	{"state_dir", "SEAFOAM_STATE_DIR", "", "a path", false, false, "Directory in which a node remembers the addresses of members, and a voter also its list, terms, claims, tasks and locks. Each node needs its own. Default: none; for a voter, one in the user's directory."},
-	{"store_dir", "SEAFOAM_STORE_DIR", "", "a path", false, false, "Directory that decides leaders, jobs, tasks, locks and claims on one machine, if there are neither voters nor an `arbiter`. All processes of the cluster need the same one. Default: `seafoam` in the user's directory for state, such as `~/.local/state`."},
+	{"store_dir", "SEAFOAM_STORE_DIR", "", "a path", false, false, "Directory that decides leaders, jobs, tasks, locks and claims on one machine, if there are neither voters nor an `arbiter`. Default: the one that the cluster has used on this machine, or else `seafoam` in the user's directory for state, such as `~/.local/state`."},
 	{"keys", "SEAFOAM_KEYS", "", "comma-separated 32-byte keys in base64 or hexadecimal", false, true, "Keys that encrypt the traffic, 32 bytes each in base64 or hexadecimal. The node encrypts with the first one and decrypts with all. Never shown."},
 	{"keys_file", "SEAFOAM_KEYS_FILE", "", "a path", false, false, "File with one key per line, instead of `keys`. Other users must not be able to read it (mode 0600). If root owns it, its group may."},
 	{"work_timeout_millis", "SEAFOAM_WORK_TIMEOUT_MILLIS", "20000", "a whole number from 0 to 86400000", false, false, "Time in which the application must stop its work, in milliseconds. `leave` then continues. The lead, jobs, exclusive keys, tasks and locks stay held until their work has ended. An application that reads no events for this long loses its keys of `share` and `owner`, is told to stop its work on exclusive keys, and gets no new ones. One that does not start a job for this long loses that job. 0 means no limit."},
@@ -258,7 +258,7 @@ var configKeys = []ConfigKey{
 	{"defaults", "SEAFOAM_DEFAULTS", "", "one of 0.2, 0.3, 0.4, 0.5, 0.6, 0.7", false, false, "Has no effect. It is accepted because nodes of 0.6.0 need `0.6`, so keep that value for as long as you might roll back."},
 }
 
-// WithClusterName sets cluster_name. Name of the cluster, part of every packet. A node ignores packets of other clusters. Required with an arbiter. Groups, maps, jobs, tasks, locks and claims require it too, unless the cluster has voters or a key.
+// WithClusterName sets cluster_name. Name of the cluster, part of every packet. A node ignores packets of other clusters. Leaders, jobs, tasks, locks, claims and maps require it, unless the cluster has voters. Groups require it too, unless the cluster has voters or a key.
 //
 // Takes a text of 1 to 255 bytes; seafoam by default.
 func WithClusterName(value string) Option {
@@ -391,7 +391,7 @@ func WithLighthouses(values ...string) Option {
 	return With("lighthouses", joinTexts(values))
 }
 
-// WithArbiter sets arbiter. The store that decides leaders, jobs and claims instead of voters, and in which nodes find each other: the URL of a PostgreSQL database, kubernetes, or in-process for tests. none states that having no store is intended. Only its kind is ever shown.
+// WithArbiter sets arbiter. The store that decides leaders, jobs and claims instead of voters: the URL of a PostgreSQL database or kubernetes, in which nodes also find each other, or in-process for tests. Only its kind is ever shown. The path of a directory sets store_dir, and states that no other container takes part. none states only the latter.
 //
 // Takes a text of 1 to 8192 bytes.
 func WithArbiter(value string) Option {
@@ -489,7 +489,7 @@ func WithStateDir(value string) Option {
 	return With("state_dir", value)
 }
 
-// WithStoreDir sets store_dir. Directory that decides leaders, jobs, tasks, locks and claims on one machine, if there are neither voters nor an arbiter. All processes of the cluster need the same one. Default: seafoam in the user's directory for state, such as ~/.local/state.
+// WithStoreDir sets store_dir. Directory that decides leaders, jobs, tasks, locks and claims on one machine, if there are neither voters nor an arbiter. Default: the one that the cluster has used on this machine, or else seafoam in the user's directory for state, such as ~/.local/state.
 //
 // Takes a path.
 func WithStoreDir(value string) Option {

@@ -8,6 +8,7 @@ needed=(cargo cc python3 node npm git)
 # program:package. Debian's CMake and Maven are too old: install CMake 4.4 and Maven 3.10 yourself.
 wanted=(valgrind:valgrind clang-22:clang-22 g++:g++ pkg-config:pkg-config abidw:abigail-tools chromium:chromium)
 wanted+=(ip:iproute2 nft:nftables pgbouncer:pgbouncer redis-server:redis-server openssl:openssl)
+wanted+=(systemd-tmpfiles:systemd-standalone-tmpfiles)
 # Only the release check, the explorations and `make packages` use these.
 if [[ -n ${SLOW_TESTS:-} ]]; then
   wanted+=(nginx:nginx-light haproxy:haproxy qemu-aarch64:qemu-user buildah:buildah bwrap:bubblewrap)

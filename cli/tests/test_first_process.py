@@ -41,7 +41,7 @@ def test_a_signal_ends_a_command_without_a_member(command, how, tmp_path) -> Non
 def test_once_reaps_orphans_and_leaves_signals_to_its_command(tmp_path) -> None:
     script = f"trap 'exit 9' TERM; {LEAVES_ORPHAN}"
     words = ("once", "job", "--admin-address=127.0.0.1:0", "--", "sh", "-c", script)
-    env = environment(XDG_STATE_HOME=str(tmp_path))
+    env = environment(XDG_STATE_HOME=str(tmp_path), SEAFOAM_CLUSTER_NAME=f"first-{os.getpid()}")
     with Process((*CONTAINER, PROGRAM, *words), env=env) as outside:
         assert outside.read_line() == "ran"
         (first,) = children(outside.pid)

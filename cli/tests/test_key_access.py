@@ -17,13 +17,14 @@ from program import PROGRAM, environment, errors_of, new_key, run
 
 from harness import LONG_S, free_port
 
+NAMED = f"--cluster-name=keys-{os.getpid()}"
 OPEN = ("/", "/healthz", "/keys", "/metrics", "/openapi.json", "/page/app.js", "/readyz")
 
 
 @pytest.fixture
 def guarded(tmp_path: Path) -> Iterator[Agent]:
     keys = f"--keys-file={key_file(tmp_path / 'keys', new_key())}"
-    with agent(tmp_path / "log", keys) as started:
+    with agent(tmp_path / "log", keys, NAMED) as started:
         yield started
 
 
@@ -71,7 +72,7 @@ def test_the_command_finds_the_key_without_an_option(guarded: Agent) -> None:
 
 def test_a_key_from_the_environment_must_be_given_to_the_command(tmp_path: Path) -> None:
     key = new_key()
-    with agent(tmp_path / "log", SEAFOAM_KEYS=key) as node:
+    with agent(tmp_path / "log", NAMED, SEAFOAM_KEYS=key) as node:
         for command in ("members", "status", "locks", "page"):
             code, out, errors = node.ask(command)
             assert code != 0

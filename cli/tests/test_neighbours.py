@@ -154,16 +154,6 @@ def test_a_script_under_sudo_does_not_decide_beside_a_service_that_has_not_yet(s
     assert service.ask(LEAD) == "True"
 
 
-@needs_root
-@pytest.mark.parametrize("start", ["files"], indirect=True)  # other tests cannot see these names
-def test_without_a_name_each_user_has_a_leader(start):
-    unnamed = {"SEAFOAM_CLUSTER_NAME": ""}
-    assert start(**unnamed).ask(LEAD) == "True"
-    assert start("of-nobody", **unnamed, AS_USER=str(NOBODY)).ask(LEAD) == "True"
-    assert OTHER_STORE in start("second", **unnamed).ask(LEAD)
-    assert OTHER_STORE in start("second", SEAFOAM_CLUSTER_NAME="seafoam").ask(LEAD)
-
-
 @pytest.mark.parametrize("start", ["files"], indirect=True)
 def test_lock_files_are_removed_at_the_end_and_never_followed_as_links(start, public):
     victim = public / "victim"

@@ -103,6 +103,10 @@ class Unconfigured:
         endpoint = f"--admin-address=unix:{self.socket}"
         return run("once", name, endpoint, *(words or ["--", "echo", "ran"]), env=self.env)[:2]
 
+    def earlier(self, name: str, *command: str) -> tuple[int, str]:
+        """Decide a name in the store that calls without settings have used up to 0.7.0."""
+        return self.once(name, "--cluster-name=seafoam", "--", *(command or ["echo", "ran"]))
+
     @contextlib.contextmanager
     def agent(self, *options: str) -> Iterator[None]:
         words = ("agent", f"--admin-address=unix:{self.socket}", *(options or ["--listen-port=0"]))
@@ -122,18 +126,16 @@ def voter_beyond_loopback() -> tuple[str, ...]:
     return ("--cluster-name=shop", *own, *BEYOND_LOOPBACK)
 
 
-def test_other_nodes_on_the_machine_do_not_decide_for_a_user(tmp_path: Path) -> None:
-    one, other = Unconfigured(tmp_path, "one"), Unconfigured(tmp_path, "other")
-    assert one.once("before") == RAN
-    with one.agent():  # it has the default cluster_name, and listens for multicast
-        assert [one.once("before"), one.once("meanwhile")] == [SKIPPED, RAN]
-        assert other.once("meanwhile") == RAN
-    assert [one.once("meanwhile"), one.once("after")] == [SKIPPED, RAN]
+def test_a_node_on_loopback_does_not_replace_the_name(tmp_path: Path) -> None:
+    user = Unconfigured(tmp_path, "user")
+    assert user.once("job") == (2, "")
+    with user.agent("--cluster-name=shop", "--listen-port=0"):
+        assert user.once("job") == (2, "")
 
 
 def test_a_node_beyond_loopback_also_decides_and_is_then_required(tmp_path: Path) -> None:
     one, other = Unconfigured(tmp_path, "one"), Unconfigured(tmp_path, "other")
-    assert one.once("before") == RAN
+    assert one.earlier("before") == RAN
     with one.agent(*voter_beyond_loopback()):
         assert [one.once("before"), one.once("meanwhile")] == [SKIPPED, RAN]
         assert other.once("meanwhile") == SKIPPED
@@ -153,7 +155,7 @@ def test_a_release_through_a_node_frees_the_name_on_each_host(tmp_path: Path, fi
 
 def test_an_earlier_record_counts_until_the_cluster_releases_its_name(tmp_path: Path) -> None:
     one, other = Unconfigured(tmp_path, "one"), Unconfigured(tmp_path, "other")
-    assert [one.once(name, "--", "false") for name in ("here", "both")] == [(1, "")] * 2
+    assert [one.earlier(name, "false") for name in ("here", "both")] == [(1, "")] * 2
     with one.agent(*voter_beyond_loopback()):
         assert one.once("here") == (123, "")
         assert one.once("here", "--release") == (0, "released\n")
@@ -205,13 +207,18 @@ def test_hosts_without_voters_or_an_arbiter_do_not_decide(tmp_path: Path) -> Non
     assert (code, out, "SEAFOAM_ARBITER" in errors) == (124, "", True), errors
 
 
-def test_concurrent_calls_run_the_command_once_for_each_directory(tmp_path: Path) -> None:
+def test_concurrent_calls_run_the_command_once_for_each_cluster(tmp_path: Path) -> None:
     script = f"echo $XDG_STATE_HOME >> {tmp_path / 'runs'}"
     homes = [str(tmp_path / user) for user in ("one", "other")]
     for kind in (["job"], ["--task", "report", f"--at={int(time.time())}"]):
         words = ("once", *kind, no_agent(tmp_path), "--", "sh", "-c", script)
         with contextlib.ExitStack() as stack:
-            environments = [environment(XDG_STATE_HOME=it) for it in homes * 6]
+            environments = [
+                environment(
+                    XDG_STATE_HOME=it, SEAFOAM_CLUSTER_NAME=f"{Path(it).name}-{os.getpid()}"
+                )
+                for it in homes * 6
+            ]
             calls = [running(*words, log=tmp_path / "log", env=env) for env in environments]
             calls = [stack.enter_context(call) for call in calls]
             assert [call.wait(60) for call in calls] == [0] * 12, (tmp_path / "log").read_text()
@@ -220,11 +227,11 @@ def test_concurrent_calls_run_the_command_once_for_each_directory(tmp_path: Path
 
 def test_without_a_directory_that_lasts_the_option_is_named(tmp_path: Path) -> None:
     (tmp_path / "file").touch()
-    env = environment(XDG_STATE_HOME=str(tmp_path / "file"), TMPDIR=str(tmp_path))
+    env = home(tmp_path / "file") | {"TMPDIR": str(tmp_path)}
     once, command = ("once", "job", no_agent(tmp_path)), ("--", "echo", "ran")
     code, out, errors = run(*once, *command, env=env)
-    assert (code, out, "--store-dir" in errors) == (124, "", True), errors
-    for option in ("store-dir", "state-dir"):
+    assert (code, out, "--arbiter" in errors) == (124, "", True), errors
+    for option in ("store-dir", "arbiter"):
         words = (*once, f"--{option}={tmp_path / option}", *command)
         assert [run(*words, env=env)[:2] for _ in range(2)] == [RAN, SKIPPED]
 

@@ -334,11 +334,7 @@ def test_hosts_that_vote_learn_a_failure_and_release_it_together(tmp_path: Path)
         assert hosts.runs("job") == 1
 
 
-def test_state_dir_keeps_its_store_when_the_cluster_gets_a_name(tmp_path: Path) -> None:
-    once = ("once", "job", no_agent(tmp_path), f"--state-dir={tmp_path / 'state'}")
-    names = ([], ["--cluster-name=seafoam"], [])
-    assert [run(*once, *name, "--", "echo", "ran")[:2] for name in names] == [
-        (0, "ran\n"),
-        (0, ""),
-        (0, ""),
-    ]
+def test_the_store_that_0_7_0_has_created_in_a_state_dir_stays_in_use(tmp_path: Path) -> None:
+    once = ("once", "job", no_agent(tmp_path), f"--cluster-name={uuid.uuid4()}")
+    places = (f"--store-dir={tmp_path / 'stores'}", f"--state-dir={tmp_path}")
+    assert [run(*once, it, "--", "echo", "ran")[:2] for it in places] == [(0, "ran\n"), (0, "")]

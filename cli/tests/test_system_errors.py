@@ -35,7 +35,7 @@ def test_a_command_that_cannot_be_signalled_is_reported(
     if verb == "lead":
         words = (f"--listen-port={port}", f"--lighthouses=127.0.0.1:{port}", "--grace=0.1")
     else:
-        words = ("job", no_agent(tmp_path))
+        words = ("job", no_agent(tmp_path), f"--cluster-name=signals-{port}")
     env = environment(XDG_STATE_HOME=str(tmp_path), SEAFOAM_LEADER_LEASE_MILLIS="2000")
     command = (*WITHOUT_KILL, str(PROGRAM), verb, *words, "--", *AS_OTHER_USER)
     # The command exits when the block closes its input.

@@ -137,7 +137,7 @@ def test_the_retry_starts_after_the_lost_command_and_its_child_have_ended(
 
 
 def test_one_machine_remembers_a_task_in_its_directory(tmp_path: Path) -> None:
-    env = environment(XDG_STATE_HOME=str(tmp_path))
+    env = environment(XDG_STATE_HOME=str(tmp_path), SEAFOAM_CLUSTER_NAME=f"task-{free_port()}")
     now = int(time.time())
 
     def once(at: int) -> tuple[int, str, str]:
@@ -153,14 +153,15 @@ def test_one_machine_remembers_a_task_in_its_directory(tmp_path: Path) -> None:
 
 
 def test_the_store_of_the_machine_is_read_without_a_node(tmp_path: Path) -> None:
-    store = f"--store-dir={tmp_path}"
-    claim = ("once", "job", store, no_agent(tmp_path), "--", "echo", "ran")
+    directory, node = f"--arbiter={tmp_path}", no_agent(tmp_path)
+    store = (directory, f"--cluster-name=read-{free_port()}")
+    claim = ("once", "job", *store, node, "--", "echo", "ran")
     assert run(*claim)[1] == "ran\n"
-    assert run("once", "--task", "report", store, no_agent(tmp_path), "--", "true")[0] == 0
-    assert [task["name"] for task in json.loads(run("tasks", store, "--json")[1])] == ["report"]
-    assert run("locks", store, "--json")[:2] == (0, "[]\n")
-    assert run("claims", "job", store)[1] == "claimed forever\n"
-    assert run("claims", "job", store, f"--cluster-name={free_port()}")[:2] == (1, "not claimed\n")
-    assert run("claims", store)[0] == 2
-    assert run("claims", "job", store, "--release")[:2] == (0, "released\n")
+    assert run("once", "--task", "report", *store, node, "--", "true")[0] == 0
+    assert [task["name"] for task in json.loads(run("tasks", *store, "--json")[1])] == ["report"]
+    assert run("locks", *store, "--json")[:2] == (0, "[]\n")
+    assert run("claims", "job", f"--store-dir={tmp_path}", store[1])[1] == "claimed forever\n"
+    assert run("claims", "job", directory, "--cluster-name=other")[:2] == (1, "not claimed\n")
+    assert run("claims", *store)[0] == 2
+    assert run("claims", "job", *store, "--release")[:2] == (0, "released\n")
     assert run(*claim)[1] == "ran\n"

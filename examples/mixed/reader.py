@@ -106,8 +106,7 @@ def two_terminals(directory: Path) -> Iterator[list[Terminal]]:
     (directory / "seafoam").symlink_to(LIBRARIES / "seafoam")
     variables = clean_environment() | {
         "PATH": f"{directory}{os.pathsep}{os.environ['PATH']}",
-        "SEAFOAM_ARBITER": "none",  # the guide asks for it inside a container
-        "SEAFOAM_STORE_DIR": str(directory / "store"),
+        "SEAFOAM_ARBITER": str(directory / "store"),  # the guide asks for it inside a container
         "SEAFOAM_LISTEN_PORT": "0",
     }
     command = ["env", "--default-signal=INT", "bash"]

@@ -34,8 +34,7 @@ def start(tmp_path: Path) -> Iterator[Start]:
     """Return a function that starts a member."""
     variables = clean_environment()
     variables |= {"SEAFOAM_CLUSTER_NAME": uuid.uuid4().hex, "SEAFOAM_LISTEN_PORT": "0"}
-    variables["SEAFOAM_ARBITER"] = "none"  # the README asks for it inside a container
-    variables["SEAFOAM_STORE_DIR"] = str(tmp_path / "store")
+    variables["SEAFOAM_ARBITER"] = str(tmp_path / "store")  # as the README does in a container
 
     def start_member(name: str, command: list[str], directory: Path) -> Process:
         own = {**variables, "SEAFOAM_NAME": name}

@@ -11,9 +11,9 @@ namespace seafoam {
 /// Setters for all configuration keys.
 template <class Self> class ConfigSetters {
 public:
-  /// Name of the cluster, part of every packet. A node ignores packets of other clusters. Required
-  /// with an `arbiter`. Groups, maps, jobs, tasks, locks and claims require it too, unless the
-  /// cluster has voters or a key.
+  /// Name of the cluster, part of every packet. A node ignores packets of other clusters. Leaders,
+  /// jobs, tasks, locks, claims and maps require it, unless the cluster has voters. Groups require
+  /// it too, unless the cluster has voters or a key.
   /// Takes a text of 1 to 255 bytes; default `seafoam`; fixed at start.
   Self& cluster_name(std::string_view value) {
     return self().set("cluster_name", value);
@@ -145,9 +145,10 @@ public:
     return self().set("lighthouses", value.text());
   }
 
-  /// The store that decides leaders, jobs and claims instead of voters, and in which nodes find
-  /// each other: the URL of a PostgreSQL database, `kubernetes`, or `in-process` for tests. `none`
-  /// states that having no store is intended. Only its kind is ever shown.
+  /// The store that decides leaders, jobs and claims instead of voters: the URL of a PostgreSQL
+  /// database or `kubernetes`, in which nodes also find each other, or `in-process` for tests. Only
+  /// its kind is ever shown. The path of a directory sets `store_dir`, and states that no other
+  /// container takes part. `none` states only the latter.
   /// Takes a text of 1 to 8192 bytes; fixed at start.
   Self& arbiter(std::string_view value) {
     return self().set("arbiter", value);
@@ -242,8 +243,8 @@ public:
   }
 
   /// Directory that decides leaders, jobs, tasks, locks and claims on one machine, if there are
-  /// neither voters nor an `arbiter`. All processes of the cluster need the same one. Default:
-  /// `seafoam` in the user's directory for state, such as `~/.local/state`.
+  /// neither voters nor an `arbiter`. Default: the one that the cluster has used on this machine,
+  /// or else `seafoam` in the user's directory for state, such as `~/.local/state`.
   /// Takes a path; fixed at start.
   Self& store_dir(std::string_view value) {
     return self().set("store_dir", value);

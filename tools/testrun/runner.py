@@ -185,7 +185,7 @@ class Run:
             ended = process.run(
                 command,
                 cwd=self._tree,
-                env=env | {"XDG_STATE_HOME": state},
+                env=env | {"XDG_STATE_HOME": state, "TEST_SEAFOAM_OWN_MACHINE": "1"},
                 log=log,
                 silence_s=step.silence_s,
                 stop=self._stop,

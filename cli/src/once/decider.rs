@@ -1,11 +1,12 @@
 //! Selects how a call reaches the store or the voters, and offers the same requests for each way.
 
 use std::fmt::Write;
+use std::path::Path;
 use std::time::Duration;
 
-use seafoam::Config;
 use seafoam::limits::CLAIM_NAME_BYTES;
-use seafoam::unstable::RecordRequest;
+use seafoam::unstable::{RecordRequest, import_state_dir, once_dir};
+use seafoam::{Config, Settings};
 use sha2::{Digest, Sha256};
 
 use super::own_member::{self, OwnMember};
@@ -45,6 +46,19 @@ pub fn marker(kind: &str, name: &str) -> String {
         let _ = write!(hashed, "{byte:02x}");
     }
     hashed
+}
+
+/// Returns the configuration for the store in which calls without settings have decided names up to 0.7.0.
+async fn of_earlier_calls(config: Config, settings: Settings) -> Outcome<Config> {
+    // The directory is named, because the record of deciders can have the voters of the running node.
+    let of_user = once_dir(&settings.cluster_name).and_then(|dir| dir.parent().map(Path::to_owned));
+    let name = settings.cluster_name.clone();
+    let store_dir = import_state_dir(settings).await?.or(of_user).unwrap_or_default();
+    // The cluster excludes other containers. Without `none`, a container would reject its own store.
+    let mut config =
+        config.cluster_name(name).arbiter("none").multicast_enabled(false).inspecting();
+    config.set("store_dir", &store_dir.to_string_lossy())?;
+    Ok(config)
 }
 
 impl From<OwnMember> for Decider {
@@ -117,8 +131,7 @@ impl Once {
         } else if endpoint::is_configured(&config, &settings) {
             endpoint::of_cluster(&settings, token_file).await?
         } else if let Some(client) = endpoint::across_hosts(&settings, token_file).await? {
-            // The cluster excludes other containers. Without `none`, a container would reject its own store.
-            let machine = self.start_member(config.arbiter("none")).await?;
+            let machine = self.start_member(of_earlier_calls(config, settings).await?).await?;
             return Ok(Deciders { main: Decider::Node(client), earlier: Some(machine.into()) });
         } else {
             None

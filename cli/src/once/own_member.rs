@@ -9,7 +9,7 @@ use std::fs::{File, TryLockError};
 use std::time::Duration;
 
 use seafoam::api::error::Cause;
-use seafoam::unstable::{RecordRequest, import_state_dir, once_dir};
+use seafoam::unstable::{RecordRequest, check_store_name, import_state_dir, once_dir};
 use seafoam::{Cluster, Config, Error, ErrorCode, LogLevel, Node, Settings};
 use tokio::task::JoinHandle;
 use tokio::time::{Instant, sleep, timeout_at};
@@ -105,7 +105,7 @@ fn short_lived(mut config: Config, settings: &Settings) -> Outcome<Config> {
     let tags = settings.get("tags")?;
     let tags = [&*tags, &format!("{TAG}={WAITING}")].join(",");
     config.set("tags", tags.trim_start_matches(','))?;
-    Ok(config.unnamed().unlisted().leader_eligible(false).admin_address("").admin_token_file(""))
+    Ok(config.unlisted().leader_eligible(false).admin_address("").admin_token_file(""))
 }
 
 fn has_state(node: &Node, state: &str) -> bool {
@@ -132,8 +132,9 @@ impl OwnMember {
     pub async fn start(config: Config, task: Option<&str>, timeout: Duration) -> Outcome<Self> {
         let settings = config.resolve()?;
         if settings.has_machine_store() {
+            check_store_name(&settings, "the names of this command")?;
             let old_lock = exclude_old_command(&settings, task, timeout).await?;
-            return Ok(Self { old_lock, ..Self::start_on_machine(config, &settings).await? });
+            return Ok(Self { old_lock, ..Self::start_on_machine(config, settings).await? });
         }
         if settings.arbiter.is_some() || !has_voters(&settings) {
             return Self::start_guest(config).await;
@@ -149,14 +150,11 @@ impl OwnMember {
         }
     }
 
-    async fn start_on_machine(mut config: Config, settings: &Settings) -> Outcome<Self> {
-        if settings.check_identity("a claim").is_err() {
-            // The nodes that it would find belong to applications that have nothing to do with this command.
-            config = config.multicast_enabled(false);
-        }
+    async fn start_on_machine(mut config: Config, settings: Settings) -> Outcome<Self> {
         // The member does without `state_dir`, because another node may have it.
-        if settings.state_dir.is_some() {
-            let store_dir = import_state_dir(config.resolve()?).await?;
+        if settings.state_dir.is_some()
+            && let Some(store_dir) = import_state_dir(settings).await?
+        {
             config.set("store_dir", &store_dir.to_string_lossy())?;
         }
         Self::start_guest(config).await

@@ -2,12 +2,11 @@
 
 use clap::{ArgMatches, Args, Command, FromArgMatches};
 use seafoam::CONFIG_KEYS;
+use seafoam::unstable::is_on_machine;
 
 /// Options and variables that select the decider, and are no configuration keys.
 const OPTIONS: [&str; 3] = ["config", "admin", "token_file"];
 const VARIABLES: [&str; 1] = ["XDG_STATE_HOME"];
-/// Values of secret keys that have no secret.
-const PUBLIC_VALUES: [&str; 2] = ["none", "kubernetes"];
 
 /// The options of a call that its release needs too, quoted for a shell. It adds no option of its own.
 #[derive(Debug)]
@@ -17,11 +16,13 @@ impl ReleaseLine {
     /// Returns the end of a sentence that names the command. It has no secret.
     pub fn advice(&self, name: &str) -> String {
         let (mut assignments, mut unshown) = (Vec::new(), Vec::new());
-        let variables = CONFIG_KEYS.iter().map(|key| (key.environment, key.secret));
-        for (variable, is_secret) in variables.chain(VARIABLES.map(|name| (name, false))) {
+        let variables = CONFIG_KEYS.iter().map(|key| (key.name, key.environment, key.secret));
+        for (setting, variable, is_secret) in
+            variables.chain(VARIABLES.map(|name| ("", name, false)))
+        {
             let Some(value) = std::env::var_os(variable) else { continue };
             // The shells of Windows have no `env`.
-            match shown(&value.to_string_lossy(), is_secret).filter(|_| cfg!(unix)) {
+            match shown(setting, &value.to_string_lossy(), is_secret).filter(|_| cfg!(unix)) {
                 Some(value) => assignments.push(format!("{variable}={value}")),
                 None => unshown.push(variable),
             }
@@ -41,8 +42,9 @@ impl ReleaseLine {
     }
 }
 
-fn shown(value: &str, is_secret: bool) -> Option<String> {
-    (!is_secret || PUBLIC_VALUES.contains(&value)).then(|| quoted(value))
+fn shown(setting: &str, value: &str, is_secret: bool) -> Option<String> {
+    let is_public = setting == "arbiter" && (value == "kubernetes" || is_on_machine(value));
+    (!is_secret || is_public).then(|| quoted(value))
 }
 
 fn quoted(word: &str) -> String {
@@ -59,7 +61,7 @@ impl FromArgMatches for ReleaseLine {
         let mut options = Vec::new();
         for (id, is_secret) in OPTIONS.map(|id| (id, false)).into_iter().chain(keys) {
             for value in matches.get_raw(id).into_iter().flatten() {
-                let value = shown(&value.to_string_lossy(), is_secret);
+                let value = shown(id, &value.to_string_lossy(), is_secret);
                 let value = value.as_deref().unwrap_or("<as in this call>");
                 options.push(format!("--{}={value}", id.replace('_', "-")));
             }

@@ -21,7 +21,7 @@ const DIRECT_TIMEOUT: Duration = Duration::from_secs(30);
 
 #[derive(Args, Debug)]
 pub struct Records {
-    /// Ask this store instead of a node. The variable applies if no node runs here [env: SEAFOAM_ARBITER]
+    /// Ask this store or directory instead of a node. The variable applies if no node runs here [env: SEAFOAM_ARBITER]
     #[arg(long, value_name = "URL", conflicts_with = "admin")]
     arbiter: Option<String>,
 
@@ -105,7 +105,7 @@ impl Records {
     /// Returns the configuration for direct access to the store: no peers, no lead, and none of the
     /// settings that belong to a configured node.
     fn store_config(&self) -> Outcome<Config> {
-        let mut config = Config::new().unnamed().leader_eligible(false);
+        let mut config = Config::new().inspecting().leader_eligible(false);
         if !config.is_given("log_level") {
             config = config.log_level(LogLevel::Error);
         }

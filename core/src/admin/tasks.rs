@@ -100,7 +100,7 @@ impl Scrapes {
     pub(super) async fn records(&self, cluster: &Cluster) -> Result<Arc<Records>> {
         let settings = cluster.settings()?;
         let reads_store = match cluster.shared.machine.store.get() {
-            Some(_) => settings.check_identity("a task").is_ok(),
+            Some(_) => settings.is_given("cluster_name"),
             None => settings.arbiter.is_some() && cluster.is_leader(),
         };
         if !reads_store {

@@ -50,6 +50,7 @@
 //! ```
 
 mod conformance;
+pub(crate) mod deciders;
 pub(crate) mod directory;
 mod in_process;
 pub(crate) mod neighbours;

@@ -8,8 +8,9 @@ use crate::{Error, Result};
 
 /// What it means for an application that it runs in a container without an arbiter, and the fix.
 pub(crate) const CONTAINER_ADVICE: &str = "Replicas in other containers would get the same leads, \
-    claims, tasks and locks, and have separate groups, caches and maps. Set arbiter (SEAFOAM_ARBITER) to their \
-    store, or to none if this is the only container.";
+    claims, tasks and locks, and have separate groups, caches and maps. If this is the only container, set arbiter \
+    (SEAFOAM_ARBITER) to the path of a directory on a volume. Otherwise set it to the URL of the replicas' \
+    PostgreSQL database, or to kubernetes.";
 
 /// The features that go wrong if a node meets strangers, or misses its own replicas.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -44,12 +45,26 @@ impl Shared {
     /// Call this before each use of a feature.
     pub(crate) fn begin_use(&self, feature: Feature) -> Result<()> {
         self.check()?;
-        // The lead has no name that another application could have chosen too.
-        if feature != Feature::Lead {
-            self.settings.read().check_identity(feature.noun())?;
+        match (self.check_name(feature), self.check_container()) {
+            // The user learns both settings from the first error.
+            (Err(name), Err(container)) => {
+                let text = format!("{}. Also, {}", name.message(), container.message());
+                return Err(Error::invalid(text));
+            }
+            (name, container) => name.and(container)?,
         }
-        self.check_container()?;
         if feature == Feature::Group { Ok(()) } else { self.join_machine_store(feature) }
+    }
+
+    /// Fails if the application would share a feature with other applications.
+    fn check_name(&self, feature: Feature) -> Result<()> {
+        match self.machine.store.get().and_then(Weak::upgrade) {
+            // A key keeps other applications out of a group, but not out of a directory.
+            Some(store) if feature != Feature::Group => store.check_name(feature.noun()),
+            // Without a decider, the engine explains why the node cannot lead.
+            _ if feature == Feature::Lead => Ok(()),
+            _ => self.settings.read().check_identity(feature.noun()),
+        }
     }
 
     /// Opens the store of this machine if it decides, so that the caller learns immediately why it cannot.
@@ -65,8 +80,8 @@ impl Shared {
             // Work would be done again after a restart.
             Ok(Some(why)) if matches!(feature, Feature::Task | Feature::Claim) => {
                 Err(Error::not_valid(format!(
-                    "{what} must be remembered, but {why}: set store_dir (SEAFOAM_STORE_DIR) to a \
-                     directory that lasts, or set an arbiter"
+                    "{what} must be remembered, but {why}: set arbiter (SEAFOAM_ARBITER) to the \
+                     path of a directory that lasts"
                 )))
             }
             Ok(_) => Ok(()),

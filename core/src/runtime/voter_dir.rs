@@ -1,4 +1,5 @@
-//! The directory of a voter without a `state_dir`: one in the user's directory, or in `store_dir`.
+//! The directory of a voter without a `state_dir`: one in `store_dir`, or else the one that it has used on this machine,
+//! or else one in the user's directory.
 //!
 //! During an overlapping restart, the old process still has the directory. The new one starts without it, does not
 //! vote, and takes it over when the old one has exited.
@@ -15,6 +16,7 @@ use tokio::time::{Instant, sleep};
 
 use super::state::StateDir;
 use super::{claims, list, spawn, term};
+use crate::arbiter::deciders::{Decider, Subject};
 use crate::log::logged;
 use crate::shared::Shared;
 use crate::system::executor::waiting_for_disk;
@@ -40,35 +42,60 @@ pub(super) fn is_voter(settings: &Settings, name: &str) -> bool {
 /// # Errors
 /// `invalid_config` if `store_dir` or the voter's directory cannot be used, or if that would forget claims.
 pub(super) fn open(settings: &Settings, name: &str) -> Result<Option<StateDir>> {
-    let root = match &settings.store_dir {
-        Some(path) => {
-            user_dir::check_owner(Path::new(path))
-                .map_err(|why| Error::invalid(format!("store_dir cannot be used: {why}")))?;
-            PathBuf::from(path)
-        }
-        None => match user_dir::lasting() {
-            Ok(path) => path,
-            Err(why) => {
-                logged!(
-                    Info,
-                    "{name}: {why}, so this voter stores no claims, tasks, locks or maps: they need \
-                     a state_dir"
-                );
-                return Ok(None);
-            }
-        },
-    };
-    let path = root.join(directory_name(settings, name));
+    let subject = subject(settings, name);
+    let Some(decider) = select(settings, &subject)? else { return Ok(None) };
+    let Some(path) = decider.directory() else { return Ok(None) };
     if !path.exists() {
-        reject_orphans(settings, &root, &path)?;
+        reject_orphans(settings, path.parent().unwrap_or(path), path)?;
     }
-    let dir = StateDir::open_default(path, &settings.cluster_name)?;
+    let dir = StateDir::open_default(path.to_owned(), &settings.cluster_name)?;
     check_predecessor(&dir, &own_entry(settings, name))?;
+    subject.record(&decider);
     Ok(Some(dir))
 }
 
-/// Fails if a voter has a new `state_dir`, but claims in the directory that it used without one. Waits for the disk.
-pub(super) fn reject_new_state_dir(settings: &Settings, name: &str, dir: &StateDir) -> Result<()> {
+fn select(settings: &Settings, subject: &Subject) -> Result<Option<Decider>> {
+    if let Some(root) = settings.store_dir.as_ref().map(Path::new) {
+        user_dir::check_owner(root)
+            .map_err(|why| Error::invalid(format!("store_dir cannot be used: {why}")))?;
+        return Ok(Some(Decider::named(root.join(&subject.id))));
+    }
+    let usual: Vec<_> = user_dir::usable_places().iter().map(|it| it.join(&subject.id)).collect();
+    if let Some(path) = subject.find_directory(&usual, |_| true).map_err(Error::invalid)? {
+        user_dir::check_owner(&path).map_err(Error::invalid)?;
+        return Ok(Some(Decider::Directory(path)));
+    }
+    let root = user_dir::lasting().inspect_err(|why| {
+        let title = &subject.title;
+        logged!(
+            Info,
+            "{why}, so {title} stores no claims, tasks, locks or maps: they need a state_dir"
+        );
+    });
+    Ok(root.ok().map(|root| Decider::Directory(root.join(&subject.id))))
+}
+
+/// Returns a voter as the subject of the record of deciders. With an empty directory, it would forget its votes.
+fn subject(settings: &Settings, name: &str) -> Subject {
+    Subject {
+        id: directory_name(settings, name),
+        title: format!("the voter {name:?} of the cluster {:?}", settings.cluster_name),
+        setting: "state_dir (SEAFOAM_STATE_DIR)",
+        data_names: [claims::NAME, term::NAME, list::NAME].map(str::to_owned).into(),
+    }
+}
+
+/// Records the `state_dir` of a voter, so that it finds that directory without the setting. Waits for the disk.
+///
+/// # Errors
+/// `invalid_config` if the directory is new, but the voter has claims in the one that it used without the setting.
+pub(super) fn accept_state_dir(settings: &Settings, name: &str, dir: &StateDir) -> Result<()> {
+    reject_new_state_dir(settings, name, dir)?;
+    subject(settings, name).record(&Decider::named(dir.path().to_owned()));
+    Ok(())
+}
+
+fn reject_new_state_dir(settings: &Settings, name: &str, dir: &StateDir) -> Result<()> {
     if dir.path().join(claims::NAME).exists() {
         return Ok(());
     }

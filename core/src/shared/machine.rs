@@ -8,7 +8,7 @@ use crate::sync::Mutex;
 
 #[derive(Default)]
 pub(crate) struct Machine {
-    /// Whether the node runs in a container, and `arbiter = none` does not confirm that it is the only one.
+    /// Whether the node runs in a container, and `arbiter` does not confirm that it is the only one.
     pub(crate) may_miss_replicas: AtomicBool,
     /// Whether a call of the application has failed for that reason.
     pub(crate) is_container_reported: AtomicBool,
@@ -20,6 +20,9 @@ pub(crate) struct Machine {
 
 /// A store that a node uses only when its application needs it.
 pub(crate) trait JoinableStore: Send + Sync {
+    /// Checks that the cluster has a name. `what` is the thing that other applications would otherwise share.
+    fn check_name(&self, what: &str) -> crate::Result<()>;
+
     /// Makes this node a user of the store. The first successful call waits for the disk. Returns why the store
     /// would not outlast a restart, if that is so.
     ///

@@ -12,7 +12,7 @@ use seafoam_os::{create_private_folder, sync_folder};
 /// Why the user has no directory that lasts, as a clause with the path.
 pub(crate) fn lasting() -> Result<PathBuf, String> {
     let mut why = None;
-    for path in disk::state_homes().map(|home| home.join("seafoam")) {
+    for path in places() {
         // With sudo, the environment can name the home of another user. No other defect leads to the next place: the
         // user's processes would then change their directory when the defect ends.
         match check_owner(&path) {
@@ -23,6 +23,21 @@ pub(crate) fn lasting() -> Result<PathBuf, String> {
     Err(why.unwrap_or_else(|| "the user has no home directory".to_owned()))
 }
 
+/// Returns the places that [`lasting`] can select with this environment, or with fewer variables.
+fn places() -> impl Iterator<Item = PathBuf> {
+    disk::state_homes().map(|home| home.join("seafoam"))
+}
+
+/// Returns those [`places`] in which earlier processes of this user may have stored data. Blocks.
+pub(crate) fn usable_places() -> Vec<PathBuf> {
+    places().filter(|path| is_usable(path)).collect()
+}
+
+/// Returns whether a path belongs to this user and this machine. Blocks.
+pub(crate) fn is_usable(path: &Path) -> bool {
+    check_owner(path).is_ok() && medium(path).is_ok_and(|medium| medium != Medium::Network)
+}
+
 fn check_lasts(path: &Path) -> Result<(), String> {
     let defect = match medium(path)? {
         Medium::Disk => return create(path),
@@ -31,6 +46,7 @@ fn check_lasts(path: &Path) -> Result<(), String> {
         }
         Medium::Memory => "is in memory",
         Medium::Container | Medium::RootDisk => "is on the container's own file system",
+        Medium::Host => "is on the host of this sandbox or virtual machine",
         Medium::Network => "is on a network file system",
     };
     Err(format!("{} {defect}", path.display()))
@@ -40,8 +56,15 @@ fn check_lasts(path: &Path) -> Result<(), String> {
 /// as tests do. Its maker has chosen its lifetime. `/tmp` itself does not count, because many images use it as the home.
 fn is_in_scratch_home(path: &Path) -> bool {
     let depth = if path.ends_with(".local/state/seafoam") { 3 } else { 1 };
-    let parent_of_home = path.ancestors().nth(depth + 1);
-    parent_of_home.is_some_and(|it| it.starts_with("/tmp") || it.starts_with(std::env::temp_dir()))
+    path.ancestors().nth(depth + 1).is_some_and(is_temporary)
+}
+
+/// Returns whether a path is the temporary directory, or inside it.
+pub(crate) fn is_temporary(path: &Path) -> bool {
+    // On macOS, the temporary directory is behind a link, and test frameworks pass on either form.
+    let named = std::env::temp_dir();
+    let resolved = named.canonicalize().ok();
+    [PathBuf::from("/tmp"), named].into_iter().chain(resolved).any(|it| path.starts_with(it))
 }
 
 /// Returns the path itself if it exists, and otherwise the directory in which it would be created.

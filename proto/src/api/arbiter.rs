@@ -10,7 +10,7 @@ use super::value::{Accepts, Setting};
 pub(crate) const MAX_BYTES: usize = 8192;
 /// The values that the setting accepts, for its error message.
 pub(crate) const ACCEPTED: &str = "a PostgreSQL URL such as postgres://user:password@host/database, a connection string such as \
-    `host=db dbname=shop`, kubernetes, or in-process";
+    `host=db dbname=shop`, kubernetes, in-process, or the path of a directory that begins with / or ./";
 /// The start of a URL of pgjdbc, which needs no slashes.
 const JDBC: &str = "jdbc:postgresql:";
 
@@ -52,6 +52,9 @@ impl ArbiterAddress {
 impl ArbiterKind {
     /// Returns the kind that a value of the setting names.
     pub(crate) fn of(text: &str) -> Option<Self> {
+        if is_on_machine(text) {
+            return None;
+        }
         let is_jdbc = text.get(..JDBC.len()).is_some_and(|start| start.eq_ignore_ascii_case(JDBC));
         if is_jdbc || has_libpq_keywords(text) {
             return Some(Self::Postgres);
@@ -94,6 +97,24 @@ impl ArbiterKind {
             _ => None,
         }
     }
+}
+
+/// Returns whether a value of the setting leaves the decisions to this machine. Such a value is no secret.
+#[doc(hidden)]
+#[must_use]
+pub fn is_on_machine(text: &str) -> bool {
+    // `None` is not accepted, because templates produce it for a missing value.
+    text == "none" || is_directory(text)
+}
+
+/// Returns whether a value of the setting is the directory of the machine's store.
+pub(super) fn is_directory(text: &str) -> bool {
+    let has_drive = matches!(text.as_bytes(), [b'A'..=b'Z' | b'a'..=b'z', b':', b'\\' | b'/', ..]);
+    let is_path =
+        has_drive || ["/", "./", "../", ".\\"].iter().any(|start| text.starts_with(start));
+    // This is a URL that has lost its scheme or its host.
+    let is_broken_url = text.starts_with("//") || text.contains("://") || text.contains('?');
+    is_path && !is_broken_url
 }
 
 /// Returns whether a text has the form `host=db dbname=shop`. A pasted `DATABASE_URL=...` has not.

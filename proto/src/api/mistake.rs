@@ -57,6 +57,8 @@ fn cause(key: &ConfigKey, text: &str, origin: Origin) -> Option<&'static str> {
         ("meta", _) if origin == Origin::Command => None,
         (_, Accepts::Tags(_)) => tag_items(value).find_map(|item| in_tag(item, origin)),
         _ if enclosing_quote(text) == Some('\'') => None,
+        (ARBITER, _) if value.starts_with("~/") => Some(TILDE),
+        (ARBITER, _) if arbiter::is_directory(value) && is_key(value) => Some(SECRET),
         (ARBITER, _) => in_arbiter(value),
         // A list of keys may have comments, but a comment alone would turn encryption off.
         (_, Accepts::Keys) => match KeyList::parse(value) {

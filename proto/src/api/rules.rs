@@ -85,6 +85,31 @@ fn check_datagram_size(settings: &Settings) -> Result<()> {
 /// Rejects settings with which something else than the arbiter could decide too.
 pub(super) fn check_arbiter(settings: &Settings) -> Result<()> {
     let Some(arbiter) = &settings.arbiter else { return Ok(()) };
+    check_sole_decider(settings)?;
+    if arbiter.kind() == ArbiterKind::InProcess {
+        check_loopback(settings, "in-process decides among the nodes of one process")?;
+    }
+    Ok(())
+}
+
+/// Makes the directory that `arbiter` names the store of this machine.
+pub(super) fn use_directory(settings: &mut Settings, path: &str) -> Result<()> {
+    if let Some(other) = settings.store_dir.as_deref().filter(|other| *other != path) {
+        let (path, other) = (shown(path), shown(other));
+        return Err(invalid(format!(
+            "arbiter = {path} and store_dir = {other} name two directories: remove store_dir"
+        )));
+    }
+    check_sole_decider(settings)?;
+    check_loopback(
+        settings,
+        &format!("{} decides among the processes of one machine", shown(path)),
+    )?;
+    settings.store_dir = Some(path.to_owned());
+    Ok(())
+}
+
+fn check_sole_decider(settings: &Settings) -> Result<()> {
     let other = if !settings.lighthouses.is_empty() {
         "lighthouses"
     } else if settings.is_lighthouse {
@@ -93,16 +118,21 @@ pub(super) fn check_arbiter(settings: &Settings) -> Result<()> {
         "fallback"
     } else if settings.leader_scope != LeaderScope::Global {
         "leader_scope = datacenter"
-    } else if arbiter.kind() == ArbiterKind::InProcess && !settings.listen_ip.is_loopback() {
-        return Err(invalid(format!(
-            "arbiter = in-process decides among the nodes of one process, so listen_ip = {} is not \
-             accepted: use a loopback address, or another arbiter",
-            settings.listen_ip
-        )));
     } else {
         return Ok(());
     };
     Err(invalid(format!("arbiter and {other} are both set: use one of them")))
+}
+
+/// Rejects a node that other hosts can reach, although they cannot reach its arbiter. `scope` describes that arbiter.
+fn check_loopback(settings: &Settings, scope: &str) -> Result<()> {
+    if settings.listen_ip.is_loopback() {
+        return Ok(());
+    }
+    Err(invalid(format!(
+        "arbiter = {scope}, so listen_ip = {} is not accepted: use a loopback address, or another arbiter",
+        settings.listen_ip
+    )))
 }
 
 /// Rejects a node that would meet every other application that uses its store or its network, and has no name either.
@@ -122,22 +152,12 @@ pub(super) fn check_cluster_name(settings: &Settings) -> Result<()> {
     }
 }
 
-/// Returns whether the settings distinguish this cluster from those of other applications.
-pub(super) fn identifies_cluster(settings: &Settings) -> bool {
-    // Without a given name, the only arbiter that starts is the memory of this process.
-    settings.is_given("cluster_name")
-        || settings.arbiter.is_some()
-        || !settings.lighthouses.is_empty()
-        || has_keys(settings)
-}
-
-/// Returns the error for a missing `cluster_name`. Another name than the default would make a
-/// running cluster forget its claims, and give each lock two holders during the rollout.
-fn unnamed(consequence: &str) -> Error {
+/// Returns the error for a missing `cluster_name`.
+#[doc(hidden)]
+#[must_use]
+pub fn unnamed(consequence: &str) -> Error {
     invalid(format!(
-        "cluster_name (SEAFOAM_CLUSTER_NAME) is not set, so {consequence}. If this cluster has run \
-         before, set cluster_name = \"seafoam\", so that it keeps its members, locks and claims. \
-         For a new cluster, set it to the name of your application"
+        "cluster_name (SEAFOAM_CLUSTER_NAME) is not set, so {consequence}: set it to the name of your application"
     ))
 }
 
@@ -362,7 +382,9 @@ impl Settings {
     /// `invalid_config` if nothing does.
     #[doc(hidden)]
     pub fn check_identity(&self, what: &str) -> Result<()> {
-        if self.is_identified {
+        // Without a given name, the only arbiter that starts is the memory of this process.
+        let has_decider = self.arbiter.is_some() || !self.lighthouses.is_empty();
+        if self.is_given("cluster_name") || has_decider || has_keys(self) {
             return Ok(());
         }
         Err(unnamed(&format!("other applications would share {what} that has the same name")))

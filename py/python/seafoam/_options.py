@@ -20,9 +20,9 @@ class Options(TypedDict, total=False):
     """
 
     cluster_name: str | None
-    """Name of the cluster, part of every packet. A node ignores packets of other clusters. Required
-    with an `arbiter`. Groups, maps, jobs, tasks, locks and claims require it too, unless the
-    cluster has voters or a key.
+    """Name of the cluster, part of every packet. A node ignores packets of other clusters. Leaders,
+    jobs, tasks, locks, claims and maps require it, unless the cluster has voters. Groups require
+    it too, unless the cluster has voters or a key.
 
     Environment: SEAFOAM_CLUSTER_NAME. Default: seafoam.
     """
@@ -132,9 +132,10 @@ class Options(TypedDict, total=False):
     Environment: SEAFOAM_LIGHTHOUSES.
     """
     arbiter: str | None
-    """The store that decides leaders, jobs and claims instead of voters, and in which nodes find
-    each other: the URL of a PostgreSQL database, `kubernetes`, or `in-process` for tests. `none`
-    states that having no store is intended. Only its kind is ever shown.
+    """The store that decides leaders, jobs and claims instead of voters: the URL of a PostgreSQL
+    database or `kubernetes`, in which nodes also find each other, or `in-process` for tests.
+    Only its kind is ever shown. The path of a directory sets `store_dir`, and states that no
+    other container takes part. `none` states only the latter.
 
     Environment: SEAFOAM_ARBITER.
     """
@@ -215,8 +216,8 @@ class Options(TypedDict, total=False):
     """
     store_dir: str | None
     """Directory that decides leaders, jobs, tasks, locks and claims on one machine, if there are
-    neither voters nor an `arbiter`. All processes of the cluster need the same one. Default:
-    `seafoam` in the user's directory for state, such as `~/.local/state`.
+    neither voters nor an `arbiter`. Default: the one that the cluster has used on this machine,
+    or else `seafoam` in the user's directory for state, such as `~/.local/state`.
 
     Environment: SEAFOAM_STORE_DIR.
     """

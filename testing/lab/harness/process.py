@@ -26,10 +26,10 @@ def clean_environment() -> dict[str, str]:
     """Return the environment of this process without settings for seafoam.
 
     The user's directory for state is a temporary one. That can be in memory, so claims and tasks
-    also need `SEAFOAM_STORE_DIR`.
+    also need `SEAFOAM_STORE_DIR`. The record of deciders is there too, instead of the machine's.
     """
     kept = {name: text for name, text in os.environ.items() if not name.startswith("SEAFOAM_")}
-    return kept | {"XDG_STATE_HOME": store_directory()}
+    return kept | {"XDG_STATE_HOME": store_directory(), "TEST_SEAFOAM_OWN_MACHINE": "1"}
 
 
 def process_state(pid: int) -> str:

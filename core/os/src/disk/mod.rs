@@ -20,7 +20,10 @@ pub enum Medium {
     Container,
     /// A disk that Linux has mounted as `/`. In a container, it takes the place of the top layer.
     RootDisk,
-    /// A server, or the host of a virtual machine. Other kernels may use the same files.
+    /// The host of a sandbox or a virtual machine, through 9P. gVisor provides each volume in this way. File locks
+    /// apply only inside the sandbox.
+    Host,
+    /// A server. Other kernels may use the same files.
     Network,
 }
 
@@ -32,8 +35,14 @@ pub fn medium(path: &Path) -> io::Result<Medium> {
     system::medium(path)
 }
 
-/// Returns the id of the user who owns a path, unless that is the effective user or root. Always `None` on
-/// Windows, where new files inherit the rights of their directory.
+/// Returns whether a file, rather than its directory, has been mounted. Always false except on Linux.
+#[must_use]
+pub fn is_mounted_file(path: &Path) -> bool {
+    system::is_mounted_file(path)
+}
+
+/// Returns the id of the user who owns a path, unless that is the effective user, root, or a user who has no id in this
+/// user namespace, which can be root too. Always `None` on Windows, where new files inherit the rights of their directory.
 ///
 /// # Errors
 /// The error of the system.
@@ -49,10 +58,36 @@ pub fn check_writable(directory: &Path) -> io::Result<()> {
     system::check_writable(directory)
 }
 
-/// Returns the places in which the effective user keeps state, in the order of preference: the one that the
-/// environment names, and on Unix the one in the home directory of the password database.
+/// Returns the places in which the effective user keeps state, in the order of preference: those that the
+/// environment names, and then [`registered_state_home`].
 pub fn state_homes() -> impl Iterator<Item = PathBuf> {
-    system::state_homes().filter(|path| path.is_absolute())
+    // The password database may be on a server, so it is only read if the caller goes on to the last place.
+    let registered = std::iter::once_with(registered_state_home).flatten();
+    system::state_homes_of_environment().filter(|path| path.is_absolute()).chain(registered)
+}
+
+/// Returns the place for state that all processes of the effective user find. On Unix, it is in the home directory
+/// of the password database.
+#[must_use]
+pub fn registered_state_home() -> Option<PathBuf> {
+    system::registered_state_home().filter(|path| path.is_absolute())
+}
+
+/// The directory in which all users can create files that outlast a reboot. Windows has none.
+pub const PUBLIC_DIRECTORY: Option<&str> = if cfg!(unix) { Some("/var/tmp") } else { None };
+
+/// Creates a directory that all users can list, and only the effective user can change.
+///
+/// # Errors
+/// `AlreadyExists`, or another error of the system.
+pub fn create_listable_directory(path: &Path) -> io::Result<()> {
+    system::create_listable_directory(path)
+}
+
+/// Returns whether a path is a directory, and no link, that only the effective user and root can change.
+#[must_use]
+pub fn is_own_directory(path: &Path) -> bool {
+    system::is_own_directory(path)
 }
 
 /// Returns a temporary directory that only the effective user can access, and creates it if it is missing. Its name
@@ -75,12 +110,20 @@ pub fn create_directory(path: &Path) -> io::Result<()> {
     }
 }
 
-/// Creates a file with mode 0600, and opens it for writing.
+/// Creates a file with mode 0600, and opens it for writing. It is [exempt from the cleanup](exempt_from_cleanup).
 ///
 /// # Errors
 /// `AlreadyExists`, or another error of the system.
 pub fn create_file(path: &Path) -> io::Result<File> {
     system::create_file(path)
+}
+
+/// Keeps systemd from deleting a private file in a temporary directory because of its age.
+///
+/// # Errors
+/// The error of the system.
+pub fn exempt_from_cleanup(file: &Path) -> io::Result<()> {
+    system::exempt_from_cleanup(file)
 }
 
 /// Opens a file for writing without truncating it, and creates it if it is missing. It gets mode 0600, unless it

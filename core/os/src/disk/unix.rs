@@ -10,6 +10,11 @@ use std::path::{Path, PathBuf};
 
 use super::Medium;
 
+/// Mode of a private file. systemd-tmpfiles skips a file with the sticky bit, which on Apple's systems only root may set.
+///
+/// <https://systemd.io/TEMPORARY_DIRECTORIES/#automatic-clean-up>
+const KEPT_FILE: u32 = if cfg!(target_os = "linux") { 0o1600 } else { 0o600 };
+
 fn effective_user() -> u32 {
     // SAFETY: the call has no arguments and cannot fail.
     unsafe { libc::geteuid() }
@@ -34,12 +39,12 @@ fn medium_of(found: &libc::statfs, path: &Path) -> Medium {
     const TMPFS_RAMFS: [u32; 2] = [0x0102_1994, 0x8584_58f6];
     const OVERLAY_AUFS: [u32; 2] = [0x794c_7630, 0x6175_6673];
     const FUSE: u32 = 0x6573_5546;
-    const NETWORK: [u32; 15] = [
+    const PLAN_9: u32 = 0x0102_1997;
+    const NETWORK: [u32; 14] = [
         0x0000_6969, // NFS
         0x0000_517b, // SMB
         0xff53_4d42, // CIFS
         0xfe53_4d42, // SMB2
-        0x0102_1997, // 9P
         0x00c3_6400, // Ceph
         0x5346_414f, // OpenAFS
         0x6b41_4653, // kAFS
@@ -56,6 +61,7 @@ fn medium_of(found: &libc::statfs, path: &Path) -> Medium {
         kind if TMPFS_RAMFS.contains(&kind) => Medium::Memory,
         kind if OVERLAY_AUFS.contains(&kind) => Medium::Container,
         kind if NETWORK.contains(&kind) => Medium::Network,
+        PLAN_9 => Medium::Host,
         FUSE => match mounted_type(path).as_deref() {
             Some("fuse.fuse-overlayfs") => Medium::Container,
             Some("fuseblk" | "fuse.gocryptfs" | "fuse.encfs") => Medium::Disk,
@@ -73,18 +79,30 @@ fn medium_of(found: &libc::statfs, path: &Path) -> Medium {
 fn is_on_root(path: &Path) -> bool {
     let root = Path::new("/");
     let device = |path: &Path| fs::metadata(path).map(|found| found.dev()).ok();
-    match (mount_id(path), mount_id(root)) {
+    match (mount_id(path, 0), mount_id(root, 0)) {
         (Some(own), Some(of_root)) => own == of_root,
         _ => device(path) == device(root),
     }
 }
 
-/// Returns the id of a path's mount, from proc_pid_fdinfo(5).
 #[cfg(target_os = "linux")]
-fn mount_id(path: &Path) -> Option<u64> {
+pub(super) fn is_mounted_file(path: &Path) -> bool {
+    // A link can lead to another mount, as on NixOS.
+    let ids = mount_id(path, libc::O_NOFOLLOW).zip(path.parent().and_then(|it| mount_id(it, 0)));
+    ids.is_some_and(|(own, of_directory)| own != of_directory)
+}
+
+#[cfg(not(target_os = "linux"))]
+pub(super) const fn is_mounted_file(_: &Path) -> bool {
+    false
+}
+
+/// Returns the id of a path's mount, from proc_pid_fdinfo(5). `flags` are those of open(2).
+#[cfg(target_os = "linux")]
+fn mount_id(path: &Path, flags: i32) -> Option<u64> {
     use std::os::fd::AsRawFd;
 
-    let file = File::options().read(true).custom_flags(libc::O_PATH).open(path).ok()?;
+    let file = File::options().read(true).custom_flags(libc::O_PATH | flags).open(path).ok()?;
     let info = fs::read_to_string(format!("/proc/self/fdinfo/{}", file.as_raw_fd())).ok()?;
     info.lines().find_map(|line| line.strip_prefix("mnt_id:"))?.trim().parse().ok()
 }
@@ -114,7 +132,17 @@ fn medium_of(found: &libc::statfs, _: &Path) -> Medium {
 
 pub(super) fn other_owner(path: &Path) -> io::Result<Option<u32>> {
     let owner = fs::metadata(path)?.uid();
-    Ok((owner != 0 && owner != effective_user()).then_some(owner))
+    Ok((owner != 0 && owner != effective_user() && is_mapped(owner)).then_some(owner))
+}
+
+/// Returns whether an id exists in this user namespace. The kernel shows all other users under one that normally
+/// does not. See user_namespaces(7).
+fn is_mapped(user: u32) -> bool {
+    let Ok(ranges) = fs::read_to_string("/proc/self/uid_map") else { return true };
+    ranges.lines().any(|range| {
+        let numbers: Vec<u64> = range.split_whitespace().flat_map(str::parse).collect();
+        matches!(*numbers, [first, _, count] if (first..first + count).contains(&user.into()))
+    })
 }
 
 pub(super) fn check_writable(directory: &Path) -> io::Result<()> {
@@ -126,13 +154,17 @@ pub(super) fn check_writable(directory: &Path) -> io::Result<()> {
     if failed { Err(io::Error::last_os_error()) } else { Ok(()) }
 }
 
-pub(super) fn state_homes() -> impl Iterator<Item = PathBuf> {
-    let in_home = |home: PathBuf| home.join(".local").join("state");
+pub(super) fn state_homes_of_environment() -> impl Iterator<Item = PathBuf> {
     let named = std::env::var_os("XDG_STATE_HOME").map(PathBuf::from);
-    let named = named.filter(|path| path.is_absolute());
-    let named = named.or_else(|| std::env::home_dir().map(in_home));
-    // The password database may be on a server, so it is only read if the first place is not accepted.
-    named.into_iter().chain(std::iter::once_with(registered_home).flatten().map(in_home))
+    named.into_iter().chain(std::env::home_dir().as_deref().map(state_home_in))
+}
+
+pub(super) fn registered_state_home() -> Option<PathBuf> {
+    registered_home().as_deref().map(state_home_in)
+}
+
+fn state_home_in(home: &Path) -> PathBuf {
+    home.join(".local").join("state")
 }
 
 /// Returns the home directory of the effective user in the password database.
@@ -175,8 +207,25 @@ pub(super) fn create_directory(path: &Path) -> io::Result<()> {
     DirBuilder::new().mode(0o700).create(path)
 }
 
+pub(super) fn create_listable_directory(path: &Path) -> io::Result<()> {
+    create_directory(path)?;
+    fs::set_permissions(path, Permissions::from_mode(0o755)) // whatever the umask is
+}
+
+pub(super) fn is_own_directory(path: &Path) -> bool {
+    let Ok(found) = fs::symlink_metadata(path) else { return false };
+    // In a user namespace, unmapped users can appear under the id of this process. Their directories deny it access.
+    let is_denied =
+        || check_writable(path).is_err_and(|it| it.raw_os_error() == Some(libc::EACCES));
+    found.is_dir() && found.uid() == effective_user() && found.mode() & 0o022 == 0 && !is_denied()
+}
+
 pub(super) fn create_file(path: &Path) -> io::Result<File> {
-    File::options().write(true).create_new(true).mode(0o600).open(path)
+    File::options().write(true).create_new(true).mode(KEPT_FILE).open(path)
+}
+
+pub(super) fn exempt_from_cleanup(file: &Path) -> io::Result<()> {
+    fs::set_permissions(file, Permissions::from_mode(KEPT_FILE))
 }
 
 pub(super) fn open_private_file(path: &Path) -> io::Result<File> {
@@ -217,6 +266,7 @@ mod tests {
             (libc::BTRFS_SUPER_MAGIC, "/", Medium::RootDisk),
             (libc::BTRFS_SUPER_MAGIC, "/proc", Medium::Disk),
             (libc::NFS_SUPER_MAGIC, "/", Medium::Network),
+            (0x0102_1997, "/", Medium::Host),
             (libc::FUSE_SUPER_MAGIC, "/proc", Medium::Network),
         ] {
             // SAFETY: this struct of numbers may be zero.

@@ -21,6 +21,10 @@ pub(super) fn medium(path: &Path) -> io::Result<Medium> {
     Ok(if is_remote { Medium::Network } else { Medium::Disk })
 }
 
+pub(super) const fn is_mounted_file(_: &Path) -> bool {
+    false
+}
+
 pub(super) fn other_owner(path: &Path) -> io::Result<Option<u32>> {
     fs::metadata(path).map(|_| None)
 }
@@ -29,8 +33,22 @@ pub(super) fn check_writable(directory: &Path) -> io::Result<()> {
     fs::read_dir(directory).map(drop)
 }
 
-pub(super) fn state_homes() -> impl Iterator<Item = PathBuf> {
-    std::env::var_os("LOCALAPPDATA").map(PathBuf::from).into_iter()
+pub(super) fn state_homes_of_environment() -> impl Iterator<Item = PathBuf> {
+    std::iter::empty()
+}
+
+/// The system sets this variable for services and scheduled tasks too.
+pub(super) fn registered_state_home() -> Option<PathBuf> {
+    std::env::var_os("LOCALAPPDATA").map(PathBuf::from)
+}
+
+pub(super) fn create_listable_directory(_: &Path) -> io::Result<()> {
+    Err(io::ErrorKind::Unsupported.into())
+}
+
+/// The rights are not examined, so no directory is known to be safe.
+pub(super) const fn is_own_directory(_: &Path) -> bool {
+    false
 }
 
 /// Each user has another temporary directory.
@@ -49,11 +67,15 @@ pub(super) fn create_file(path: &Path) -> io::Result<File> {
     File::create_new(path)
 }
 
-/// A directory cannot be synced. Syncing a file writes the journal of NTFS, which has the file's names.
+pub(super) const fn exempt_from_cleanup(_: &Path) -> io::Result<()> {
+    Ok(())
+}
+
 pub(super) fn open_private_file(path: &Path) -> io::Result<File> {
     File::options().write(true).create(true).truncate(false).open(path)
 }
 
+/// A directory cannot be synced. Syncing a file writes the journal of NTFS, which has the file's names.
 pub(super) fn sync_names(file: &Path) -> io::Result<()> {
     File::options().write(true).open(file)?.sync_all()
 }

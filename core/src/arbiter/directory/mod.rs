@@ -9,6 +9,7 @@
 //!       processes/         see `presence`
 //! ```
 
+mod keys;
 mod place;
 mod presence;
 mod record;
@@ -22,7 +23,8 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-use seafoam_os::{disk, sync_folder};
+use seafoam_os::disk::{self, Medium};
+use seafoam_os::sync_folder;
 use seafoam_proto::hash::checksum;
 use seafoam_proto::secure::KeyList;
 use seafoam_proto::unstable::first_record;
@@ -32,8 +34,8 @@ use crate::Settings;
 use crate::log::logged;
 use crate::system::executor::waiting_for_disk_often;
 use crate::system::{user_dir, wall_millis};
-use place::Root;
-pub(crate) use place::prefer_root_in;
+use place::{Origin, Root};
+pub(crate) use place::{named_root, subject};
 pub(crate) use presence::Presence;
 use record::RecordFiles;
 
@@ -47,7 +49,7 @@ pub(crate) struct Directory(Arc<Opened>);
 
 struct Opened {
     root: Root,
-    /// The name of the store, if the keys have selected it.
+    /// The name of the store, if the keys can select it.
     name_of_keys: Option<String>,
     path: PathBuf,
     id: u64,
@@ -62,44 +64,32 @@ impl Directory {
     /// # Errors
     /// The reason and the remedy, for the user.
     pub(crate) fn open(settings: &Settings) -> Result<Self, String> {
-        Self::open_in(Root::open(settings, user_dir::lasting)?, settings)
-    }
-
-    /// Returns false if [`open`](Self::open) would certainly create the store. Creates nothing in `store_dir`.
-    pub(crate) fn may_exist(settings: &Settings) -> Result<bool, String> {
-        let mut path = match &settings.store_dir {
-            Some(path) => PathBuf::from(path),
-            None => Root::open(settings, user_dir::lasting)?.path,
-        };
-        if !place::is_identified_by_keys(settings) {
-            path.push(place::store_of_name(&settings.cluster_name));
-        }
-        Ok(path.try_exists().unwrap_or(true))
-    }
-
-    fn open_in(root: Root, settings: &Settings) -> Result<Self, String> {
-        let name_of_keys = place::is_identified_by_keys(settings)
-            .then(|| {
-                // A cluster that has been given the name keeps its store when it gets its first key, or only new ones.
-                let named = place::store_of_name(&settings.cluster_name);
-                let named = settings.is_given("cluster_name").then_some(&*named);
-                store_of_keys(&root.path, &settings.keys, None, named)
-            })
-            .transpose()?;
-        let name = name_of_keys.clone();
-        let path =
-            root.path.join(name.unwrap_or_else(|| place::store_of_name(&settings.cluster_name)));
+        let root = Root::select(settings)?;
+        root.prepare(settings)?;
+        let name = select_store(&root, settings)?;
+        let path = root.path.join(&name);
         if path.exists() {
             place::check_owner(&path)?;
         }
         let id = open_or_create(&path, settings).map_err(|error| describe(&path, &error))?;
-        Ok(Self(Arc::new(Opened {
-            root,
-            name_of_keys,
-            path,
-            id,
-            is_deleted: AtomicBool::new(false),
-        })))
+        if matches!(root.origin, Origin::Temporary(_)) {
+            exempt_from_cleanup(&path);
+        }
+        let name_of_keys = keys::has_default_name(settings).then_some(name);
+        let opened = Opened { root, name_of_keys, path, id, is_deleted: AtomicBool::new(false) };
+        let directory = Self(Arc::new(opened));
+        directory.add_keys(&settings.keys).map(|()| directory)
+    }
+
+    /// Returns false if [`open`](Self::open) would certainly create the store. Creates nothing in `store_dir`.
+    pub(crate) fn may_exist(settings: &Settings) -> Result<bool, String> {
+        let root = Root::select(settings)?;
+        Ok(root.path.join(select_store(&root, settings)?).try_exists().unwrap_or(true))
+    }
+
+    /// Adds this store to the record of deciders.
+    pub(crate) fn record(&self, settings: &Settings) {
+        self.0.root.record(settings);
     }
 
     /// Returns the random number that the store got when it was created.
@@ -113,16 +103,26 @@ impl Directory {
 
     /// Returns why the user's directory would not last, if the store is therefore in a temporary one.
     pub(crate) fn why_temporary(&self) -> Option<&str> {
-        self.0.root.why_temporary.as_deref()
+        match &self.0.root.origin {
+            Origin::Temporary(why) => Some(why),
+            Origin::Settings | Origin::Machine => None,
+        }
     }
 
-    /// Makes further keys lead to this store, if the keys identify the cluster.
+    /// Makes further keys lead to this store, if keys can select it.
     ///
     /// # Errors
     /// A key belongs to another store, or the directory cannot be written.
     pub(crate) fn add_keys(&self, keys: &KeyList) -> Result<(), String> {
         let Some(name) = &self.0.name_of_keys else { return Ok(()) };
-        store_of_keys(&self.0.root.path, keys, Some(name), None).map(drop)
+        let root = &self.0.root.path;
+        keys::remember(root, keys, name).map_err(|error| describe(root, &error))
+    }
+
+    /// Returns whether a lock on a file shows all processes that its holder runs. In a sandbox, it shows that only to
+    /// those inside, and another sandbox with the same volume would take a running process for exited.
+    pub(crate) fn shows_exits(&self) -> bool {
+        user_dir::medium(self.path()).is_ok_and(|medium| medium != Medium::Host)
     }
 
     /// Registers a node of this process, so that [`exited`](Self::exited) reports it when the process has exited.
@@ -196,13 +196,18 @@ impl Store for Directory {
     }
 }
 
-fn store_of_keys(
-    root: &Path,
-    keys: &KeyList,
-    own: Option<&str>,
-    unless_known: Option<&str>,
-) -> Result<String, String> {
-    place::store_of_keys(root, keys, own, unless_known).map_err(|error| describe(root, &error))
+fn select_store(root: &Root, settings: &Settings) -> Result<String, String> {
+    keys::select_store(&root.path, settings).map_err(|error| describe(&root.path, &error))
+}
+
+/// Protects the files that 0.7.0 has created in a temporary store. The cleanup would delete the idle ones among them.
+fn exempt_from_cleanup(directory: &Path) {
+    for entry in fs::read_dir(directory).into_iter().flatten().flatten() {
+        match entry.file_type() {
+            Ok(kind) if kind.is_dir() => exempt_from_cleanup(&entry.path()),
+            _ => drop(disk::exempt_from_cleanup(&entry.path())), // a writer can have deleted it
+        }
+    }
 }
 
 fn records_of(store: &Path, id: u64) -> PathBuf {

@@ -192,7 +192,11 @@ impl RecordFiles {
             if listing.synced.is_empty() && !self.0.join(WRITTEN).try_exists()? {
                 return Ok((0, None));
             }
-            let text = format!("{} has lost its value", self.0.display());
+            let text = format!(
+                "{} has lost its value: stop the cluster's processes and delete that directory, which forgets \
+                 what it has recorded",
+                self.0.display()
+            );
             return Err(io::Error::new(ErrorKind::NotFound, text));
         };
         // Values are deleted in ascending order. If this one still exists, the listing has missed no newer one that

@@ -271,15 +271,35 @@ fn a_store_follows_its_keys() {
     }
 }
 
+fn id_with_default_name(root: &Scratch, bytes: &[u8]) -> Result<u64, String> {
+    let mut settings = Config::new().cluster_name("seafoam").resolve().unwrap();
+    (settings.store_dir, settings.keys) = (root.settings().store_dir, keys(bytes));
+    Directory::open(&settings).map(|store| store.id())
+}
+
 #[test]
 fn a_cluster_that_was_given_the_default_name_keeps_its_store_with_any_keys() {
     let root = Scratch::new();
-    let id = |bytes: &[u8]| {
-        let mut settings = Config::new().cluster_name("seafoam").resolve().unwrap();
-        (settings.store_dir, settings.keys) = (root.settings().store_dir, keys(bytes));
-        Directory::open(&settings).unwrap().id()
-    };
+    let id = |bytes: &[u8]| id_with_default_name(&root, bytes).unwrap();
     assert_eq!([id(&[1]), id(&[2])], [id(&[]); 2]);
+}
+
+#[test]
+fn a_store_that_a_key_has_selected_is_neither_forgotten_nor_taken_without_that_key() {
+    let root = Scratch::new();
+    let store = open_with_keys(&root, &[1]).unwrap();
+    assert_eq!(id_with_default_name(&root, &[1]), Ok(store.id()));
+    let named = place::store_of_name("seafoam");
+    for other_keys in [&[][..], &[2]] {
+        let error = id_with_default_name(&root, other_keys).unwrap_err();
+        assert!(error.contains("store-key-") && error.contains(&named), "{error}");
+    }
+    assert_eq!(id_with_default_name(&root, &[3, 1]), Ok(store.id()));
+    assert_eq!(id_with_default_name(&root, &[3]), Ok(store.id()));
+    fs::rename(store.path(), root.0.join(named)).unwrap();
+    for any_keys in [&[][..], &[2], &[3]] {
+        assert_eq!(id_with_default_name(&root, any_keys), Ok(store.id()));
+    }
 }
 
 #[test]
@@ -310,24 +330,19 @@ async fn a_new_store_continues_the_terms_of_state_dir() {
 }
 
 #[test]
-fn a_node_with_a_state_dir_never_changes_its_root() {
-    let open = |state: &Scratch, home: Result<&str, &str>| {
+fn the_root_that_0_7_0_has_chosen_for_a_state_dir_stays() {
+    let root_of = |state: &Scratch| {
         let mut settings = state.settings();
         settings.state_dir = settings.store_dir.take();
-        let root = Root::open(&settings, || home.map(PathBuf::from).map_err(str::to_owned))?;
-        assert_eq!(root.why_temporary, None);
-        Ok::<_, String>(root.path)
+        named_root(&settings).unwrap()
     };
-    let homeless = Scratch::new();
-    for home in [Err("no home"), Ok("/home")] {
-        assert_eq!(open(&homeless, home), Ok(homeless.0.join("stores")));
-    }
     let state = Scratch::new();
-    for home in [Err("no home"), Ok("/other")] {
-        assert_eq!(open(&state, Ok("/home")), Ok("/home".into()));
-        let error = open(&state, home).unwrap_err();
-        assert!(error.contains("are in /home, but") && error.contains("store_dir"), "{error}");
-    }
+    assert_eq!(root_of(&state), None);
+    fs::write(state.0.join("stores-path"), "/home/app/state").unwrap();
+    assert_eq!(root_of(&state), Some("/home/app/state".into()));
+    let homeless = Scratch::new();
+    fs::create_dir(homeless.0.join("stores")).unwrap();
+    assert_eq!(root_of(&homeless), Some(homeless.0.join("stores")));
 }
 
 #[test]
@@ -528,7 +543,8 @@ mod processes {
         }
         let root = Scratch::new();
         let mut command = child(&["unshare", "-m"], &root.0);
-        let output = command.env("XDG_STATE_HOME", root.0.join(home)).output().unwrap();
+        command.env("XDG_STATE_HOME", root.0.join(home)).env("HOME", root.0.join(home));
+        let output = command.env("TEST_SEAFOAM_OWN_MACHINE", "1").output().unwrap();
         let text = [output.stdout, output.stderr].map(|it| String::from_utf8(it).unwrap()).concat();
         assert!(output.status.success() && text.contains("1 passed"), "{text}");
         None
@@ -659,7 +675,7 @@ mod processes {
                 .success()
         );
         let own = root.join(".local/state/seafoam");
-        assert_eq!(disk::state_homes().nth(1).as_deref(), own.parent());
+        assert_eq!(disk::registered_state_home().as_deref(), own.parent());
         let found = user_dir::lasting().map_or_else(|why| why, |path| path.display().to_string());
         assert!(found.starts_with(own.to_str().unwrap()), "{found}");
         assert_eq!(names(&service), [""; 0]);

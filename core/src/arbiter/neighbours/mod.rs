@@ -18,6 +18,7 @@
 //! `HASH` is that of the cluster's name, and `KEY` is derived from the key, or 0 without keys. `SLOT` is decimal, and all
 //! other numbers have 16 hexadecimal digits.
 
+pub(super) mod labels;
 pub(crate) mod users;
 
 use std::io::{self, ErrorKind};
@@ -50,7 +51,7 @@ const DEFAULT_CLUSTER: &str = "seafoam";
 pub(crate) struct Neighbours {
     // Declared before the slot, so that these names never describe its next node.
     scopes: Mutex<Vec<Scope>>,
-    slot: Option<Slot>,
+    slot: Slot,
     names: Names,
 }
 
@@ -97,9 +98,9 @@ impl Neighbours {
     pub(crate) fn join(settings: &Settings, keys: &KeyList, store_id: u64) -> Result<Self, String> {
         let attempt = || {
             let (names, audiences) = (Names::new(settings, store_id), audiences(settings, keys));
-            let slot = (!audiences.is_empty()).then(|| names.take_slot()).transpose();
+            let slot = names.take_slot().map_err(describe)?;
             let scopes = Mutex::new(audiences.into_iter().map(Scope::new).collect());
-            let neighbours = Self { scopes, slot: slot.map_err(describe)?, names };
+            let neighbours = Self { scopes, slot, names };
             neighbours.check().map(|()| neighbours)
         };
         for _ in 1..ATTEMPTS {
@@ -137,9 +138,11 @@ impl Neighbours {
     /// # Errors
     /// Those of [`join`](Self::join). The node must not write until a later check succeeds.
     pub(crate) fn check(&self) -> Result<(), String> {
-        let Some(slot) = &self.slot else { return Ok(()) };
         let mut scopes = self.scopes.lock();
-        scopes.iter_mut().try_for_each(|scope| scope.check(&self.names, slot)).map_err(describe)
+        scopes
+            .iter_mut()
+            .try_for_each(|scope| scope.check(&self.names, &self.slot))
+            .map_err(describe)
     }
 }
 
@@ -148,13 +151,11 @@ fn audiences(settings: &Settings, keys: &KeyList) -> Vec<Audience> {
     if !keys.0.is_empty() {
         return keys.0.iter().map(|key| Audience::Key(digest_of(key))).collect();
     }
-    let user = || Audience::User(hash::configuration([seafoam_os::user_id().as_str()]));
+    let user = || Audience::User(users::own_user());
     match (settings.is_given("cluster_name"), settings.cluster_name == DEFAULT_CLUSTER) {
         // Nodes without a given name are members of this cluster too.
         (true, true) => vec![Audience::Key(0), user()],
         (true, false) => vec![Audience::Key(0)],
-        // `seafoam once` without settings belongs to no application. Its directory alone defines what it shares.
-        (false, _) if settings.check_identity("a claim").is_ok() => Vec::new(),
         (false, _) => vec![user()],
     }
 }
@@ -293,8 +294,7 @@ impl Names {
     fn other_store(&self, process: Option<PeerProcess>) -> io::Error {
         let cause = match process.and_then(|process| process.other_user) {
             Some(user) => format!("It runs as user {user}"),
-            None => "It has another user, container, store_dir or home directory, or no home and another \
-                     state_dir, or the directory was deleted since it started"
+            None => "It has another user, container or directory, or its directory was deleted since it started"
                 .to_owned(),
         };
         conflict(format!(
@@ -339,7 +339,7 @@ fn unless_taken<T>(result: io::Result<T>) -> io::Result<Option<T>> {
     }
 }
 
-fn name_of(process: Option<PeerProcess>) -> String {
+pub(super) fn name_of(process: Option<PeerProcess>) -> String {
     let id = process.and_then(|process| process.id);
     id.map_or_else(|| "a process".to_owned(), |id| format!("process {id}"))
 }
@@ -350,11 +350,16 @@ fn conflict(text: String) -> io::Error {
 }
 
 #[expect(clippy::needless_pass_by_value, reason = "it is passed to `map_err`")]
-fn describe(error: io::Error) -> String {
+pub(super) fn describe(error: io::Error) -> String {
     if error.kind() == ErrorKind::ResourceBusy {
         return error.to_string();
     }
-    format!("cannot check that all processes of the cluster use the same store: {error}")
+    let remedy = if NamedSocket::uses_files() {
+        ""
+    } else {
+        ". That needs Unix sockets: in a systemd unit, RestrictAddressFamilies must include AF_UNIX"
+    };
+    format!("cannot check that all processes of the cluster use the same store: {error}{remedy}")
 }
 
 #[cfg(test)]

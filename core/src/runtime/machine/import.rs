@@ -11,12 +11,12 @@ use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 use seafoam_proto::hash;
 use seafoam_proto::unstable::{Merged, RecordImport};
 
-use crate::arbiter::directory::{Directory, prefer_root_in};
+use crate::arbiter::directory::{Directory, named_root};
 use crate::arbiter::{Record, RecordWrite, Store};
 use crate::runtime::state::read_machine_term;
 use crate::runtime::{claims, keys};
 use crate::system::executor::waiting_for_disk;
-use crate::system::{user_dir, wall_millis};
+use crate::system::wall_millis;
 use crate::{Error, Settings};
 
 const CLAIMS_FILE: &str = "claims";
@@ -74,24 +74,17 @@ pub(super) async fn import(store: &dyn Store, settings: &Settings) -> Result<(),
 }
 
 /// Imports the files of `state_dir` for a node that will do without that directory. Returns the `store_dir` with which
-/// that node finds the same store.
+/// that node finds the same store, if it needs one.
 ///
 /// # Errors
 /// `not_valid` if the store cannot be used, or the import has failed.
-pub async fn import_state_dir(mut settings: Settings) -> crate::Result<PathBuf> {
-    if let Some(path) = &settings.keys_file {
-        settings.keys = keys::read(path)?;
+pub async fn import_state_dir(mut settings: Settings) -> crate::Result<Option<PathBuf>> {
+    if is_needed(&settings) {
+        settings.keys = keys::at_start(&settings)?;
+        let directory = Directory::open(&settings).map_err(Error::not_valid)?;
+        import(&directory, &settings).await.map_err(Error::not_valid)?;
     }
-    if let Some(path) = &settings.state_dir {
-        user_dir::create(Path::new(path)).map_err(Error::not_valid)?;
-        // Without a name, only `state_dir` identifies the calls that share their claims, even across users.
-        if settings.store_dir.is_none() && settings.check_identity("a claim").is_err() {
-            prefer_root_in(Path::new(path)).map_err(Error::not_valid)?;
-        }
-    }
-    let directory = Directory::open(&settings).map_err(Error::not_valid)?;
-    import(&directory, &settings).await.map_err(Error::not_valid)?;
-    Ok(directory.path().parent().unwrap_or(directory.path()).to_owned())
+    named_root(&settings).map_err(Error::not_valid)
 }
 
 /// Returns the directory that `seafoam once` has for a cluster in the user's directory, or `None` without a home.

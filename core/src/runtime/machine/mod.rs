@@ -1,6 +1,7 @@
 //! A node without an arbiter or voters that only its own machine can reach. A directory is its store.
 
 pub(super) mod import;
+pub(super) mod name;
 mod seeds;
 mod store;
 
@@ -17,8 +18,8 @@ use store::MachineStore;
 
 /// Connects the engine with the store of this machine. Nothing is opened before the node needs it.
 pub(super) fn start(shared: &Arc<Shared>) {
-    // The store does not reach replicas in other containers. An explicit `arbiter = none` confirms
-    // that there are none.
+    // The store does not reach replicas in other containers. A directory or `none` as `arbiter`
+    // confirms that there are none.
     if container::is_inside() && !shared.settings.read().is_given("arbiter") {
         shared.machine.may_miss_replicas.store(true, Ordering::Relaxed);
     }
@@ -31,9 +32,11 @@ pub(super) fn start(shared: &Arc<Shared>) {
     for seed in &seeds {
         shared.expect_seed(seed);
     }
-    if shared.settings.read().state_dir.is_some() {
+    let settings = shared.settings.read();
+    if settings.state_dir.is_some() && settings.is_given("cluster_name") {
         spawn(shared, import_early(Arc::clone(shared), Arc::clone(&store)));
     }
+    drop(settings);
     spawn(shared, arbiter::run(Arc::clone(shared), store));
 }
 

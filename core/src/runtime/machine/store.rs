@@ -9,6 +9,7 @@ use seafoam_proto::unstable::LEADER_RECORD;
 use tokio::sync::OnceCell;
 
 use super::import::{has_sources, import};
+use super::name::check_name;
 use crate::Settings;
 use crate::arbiter::directory::{Directory, Presence};
 use crate::arbiter::neighbours::Neighbours;
@@ -136,7 +137,10 @@ impl Access {
         }
         let _opening = self.opening.lock();
         if self.membership.get().is_none() {
+            // Another member can pass the lead to this node, so the checks of the application's calls are not enough.
+            check_name(&self.settings, "their work").map_err(|error| error.message().to_owned())?;
             let membership = Membership { neighbours: self.open()?, _presence: self.register()? };
+            self.directory()?.record(&self.settings);
             self.membership.get_or_init(|| membership);
         }
         Ok(())
@@ -144,7 +148,8 @@ impl Access {
 
     /// Lets the other processes notice the exit of this one, unless its work can outlast it.
     fn register(&self) -> Result<Option<Presence>, String> {
-        if !self.settings.last_will || self.settings.last_will_awaits_children {
+        let Settings { last_will, last_will_awaits_children, .. } = self.settings;
+        if !last_will || last_will_awaits_children || !self.directory()?.shows_exits() {
             return Ok(None);
         }
         let (instance, short_id) = self.shared.engine.lock().process_ids();
@@ -182,6 +187,10 @@ impl Drop for Access {
 }
 
 impl JoinableStore for MachineStore {
+    fn check_name(&self, what: &str) -> crate::Result<()> {
+        check_name(&self.0.settings, what)
+    }
+
     fn join(&self) -> Result<Option<&str>, String> {
         self.0.join()?;
         Ok(self.0.directory()?.why_temporary())

@@ -12,9 +12,9 @@ abstract sealed class ConfigKeys permits Config {
   abstract Config set(String key, String value);
 
   /**
-   * Name of the cluster, part of every packet. A node ignores packets of other clusters. Required
-   * with an <code>arbiter</code>. Groups, maps, jobs, tasks, locks and claims require it too,
-   * unless the cluster has voters or a key. Takes a text of 1 to 255 bytes. Default:
+   * Name of the cluster, part of every packet. A node ignores packets of other clusters. Leaders,
+   * jobs, tasks, locks, claims and maps require it, unless the cluster has voters. Groups require
+   * it too, unless the cluster has voters or a key. Takes a text of 1 to 255 bytes. Default:
    * <code>seafoam</code>. Variable: <code>SEAFOAM_CLUSTER_NAME</code>.
    */
   public Config clusterName(String value) {
@@ -207,10 +207,11 @@ abstract sealed class ConfigKeys permits Config {
   }
 
   /**
-   * The store that decides leaders, jobs and claims instead of voters, and in which nodes find each
-   * other: the URL of a PostgreSQL database, <code>kubernetes</code>, or <code>in-process</code>
-   * for tests. <code>none</code> states that having no store is intended. Only its kind is ever
-   * shown. Takes a text of 1 to 8192 bytes. Variable: <code>SEAFOAM_ARBITER</code>.
+   * The store that decides leaders, jobs and claims instead of voters: the URL of a PostgreSQL
+   * database or <code>kubernetes</code>, in which nodes also find each other, or
+   * <code>in-process</code> for tests. Only its kind is ever shown. The path of a directory sets
+   * <code>store_dir</code>, and states that no other container takes part. <code>none</code> states
+   * only the latter. Takes a text of 1 to 8192 bytes. Variable: <code>SEAFOAM_ARBITER</code>.
    */
   public Config arbiter(String value) {
     return set("arbiter", value);
@@ -334,8 +335,8 @@ abstract sealed class ConfigKeys permits Config {
 
   /**
    * Directory that decides leaders, jobs, tasks, locks and claims on one machine, if there are
-   * neither voters nor an <code>arbiter</code>. All processes of the cluster need the same one.
-   * Default: <code>seafoam</code> in the user's directory for state, such as
+   * neither voters nor an <code>arbiter</code>. Default: the one that the cluster has used on this
+   * machine, or else <code>seafoam</code> in the user's directory for state, such as
    * <code>~/.local/state</code>. Takes a path. Variable: <code>SEAFOAM_STORE_DIR</code>.
    */
   public Config storeDir(Path value) {
