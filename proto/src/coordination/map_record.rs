@@ -132,6 +132,11 @@ impl StoredMap {
         Ok(Self { name, member, token, record: MapRecord::decode(&mut fields)? })
     }
 
+    /// Returns the hold time with which the value was written.
+    pub(crate) const fn lease(&self) -> Duration {
+        self.record.lease
+    }
+
     fn encode(&self) -> Arc<[u8]> {
         let mut out = head(MAP, self.record.primary().unwrap_or(0).into(), self.token);
         out.put_prefixed(self.name.as_bytes());

@@ -15,6 +15,7 @@ mod broadcast_losses;
 mod broadcasts;
 mod claim_lifetimes;
 mod claims;
+mod clock_set_back;
 mod cluster;
 mod datacenters;
 mod deployments;

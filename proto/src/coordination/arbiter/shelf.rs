@@ -20,6 +20,7 @@ use crate::coordination::tasks::entry::LockEntry;
 use crate::coordination::tasks::lock_rules::{awaits_holder, leaseholder};
 use crate::coordination::tasks::operation::{Found, Operation, StoreState, Verdict};
 use crate::coordination::tasks::registers::{Usage, full};
+use crate::coordination::tasks::span::span_of;
 use crate::coordination::tasks::summary::Summary;
 use crate::support::paged::{PagedMap, PagedSet};
 use crate::time::Time;
@@ -176,6 +177,18 @@ impl Shelf {
             row.kept_until = row.kept_until.min(end);
         }
         frees_capacity
+    }
+
+    /// Shortens a hold that exceeds its [span](crate::coordination::tasks::span), because the clock was set back.
+    /// Returns whether the record must be written.
+    pub(super) fn limit_to_span(&mut self, key: ClaimKey, time: ReadTime) -> bool {
+        let Some(row) = self.rows.get_mut(&key) else { return false };
+        let Some(span) = span_of(&row.value) else { return false };
+        // From any earlier time, the hold could end while its holder still counts on it.
+        let end = ReadTime::exact(time.ceiling).end_millis(span);
+        let is_prolonged = row.held_until > end;
+        row.held_until = row.held_until.min(end);
+        is_prolonged
     }
 
     /// Applies an operation. `admit` decides whether the budget allows new work. The times of a new content

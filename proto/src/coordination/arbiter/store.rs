@@ -11,6 +11,7 @@ use std::time::Duration;
 use super::rows::table::{RowRequest, RowResponse};
 use crate::context::Context;
 use crate::coordination::store_policy::StorePolicy;
+use crate::coordination::times::CLOCK_RATE_DIVISOR;
 use crate::support::paged::PagedMap;
 use crate::time::Time;
 
@@ -149,11 +150,13 @@ pub(super) struct ReadTime {
     pub(super) earliest: Duration,
     /// New rows count from this time.
     pub(super) latest: Duration,
+    /// No row that the read has returned counts from a later time, unless the clock was set back.
+    pub(super) ceiling: Duration,
 }
 
 impl ReadTime {
     pub(super) const fn exact(clock: Duration) -> Self {
-        Self { reported: clock, earliest: clock, latest: clock }
+        Self { reported: clock, earliest: clock, latest: clock, ceiling: clock }
     }
 
     /// Each API server of Kubernetes has its own clock, so a row must also expire by the wall clock of the node.
@@ -167,11 +170,14 @@ impl ReadTime {
     ) -> Self {
         let (reported, rounded_up) = (snapshot.clock, snapshot.clock + snapshot.clock_resolution);
         let most = if policy.is_kubernetes { CLOCK_CORRECTION } else { Duration::ZERO };
+        let elapsed = now.since(began);
         let wall = |time| Duration::from_micros(ctx.wall_micros(time));
         Self {
             reported,
             earliest: wall(now).clamp(reported.saturating_sub(most), reported),
             latest: wall(began).clamp(rounded_up, rounded_up + most),
+            // A store may read its clock before the record, which another node can write in between.
+            ceiling: rounded_up + most + elapsed + elapsed / CLOCK_RATE_DIVISOR,
         }
     }
 

@@ -13,7 +13,7 @@
 //! | gap | distance of its start from the end of the previous gap as zigzag varint, length varint |
 //!
 //! A reader rejects other kinds, and never overwrites them. Values that earlier releases have stored can end at
-//! the semicolon of a lock or task, or before the waiting occurrences.
+//! the semicolon of a lock or task, or before the waiting occurrences. In an arbiter, a [span](super::span) follows.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -22,6 +22,7 @@ use super::entry::{
     Attempt, HOST_BYTES, LOCK_NAME_BYTES, LockEntry, LockState, MEMBER_BYTES, TaskEntry, WAITERS,
     WAITING_OCCURRENCES, Waiter,
 };
+use super::span::SPAN_BYTES;
 use super::undecided::{GAPS, Undecided};
 use crate::api::task::{RunOutcome, RunRecord, TaskRecord};
 use crate::limits;
@@ -68,6 +69,20 @@ pub(crate) fn is_vacant(value: &[u8]) -> bool {
     }
 }
 
+/// Returns whether a value is that of a free lock.
+pub(super) fn is_free_lock(value: &[u8]) -> bool {
+    LockEntry::is_kind_of(value) && is_vacant(value)
+}
+
+/// Returns the bytes that follow the fields of a lock or task, or `None` for any other value.
+pub(super) fn bytes_after_entry(value: &[u8]) -> Option<&[u8]> {
+    if LockEntry::is_kind_of(value) {
+        LockEntry::take(value).ok().map(|(_, rest)| rest)
+    } else {
+        TaskEntry::take(value).ok().map(|(_, rest)| rest)
+    }
+}
+
 impl LockState {
     const ALL: [Self; 8] = [
         Self::Unknown,
@@ -110,13 +125,18 @@ impl LockEntry {
     }
 
     pub(crate) fn decode(value: &[u8]) -> Result<Self, DecodeError> {
+        Self::take(value).map(|(entry, _)| entry)
+    }
+
+    /// Returns the entry, and the bytes that follow it.
+    fn take(value: &[u8]) -> Result<(Self, &[u8]), DecodeError> {
         let Some((holder, token, mut fields)) = take_head(LOCK, value)? else {
-            return Ok(Self::default());
+            return Ok(Default::default());
         };
         let member = take_text(&mut fields, MEMBER_BYTES)?;
         let mut entry = Self { holder, token, member, ..Self::default() };
         // A value that version 0.2.0 has stored ends here.
-        let Ok(number) = fields.u8() else { return Ok(entry) };
+        let Ok(number) = fields.u8() else { return Ok((entry, &[])) };
         let state = LockState::ALL.into_iter().find(|state| *state as u8 == number);
         entry.state = state.ok_or(DecodeError::BadField("state"))?;
         entry.holder ^= entry.state.holder_mask();
@@ -128,7 +148,7 @@ impl LockEntry {
                 entry.waiters.push(Waiter { caller: fields.u64()?, rank: fields.varint()? });
             }
         }
-        Ok(entry)
+        Ok((entry, fields.rest()))
     }
 }
 
@@ -166,7 +186,7 @@ impl TaskEntry {
         for scheduled in &self.waiting {
             let length = out.len();
             out.put_varint(*scheduled);
-            if out.len() > VALUE_BYTES {
+            if out.len() + SPAN_BYTES > VALUE_BYTES {
                 out.truncate(length);
                 break;
             }
@@ -175,8 +195,13 @@ impl TaskEntry {
     }
 
     pub(crate) fn decode(value: &[u8]) -> Result<Self, DecodeError> {
+        Self::take(value).map(|(entry, _)| entry)
+    }
+
+    /// Returns the entry, and the bytes that follow it.
+    fn take(value: &[u8]) -> Result<(Self, &[u8]), DecodeError> {
         let Some((holder, token, mut fields)) = take_head(TASK, value)? else {
-            return Ok(Self::default());
+            return Ok(Default::default());
         };
         let name = take_text(&mut fields, limits::TASK_NAME_BYTES)?;
         let reserved = match fields.varint_u32()? {
@@ -198,10 +223,13 @@ impl TaskEntry {
         let undecided = Undecided { latest: fields.varint()?, gaps: take_gaps(&mut fields)? };
         // The remaining fields are optional, so the end of the value is no error.
         let (is_overdue, unconfirmed) = (fields.u8() == Ok(1), fields.u64().ok());
-        let times = std::iter::from_fn(|| unconfirmed.and_then(|_| fields.varint().ok()));
+        let mut rest = fields.rest();
+        let times = std::iter::from_fn(|| unconfirmed.and_then(|_| take_whole_varint(&mut rest)));
         let waiting = times.take(WAITING_OCCURRENCES).collect();
         let unconfirmed = unconfirmed.filter(|caller| *caller != 0);
-        Ok(Self { holder, token, reserved, undecided, record, is_overdue, unconfirmed, waiting })
+        let entry =
+            Self { holder, token, reserved, undecided, record, is_overdue, unconfirmed, waiting };
+        Ok((entry, rest))
     }
 }
 
@@ -231,6 +259,14 @@ pub(crate) fn take_text(
 ) -> Result<Arc<str>, DecodeError> {
     let text = std::str::from_utf8(fields.prefixed()?).ok().filter(|text| text.len() <= most_bytes);
     text.map(Arc::from).ok_or(DecodeError::BadField("text"))
+}
+
+/// Removes a varint from the front. Removes nothing if it is incomplete.
+fn take_whole_varint(bytes: &mut &[u8]) -> Option<u64> {
+    let mut fields = Reader::new(bytes);
+    let number = fields.varint().ok()?;
+    *bytes = fields.rest();
+    Some(number)
 }
 
 fn take_run(fields: &mut Reader<'_>) -> Result<Option<RunRecord>, DecodeError> {
@@ -324,7 +360,8 @@ mod tests {
     #[test]
     fn the_largest_entry_is_within_the_limit_and_a_part_of_it_is_rejected() {
         let (entry, value) = (largest(), largest().encode());
-        assert!(value.len() - gaps_bytes(&entry.undecided.gaps) + GAPS_BYTES <= VALUE_BYTES);
+        let without_gaps = value.len() - gaps_bytes(&entry.undecided.gaps);
+        assert!(without_gaps + GAPS_BYTES + SPAN_BYTES <= VALUE_BYTES);
         assert_eq!(TaskEntry::decode(&value), Ok(entry));
         let released_length = value.len() - 9;
         assert!(TaskEntry::decode(&value[..released_length]).is_ok());
@@ -368,7 +405,7 @@ mod tests {
             waiters: vec![Waiter { caller: 8, rank: u64::MAX }; WAITERS],
         };
         let value = entry.encode();
-        assert!(value.len() <= VALUE_BYTES && holder_of(&value) != Some(7));
+        assert!(value.len() + SPAN_BYTES <= VALUE_BYTES && holder_of(&value) != Some(7));
         assert_eq!(LockEntry::decode(&value), Ok(entry));
     }
 

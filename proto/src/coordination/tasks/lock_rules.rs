@@ -17,6 +17,7 @@ use super::entry::{
 use super::operation::{
     Applied, Found, Grant, Start, Step, StoreState, Verdict, has_exited, is_node_healthy, member_of,
 };
+use super::span::held_within_span;
 use crate::api::task::{LockOptions, LockRecord};
 use crate::context::Context;
 use crate::coordination::node_of;
@@ -379,7 +380,7 @@ pub(super) fn revoke(
 
 /// Returns what a register records about its lock, or `None` if it is free or not that of a lock.
 pub(crate) fn lock_record(ctx: &Context, key: ClaimKey, content: &Content) -> Option<LockRecord> {
-    LockDraft { entry: LockEntry::decode(&content.value).ok()?, held: content.held }
+    LockDraft { entry: LockEntry::decode(&content.value).ok()?, held: held_within_span(content) }
         .record(ctx, key)
 }
 

@@ -23,6 +23,7 @@ use std::time::Duration;
 use super::encoding::{holder_of, token_of};
 use super::entry::{LockEntry, TaskEntry};
 use super::lock_rules::{self, LockRequest, QueueChange};
+use super::span::add_span;
 use super::task_rules::{self, TaskRequest};
 use crate::api::error::{Error, Result};
 use crate::api::task::{LockRecord, RunOutcome};
@@ -397,6 +398,9 @@ impl Operation {
         if let Some(content) = &mut change {
             // A keeper that misses this change must not keep an older value for longer.
             content.kept = content.kept.max(found.content.kept);
+            if found.store.is_some() {
+                add_span(content);
+            }
         }
         Ok((change, verdict))
     }

@@ -34,7 +34,7 @@ impl ClockSample {
         let (least, most) = (now.since(self.received), now.since(self.sent));
         let earliest = self.clock + (least - least / CLOCK_RATE_DIVISOR);
         let latest = self.clock + most + most / CLOCK_RATE_DIVISOR;
-        let time = ReadTime { reported: earliest, earliest, latest };
+        let time = ReadTime { reported: earliest, earliest, latest, ceiling: latest };
         (latest <= earliest + CLOCK_UNCERTAINTY).then_some(time)
     }
 }

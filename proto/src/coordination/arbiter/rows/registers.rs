@@ -33,6 +33,7 @@ use crate::coordination::tasks::entry::{LockEntry, LockState};
 use crate::coordination::tasks::lock_rules::is_promised;
 use crate::coordination::tasks::operation::{Found, StoreState, Verdict};
 use crate::coordination::tasks::registers::{Request, Response};
+use crate::coordination::tasks::span::held_within_span;
 use crate::coordination::times::CLOCK_RATE_DIVISOR;
 use crate::support::invariant::Invariant;
 use crate::support::paged::{PagedMap, PagedSet};
@@ -166,9 +167,11 @@ impl StoreSample {
         let age = known.map_or(Duration::ZERO, |known| now.since(known.received));
         let stored = row.map(|row| row.content.clone()).filter(|content| !content.kept.is_zero());
         let mut content = stored.unwrap_or_default();
-        (content.held, content.kept) =
-            (left_after(content.held, age), left_after(content.kept, age));
-        let (mut results, mut writes) = (PagedMap::new(), must_write);
+        let held = held_within_span(&content);
+        // After the clock was set back, the span would begin again with each read unless it is written.
+        let is_shortened = held < content.held && !held.is_zero();
+        (content.held, content.kept) = (left_after(held, age), left_after(content.kept, age));
+        let (mut results, mut writes) = (PagedMap::new(), must_write || is_shortened);
         for Request { operation, has_written } in requests {
             // The row of a free lock has only its token. The rules of locks need that as an entry.
             if let Some(row) = row.filter(|_| content.value.is_empty() && !operation.is_for_task())
