@@ -203,6 +203,8 @@ pub(crate) struct Host {
     pub(crate) alive: usize,
     pub(crate) left: bool,
     pub(crate) runs: u64,
+    /// Whether the store of a machine can prove the exit of the process, which its settings can forbid.
+    pub(crate) shows_exit: bool,
     /// Generation with which each process started.
     pub(crate) starts: Vec<u64>,
     pub(crate) clock: Clock,

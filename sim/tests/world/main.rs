@@ -42,6 +42,7 @@ mod leaving;
 mod links;
 mod locks;
 mod losses;
+mod machine_keys;
 mod many_groups;
 mod map_calls;
 mod map_faults;

@@ -124,7 +124,6 @@ fn a_run_or_lock_outlasts_its_process_until_its_lease_has_expired() {
     }
 }
 
-/// The store of a machine reports an exit as a will does, but has no handover note.
 #[test]
 fn without_a_note_the_job_of_an_exited_leader_moves_immediately_and_other_jobs_continue() {
     for seed in 0..8 {

@@ -28,6 +28,7 @@ fn main() -> ExitCode {
     let incidents = [
         Incident::Crash,
         Incident::Handover,
+        Incident::RecordedNote,
         Incident::Drop,
         Incident::DifferentLists,
         Incident::Pause,

@@ -41,6 +41,8 @@ pub enum BrokenRule {
     EmptyNote,
     /// A worker accepts answers of the last leader after it has reported to the next one.
     LateAnswer,
+    /// An answer leaves before the record has a note that lists its worker.
+    EarlyPermit,
 }
 
 /// What can happen in a run, besides messages and time.
@@ -50,6 +52,8 @@ pub enum Incident {
     Crash,
     /// The next leader gets the handover note.
     Handover,
+    /// The next leader gets the last note that the store of a machine has recorded.
+    RecordedNote,
     /// A program drops its keys from its list.
     Drop,
     /// Each worker lists only one of the two keys of the slot, and the leader is lost.
@@ -94,6 +98,9 @@ pub struct WorkState {
     leader: Assigner,
     asks: BTreeSet<(usize, Ask)>,
     answers: BTreeSet<(usize, Assignment)>,
+    /// The holders that the note in the record lists, and the answers that wait for a newer note.
+    recorded: BTreeSet<u32>,
+    withheld: BTreeSet<(usize, Assignment)>,
     /// Whether the leader has taken the key from the worker that has it and should have it.
     has_interrupted: bool,
 }
@@ -106,6 +113,8 @@ pub enum WorkStep {
     Tick,
     /// The next leader takes over.
     NextLeader,
+    /// The first leader writes its note into the record, and sends the answers that have waited.
+    Record,
     /// A worker asks the leader of a term.
     Ask(usize, u64),
     /// A question arrives, perhaps again.
@@ -135,6 +144,8 @@ impl Model for Work {
             leader,
             asks: BTreeSet::new(),
             answers: BTreeSet::new(),
+            recorded: BTreeSet::new(),
+            withheld: BTreeSet::new(),
             has_interrupted: false,
         });
         state.into_iter().collect()
@@ -148,11 +159,13 @@ impl Model for Work {
         if state.term == FIRST_TERM && self.changes_leader() {
             steps.push(WorkStep::NextLeader);
         }
+        if self.records_note(state) {
+            steps.push(WorkStep::Record);
+        }
         for (place, side) in state.sides.iter().enumerate() {
             if state.asks_left > 0 && side.worker.asked() < state.now {
                 // Only a handover depends on whether a worker knows the next leader.
-                let known =
-                    if self.incident == Incident::Handover { side.term } else { state.term };
+                let known = if self.has_note() { side.term } else { state.term };
                 let terms = BTreeSet::from([known, state.term]);
                 steps.extend(terms.into_iter().map(|term| WorkStep::Ask(place, term)));
             }
@@ -183,6 +196,12 @@ impl Model for Work {
             }
             WorkStep::NextLeader => {
                 (state.term, state.leader) = (SECOND_TERM, self.successor(last)?);
+                state.recorded.clear();
+                state.withheld.clear();
+            }
+            WorkStep::Record => {
+                state.recorded = holders_of(last);
+                state.answers.append(&mut state.withheld);
             }
             WorkStep::Ask(place, term) => self.ask(&mut state, place, term),
             WorkStep::Question(place, ask) => self.answer(&mut state, place, &ask),
@@ -234,7 +253,9 @@ impl Model for Work {
                     let is_new = |side: &Side| side.worker.version() >> 18 >= SECOND_TERM;
                     match model.incident {
                         Incident::Crash => working.any(is_new),
-                        Incident::Handover => working.any(is_new) && state.now < Time(1) + HOLD,
+                        Incident::Handover | Incident::RecordedNote => {
+                            working.any(is_new) && state.now < Time(1) + HOLD
+                        }
                         Incident::Drop => working.any(|side| side.has_dropped),
                         Incident::DifferentLists => working.count() == WORKERS,
                         Incident::Pause => {
@@ -252,7 +273,20 @@ fn record_of(leader: &Assigner, id: u32) -> Option<&Record> {
     leader.workers().find(|(worker, _)| *worker == id).map(|(_, record)| record)
 }
 
+fn holders_of(state: &WorkState) -> BTreeSet<u32> {
+    state.leader.holders(state.now).map(|(id, _)| id).collect()
+}
+
 impl Work {
+    const fn has_note(&self) -> bool {
+        matches!(self.incident, Incident::Handover | Incident::RecordedNote)
+    }
+
+    /// The second leader has no successor that could read its note.
+    fn records_note(&self, state: &WorkState) -> bool {
+        self.incident == Incident::RecordedNote && state.term == FIRST_TERM
+    }
+
     const fn changes_leader(&self) -> bool {
         !matches!(self.incident, Incident::Drop | Incident::Pause)
     }
@@ -268,6 +302,9 @@ impl Work {
             self.leader(SECOND_TERM, Time::ZERO, Vec::new())
         } else if self.incident == Incident::Handover {
             self.leader(SECOND_TERM, Time::ZERO, state.leader.holders(state.now).collect())
+        } else if self.incident == Incident::RecordedNote {
+            let holders = state.recorded.iter().map(|id| (*id, state.now + HOLD));
+            self.leader(SECOND_TERM, Time::ZERO, holders.collect())
         } else {
             self.leader(SECOND_TERM, state.now + HOLD, Vec::new())
         }
@@ -302,7 +339,12 @@ impl Work {
         let is_wanted = record_of(&state.leader, id).is_some_and(|it| !it.wanted.is_empty());
         state.has_interrupted |=
             self.incident == Incident::Pause && had_key && is_wanted && answer.keys.is_empty();
-        state.answers.insert((place, answer));
+        let is_unrecorded = self.records_note(state) && holders_of(state) != state.recorded;
+        if is_unrecorded && self.broken != Some(BrokenRule::EarlyPermit) {
+            state.withheld.insert((place, answer));
+        } else {
+            state.answers.insert((place, answer));
+        }
     }
 
     fn receive(&self, state: &mut WorkState, place: usize, mut answer: Assignment) {

@@ -27,11 +27,7 @@ pub(super) struct ReceivedWills(VecDeque<ReceivedWill>);
 impl ReceivedWills {
     /// Stores a will. Returns whether it is new.
     pub(super) fn insert(&mut self, now: Time, will: &Will) -> bool {
-        if let Some(known) = self.0.iter_mut().find(|known| known.will.short_id == will.short_id) {
-            // The store of a machine can show an exit before the will with its note arrives.
-            if known.will.note.is_empty() {
-                known.will = will.clone();
-            }
+        if self.get(will.short_id).is_some() {
             return false;
         }
         if self.0.len() >= limits::WILLS {

@@ -8,8 +8,8 @@ use crate::context::Context;
 use crate::time::Time;
 use crate::timers::CoordinationTimer;
 
-/// Time between the suspicion of a member and the read with which the driver looks for exits. The last will of a
-/// process arrives within that time. It should come first, because it also frees the exclusive keys of a leader.
+/// Time between the suspicion of a member and the read with which the driver looks for exits. The kernel can
+/// close the sockets of a process, which causes the suspicion, before it unlocks the file that proves the exit.
 const EXIT_CHECK_DELAY: Duration = Duration::from_millis(10);
 
 #[derive(Default)]

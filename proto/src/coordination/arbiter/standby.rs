@@ -28,8 +28,6 @@ const DORMANT_STEP: Duration = Duration::from_millis(15);
 const MACHINE_POLL: Duration = Duration::from_millis(100);
 /// Minimum number of turns per lease in which members ask the store about an announcement.
 const MIN_CONFIRMATION_TURNS: u32 = 100;
-/// Time for which a worker on exclusive keys waits for the will of a leader that has exited.
-const WILL_PATIENCE: Duration = Duration::from_millis(200);
 
 /// The time for which this node leaves the record to its holder after a restart of the store, so that the holder can
 /// continue its tenure. A successor would state no terms for a lease, which stops the jobs in the store.
@@ -211,12 +209,6 @@ impl Arbiter {
             _ if latest.scope == SUCCEEDS && awaits_visitor => (at + lease / 2, None),
             // The release names no successor to wait for. Only its writer lets the others go first.
             _ if latest.scope == SUCCEEDS && latest.leader == 0 && !is_own_release => (at, None),
-            // The store of a machine shows an exit immediately, but only the will frees the exclusive keys too.
-            Some(exit)
-                if exit.will.note.is_empty() && self.machine.is_some() && self.shares_keys =>
-            {
-                (at.max(exit.arrived + WILL_PATIENCE), None)
-            }
             Some(will) => (at.max(will.arrived), None),
             // The release, or the first write of the successor, is on its way.
             None if latest.scope == SUCCEEDS || latest.leader == 0 => (at + step * 2, None),
@@ -239,15 +231,16 @@ impl Arbiter {
                  {millis} ms, until any earlier lease has expired"
             ));
         }
-        // The handover note is in a released record, or in the will of its holder.
+        // The handover note is in the record, or else in the will of its holder. That of the record is complete,
+        // because the write that takes it fails if the holder has stored a later one.
         let note = self.record.as_ref().and_then(|record| match record.entry.owner {
-            None => Some(&record.note),
-            Some(owner) => {
+            Some(owner) if record.note.is_empty() => {
                 let will = &self.wills.get(record.short_id)?.will;
                 // The note of another term does not list the permits of this one.
                 let is_of_tenure = term_of_note(&will.note) == Some(record.entry.term);
                 (will.owner.instance == owner && is_of_tenure).then_some(&will.note)
             }
+            Some(_) | None => Some(&record.note),
         });
         let terms = self.record.as_ref().and_then(|record| record.jobs);
         self.job_policy.inherit(self.record.as_ref());

@@ -41,7 +41,7 @@ impl Coordination {
         }
         let custodian = own.update(revision)?;
         let Membership { ctx, channel, .. } = membership;
-        let note = self.work.leader.lasting_note(now, ctx.short_id()).unwrap_or_default();
+        let note = self.work.leader.lasting_note(now, Some(ctx.short_id())).unwrap_or_default();
         let will = Will { owner: own_owner(ctx), short_id: ctx.short_id(), note };
         let Wills { place, own, .. } = self.wills.as_deref_mut()?;
         match place.write(ctx, channel.as_deref_mut(), &will, custodian) {
@@ -110,7 +110,7 @@ impl Coordination {
         }
     }
 
-    /// Handles a process whose exit the store of this machine proves. Unlike a will, that does not list its permits.
+    /// Handles a process whose exit the store of this machine proves. If it has led, its handover note is in the record.
     pub(crate) fn on_exit(
         &mut self,
         membership: &mut Membership,

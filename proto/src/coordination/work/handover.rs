@@ -7,6 +7,8 @@
 //!   hold permits, and how long it would still have waited itself. The voters attach the note to
 //!   their promises. The successor uses it if a majority knows that tenure and no later term. It
 //!   then waits only until each listed worker has reported, or its permit has expired.
+//! - With the store of a machine, each write of the record `leader` has a note, and new permits are
+//!   [withheld](super::withheld) until it lists their holders. So even a leader that is killed leaves one.
 //! - A worker that has reported to a new leader ignores late responses of the old one.
 //! - A note has room for about 170 holders, counted once for each group and job. The successor
 //!   waits for the permits of groups that do not fit.
