@@ -25,5 +25,5 @@ func valueOf[T ~int](kind string, words []word[T], text []byte, into *T) error {
 			return nil
 		}
 	}
-	return badArgument(kind, fmt.Sprintf("= %q is no word of it", text))
+	return badArgument(kind, fmt.Sprintf("= %.80q is no word of it", text))
 }

@@ -163,7 +163,10 @@ pub(crate) fn seafoam_cluster_run_task_with_lease(
     run: Out<*mut seafoam_run>,
 ) -> Result<()> {
     let word = overlap.unwrap_or("wait");
-    let rejected = || bad_argument("overlap", &format!("= {word:?} is none of wait, skip, allow"));
+    let rejected = || {
+        let word = seafoam_core::api::text::shown(word);
+        bad_argument("overlap", &format!("= {word} is none of wait, skip, allow"))
+    };
     let mut options = TaskOptions::default()
         .overlap(Overlap::from_word(word).ok_or_else(rejected)?)
         .retries(retries);

@@ -7,6 +7,9 @@ const { isUint8Array } = require('node:util').types
 
 const { SeafoamError, refused } = require('./errors.js')
 
+/** Number of characters of a key that an error quotes. */
+const QUOTED = 80
+
 /** Returns the name of a node that is given by its name, its address or a snapshot. */
 function nodeName(value) {
   if (typeof value === 'string') return value
@@ -79,7 +82,7 @@ function map(name, value) {
     throw refused(name, value, 'an object of strings')
   }
   for (const [key, item] of Object.entries(value)) {
-    if (typeof item !== 'string') throw refused(`${name}.${key}`, item, 'a string')
+    if (typeof item !== 'string') throw refused(`${name}.${key.slice(0, QUOTED)}`, item, 'a string')
   }
   return { ...value }
 }
@@ -92,7 +95,7 @@ function options(value, keys) {
     if (!keys.includes(key)) {
       throw new SeafoamError(
         'invalid_config',
-        `"${key}" is not an option here; the options are ${keys.join(', ')}`,
+        `"${key.slice(0, QUOTED)}" is not an option here; the options are ${keys.join(', ')}`,
       )
     }
   }

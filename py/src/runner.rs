@@ -29,11 +29,12 @@ pub(crate) type TaskArguments = (f64, i64, String, Option<f64>);
 
 pub(crate) fn task_options(options: TaskArguments) -> PyResult<TaskOptions> {
     let (grace, retries, word, lease) = options;
-    let rejected = |name, value: &dyn std::fmt::Debug, accepted| {
-        refused(format!("{name} = {value:?}: it takes {accepted}"))
+    let rejected = |name, value: &dyn std::fmt::Display, accepted| {
+        refused(format!("{name} = {value}: it takes {accepted}"))
     };
-    let overlap = Overlap::from_word(&word)
-        .ok_or_else(|| rejected("overlap", &word, "wait, skip or allow"))?;
+    let overlap = Overlap::from_word(&word).ok_or_else(|| {
+        rejected("overlap", &seafoam::api::text::shown(&word), "wait, skip or allow")
+    })?;
     let retries = u32::try_from(retries).map_err(|_| rejected("retries", &retries, "0 to 100"))?;
     let mut options =
         TaskOptions::default().grace(span("grace", grace)?).retries(retries).overlap(overlap);

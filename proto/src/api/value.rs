@@ -15,6 +15,9 @@ use super::text::{bare, quoted, trimmed};
 use super::words::words;
 use crate::secure::KeyList;
 
+/// Maximum length of a path, which errors repeat. It is `PATH_MAX` of Linux.
+const PATH_BYTES: usize = 4096;
+
 /// Accepted values of a configuration key. Its `Display` text appears in error messages and in the
 /// documentation.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -88,7 +91,7 @@ impl fmt::Display for Accepts {
             }
             Self::Rule => f.write_str("majority, all, any, or a number from 1 to 15"),
             Self::OneOf(words) => write!(f, "one of {}", words.join(", ")),
-            Self::Path => f.write_str("a path"),
+            Self::Path => write!(f, "a path of up to {PATH_BYTES} bytes"),
             Self::Endpoint => write!(
                 f,
                 "ip:port, [ipv6]:port, localhost:port or unix:path; the port can be a range of at most {} ports such as 7373-7390",
@@ -179,7 +182,8 @@ impl Setting for String {
             Accepts::NodeName => is_node_name(text),
             Accepts::HostPort => split_host(text).is_some(),
             Accepts::Rule => ValidityRule::parse(text).is_some(),
-            Accepts::Path | Accepts::Keys => !text.is_empty(),
+            Accepts::Path => (1..=PATH_BYTES).contains(&text.len()),
+            Accepts::Keys => !text.is_empty(),
             Accepts::Endpoint => Address::parse(text).is_some(),
             Accepts::OneOf(words) => words.contains(&text),
             Accepts::Range(..)

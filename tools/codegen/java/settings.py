@@ -25,7 +25,7 @@ _FORMS = {
 def _forms(key: Row) -> dict[str, str]:
     if key["shape"] == "word":
         return {WORD_KEYS[key["name"]]: "value.toString()"}
-    if key["accepts"] == "a path":
+    if key["accepts"].startswith("a path"):
         return {"Path": "value.toString()"}
     return _FORMS[key["shape"]]
 

@@ -25,7 +25,7 @@ use crate::coordination::job_leases::rules::{Intent, Lessee};
 use crate::coordination::tasks::{RunId, TaskIo, Tasks};
 use crate::coordination::times::working_part_of;
 use crate::limits;
-use crate::membership::roles::is_valid_group_name;
+use crate::membership::roles::{check_group_name, is_valid_group_name};
 use crate::support::sorted::SortedMap;
 use crate::time::Time;
 use crate::timers::CoordinationTimer;
@@ -479,11 +479,5 @@ impl Jobs {
 /// # Errors
 /// `invalid_config` for a name that is not accepted.
 pub fn check_job_name(name: &str) -> Result<()> {
-    if is_valid_group_name(name) {
-        return Ok(());
-    }
-    let most = limits::GROUP_NAME_BYTES;
-    let text =
-        format!("job name {name:?} is refused: it takes 1 to {most} letters, digits and ._:/@-");
-    Err(Error::invalid(text))
+    check_group_name("job name", name)
 }

@@ -40,13 +40,13 @@ use std::cell::Cell;
 use std::collections::VecDeque;
 use std::sync::Arc;
 
-use crate::api::error::{Error, Result, invalid};
+use crate::api::error::{Error, Result};
 use crate::api::event::GroupEvent;
 use crate::context::Context;
 use crate::ids::{GroupId, PeerRef, Ticket};
 use crate::limits;
 use crate::membership::members::{MemberId, SELF};
-use crate::membership::roles::{Role, is_valid_group_name};
+use crate::membership::roles::{Role, check_group_name};
 use crate::messaging::Undelivered;
 use crate::messaging::subjects::{Slice, Subjects};
 use crate::messaging::transport::caller;
@@ -192,13 +192,7 @@ impl Groups {
         name: &str,
         how: Participation,
     ) -> Result<GroupId> {
-        if !is_valid_group_name(name) {
-            let text = format!(
-                "group name {name:?} is refused: it takes 1 to {} letters, digits and ._:/@-",
-                limits::GROUP_NAME_BYTES
-            );
-            return Err(invalid(text));
-        }
+        check_group_name("group name", name)?;
         if self.find(name).is_some() {
             let text = format!("this cluster has joined the group {name:?} already");
             return Err(Error::conflict(text));

@@ -81,7 +81,7 @@ final class Arguments {
     pairs.forEach((name, value) -> {
       if (name.contains("=") || name.contains(",") || value.contains(",")) {
         var accepted = "names without = and commas, and values without commas";
-        throw refused(key, "{" + name + ": " + value + "}", accepted);
+        throw refused(key, "{%.80s: %.80s}".formatted(name, value), accepted);
       }
       list.add(name + "=" + value);
     });
