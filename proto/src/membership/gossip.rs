@@ -71,6 +71,15 @@ pub(super) struct Attachments {
     pub(super) is_response: bool,
 }
 
+/// Returns what an address that may be forged gets of a record. It must not receive much more than was sent in its
+/// name, and tags are long.
+fn for_stranger(record: MemberRecord) -> Option<MemberRecord> {
+    // The receiver would report the member as alive without its tags and metadata. It gets the whole record by the
+    // table exchange that a datagram from or to an unknown node causes.
+    let would_lack_tags = record.status.is_healthy() && record.tags.is_some();
+    (!would_lack_tags).then_some(MemberRecord { tags: None, ..record })
+}
+
 impl Membership {
     /// Returns whether no member update is being gossiped.
     pub(super) fn is_quiet(&self) -> bool {
@@ -217,12 +226,11 @@ impl Membership {
         if let Some(repeat) = repeat {
             packet.push(&repeat.into());
         }
-        if let Some(mut record) = first.and_then(|id| self.update_about(id)) {
-            // Tags are long, and a stranger's address may be forged: it must not receive much more
-            // than was sent in its name. A record without tags says nothing about them.
-            if receiver.is_none() {
-                record.tags = None;
-            }
+        // With keys, only an address that has responded to a challenge receives more than a greeting.
+        let may_be_forged = receiver.is_none() && self.channel.is_none();
+        let record = first.and_then(|id| self.update_about(id));
+        let record = if may_be_forged { record.and_then(for_stranger) } else { record };
+        if let Some(record) = record {
             self.push_update(layers, &mut packet, &record, joined);
         }
         if watch {

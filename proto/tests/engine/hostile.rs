@@ -198,7 +198,7 @@ fn broadcasts_are_delivered_once_and_their_queue_is_bounded() {
 }
 
 #[test]
-fn unknown_senders_get_the_record_of_this_node_without_its_tags() {
+fn unknown_senders_do_not_get_the_tags_of_this_node() {
     let zone = format!("zone={}", "a".repeat(400));
     let mut bench = Bench::with(Config::new().tags(zone.as_str()));
     let ping = Message::Ping { sequence: 1, from: 999, to: 77 }; // an earlier run is meant
