@@ -99,7 +99,7 @@ func TestGroupsShareStateAndWork(t *testing.T) {
 func TestServeReportsWhyTheClusterClosedItself(t *testing.T) {
 	t.Parallel()
 	one := start(t, seafoam.WithName("taken"))
-	other := start(t, seafoam.WithName("taken"), seafoam.WithWaitForName(false), seededBy(t, one))
+	other := start(t, seafoam.WithName("taken"), seededBy(t, one))
 	group := must1(other.Group("jobs"))(t)
 	if err := group.Serve(soon(t), seafoam.Handlers{}); err == nil || !contains(err.Error(), "conflict") {
 		t.Errorf("error %v", err)

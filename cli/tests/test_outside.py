@@ -64,6 +64,7 @@ def start() -> Iterator[Start]:
             endpoint = f"127.0.0.1:{free_port()}"
             cluster = blocking.Cluster(
                 name=name,
+                wait_for_name=True,
                 cluster_name=cluster_name,
                 listen_port=0,
                 multicast_enabled=False,

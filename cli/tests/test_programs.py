@@ -129,6 +129,7 @@ def test_no_program_lists_the_members_while_the_agent_waits_for_its_name(made: A
     words = (
         "agent",
         "--name=north",
+        "--wait-for-name=true",
         "--listen-port=0",
         f"--initial-hosts={made.addresses['south']}",
     )

@@ -140,7 +140,7 @@ int main(void) {
                 seafoam_cluster_events(cluster, 0, 0, /* initial */ true, &events, &error) ||
                 seafoam_events_fd(events, &events_fd, &error) ||
                 seafoam_cluster_local_node(cluster, &self, &error) ||
-                seafoam_cluster_settled(cluster, 30000, &error); /* or it would own every key */
+                seafoam_cluster_settled(cluster, 30000, &error); /* or no key has an owner */
   if (failed) {
     fprintf(stderr, "%s\n", seafoam_error_message(error));
   }

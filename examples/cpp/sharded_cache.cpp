@@ -68,7 +68,7 @@ int main() try {
   // It also reads SEAFOAM_..., and leaves at the end of its scope.
   const seafoam::Cluster cluster(seafoam::Config().tags(shard));
   seafoam::Events events = cluster.events({}, std::nullopt, /* initial */ true);
-  cluster.ready(); // until then, this node would own every key
+  cluster.ready(); // until then, no key has an owner
   pollfd inputs[] = {{events.fd(), POLLIN, 0}, {0, POLLIN, 0}};
   while (!stopping) {
     if (poll(inputs, 2, 1000) <= 0) { // the timeout covers a signal just before the call

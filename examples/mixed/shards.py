@@ -211,10 +211,8 @@ def pause(cache: Cache, language: Language) -> None:
 
 
 def duplicate(cache: Cache, language: Language) -> None:
-    """Start a second process that does not wait for a shard's name. It must fail, and say why."""
-    second = cache.start(
-        language, SEAFOAM_LISTEN_PORT="0", SEAFOAM_LOG_LEVEL="off", SEAFOAM_WAIT_FOR_NAME="false"
-    )
+    """Start a second process with a shard's name. It must fail, and say why."""
+    second = cache.start(language, SEAFOAM_LISTEN_PORT="0", SEAFOAM_LOG_LEVEL="off")
     code = second.process.wait(LONG_S)
     assert code == 1, f"the second {second.name} exits with {code}"
     (reason,) = second.errors().splitlines()

@@ -41,7 +41,7 @@ async function serve(signal: AbortSignal): Promise<void> {
   // It also reads SEAFOAM_..., and leaves at the end.
   await using cluster = await Cluster.start({ tags: shard })
   const events = cluster.events({ initial: true, signal })
-  await cluster.ready({ signal }) // until then, this node would own every key
+  await cluster.ready({ signal }) // until then, no key has an owner
   createInterface(process.stdin).on('line', (line) => execute(cluster, line))
   for await (const event of events) {
     switch (event.type) {

@@ -61,7 +61,7 @@ async def serve() -> None:
     # It also reads SEAFOAM_..., and leaves at the end.
     async with seafoam.Cluster(tags=SHARD) as cluster:
         events = cluster.events(initial=True)
-        await cluster.ready()  # until then, this node would own every key
+        await cluster.ready()  # until then, no key has an owner
         threading.Thread(target=read_input, args=(cluster, loop), daemon=True).start()
         async for event in events:
             match event:

@@ -36,7 +36,8 @@ describe('a node outside its cluster', { concurrency: true }, () => {
 
   testWithPair('sends the events of Socket.IO when it has its name', async (one, two, t) => {
     const group = one.group('socket.io')
-    const successor = await newcomer(t, one, { name: nameOf(two), initialHosts: [one, two].map(addressOf) })
+    const initialHosts = [one, two].map(addressOf)
+    const successor = await newcomer(t, one, { name: nameOf(two), waitForName: true, initialHosts })
     await successor.ready()
     assert.throws(() => successor.broadcast(''), { code: 'conflict' })
     const emitter = createEmitter({ cluster: successor })

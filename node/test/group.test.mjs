@@ -159,7 +159,7 @@ testWithNode('serve ends if a function closes the cluster', async (one) => {
 
 test('serve reports why the cluster closed itself', async (t) => {
   const [one] = await cluster(t, 1, { name: 'taken' })
-  const other = await newcomer(t, one, { name: 'taken', waitForName: false })
+  const other = await newcomer(t, one, { name: 'taken' })
   const served = within('the end', other.group('jobs').serve({}))
   await assert.rejects(served, { code: 'closed', message: /conflict/ })
 })

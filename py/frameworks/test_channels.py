@@ -491,7 +491,7 @@ async def test_the_server_learns_why_the_start_failed(
 def test_a_process_that_waits_for_its_name_serves_its_own_channels(seed: blocking.Cluster) -> None:
     program = """
         import asyncio, os
-        os.environ["SEAFOAM_NAME"] = "seed"
+        os.environ.update(SEAFOAM_NAME="seed", SEAFOAM_WAIT_FOR_NAME="true")
         import seafoam
         from seafoam.channels import ChannelLayer
 

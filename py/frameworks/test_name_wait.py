@@ -9,7 +9,9 @@ from support import own, python
 
 START = """
 import asyncio, sys, seafoam
-cluster = seafoam.shared(name="web", cluster_name=sys.argv[1], initial_hosts=sys.argv[2])
+cluster = seafoam.shared(
+    name="web", wait_for_name=True, cluster_name=sys.argv[1], initial_hosts=sys.argv[2]
+)
 cluster.ready()
 """
 CHANNELS = "from seafoam.channels import ChannelLayer; asyncio.run(ChannelLayer().{})"

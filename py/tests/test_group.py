@@ -164,7 +164,7 @@ def test_serve_reports_why_the_cluster_closed_itself() -> None:
     settings = own()
     with blocking.Cluster(**settings) as cluster:
         me = cluster.local_node()
-        same = {**settings, "name": me.name, "initial_hosts": [me.address], "wait_for_name": False}
+        same = {**settings, "name": me.name, "initial_hosts": [me.address]}
         with (
             blocking.Cluster(**same) as other,
             other.group("jobs") as group,

@@ -70,7 +70,7 @@ impl Group {
         self.shared.with_engine(|engine, now| engine.set_group_weight(now, self.id, weight))
     }
 
-    /// Returns no owner if this node has failed to find its cluster, because it would own every key.
+    /// Returns no owner until this node has found its cluster, because it would own every key.
     fn look_up<T: Default>(&self, owners: impl FnOnce(&Engine, Time) -> Result<T>) -> Result<T> {
         let misses_cluster = self.shared.check().map(|()| self.shared.misses_cluster())?;
         let found = self.shared.read_engine(owners)?;

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use tokio::sync::OwnedSemaphorePermit;
 use tokio::task::JoinSet;
-use tokio::time::{Instant, sleep, timeout, timeout_at};
+use tokio::time::{Instant, sleep, sleep_until, timeout, timeout_at};
 
 use super::hosts::{Host, Seed};
 use super::ports::{exchange_with, is_own};
@@ -25,6 +25,8 @@ const RETRY_DELAY: Duration = Duration::from_millis(250);
 const GRACE: Duration = Duration::from_millis(250);
 /// Interval at which a call checks whether the application still waits for it.
 const CALLER_CHECK_INTERVAL: Duration = Duration::from_secs(1);
+/// Interval at which a call checks whether the name of this node is still contested.
+const NAME_CHECK_INTERVAL: Duration = Duration::from_millis(10);
 
 /// The reason why a host could not be joined, and its description.
 type HostFailure = (JoinReason, String);
@@ -47,10 +49,28 @@ impl Shared {
         let task = async move {
             let _permits = permits;
             let deadline = Instant::now() + timeout.min(limits::WAIT);
-            caller.deliver(reach_all(&shared, seeds, deadline)).await;
+            let joining = async {
+                let joined = reach_all(&shared, seeds, deadline).await;
+                shared.confirm_name().await.map(|()| joined)
+            };
+            caller.deliver(joining).await;
         };
         super::spawn(self, task);
         pending
+    }
+
+    /// Fails if another process has the name of this node, which has then joined nobody, whatever the addresses have
+    /// responded. Does not complete if the node closes for that reason.
+    async fn confirm_name(&self) -> Result<()> {
+        while self.is_name_contested() {
+            sleep(NAME_CHECK_INTERVAL).await;
+        }
+        match self.name_wait() {
+            Some(reason) => Err(Error::conflict(format!(
+                "nobody was joined, because {reason}: give each process a name of its own, or none"
+            ))),
+            None => Ok(()),
+        }
     }
 
     /// Parses the addresses of a `join`, and takes a permit for the lookup of each.
@@ -58,6 +78,7 @@ impl Shared {
         &self,
         addresses: &[impl AsRef<str>],
     ) -> Result<(Vec<(String, Seed)>, OwnedSemaphorePermit)> {
+        self.check_with_reason()?;
         self.check_can_join()?;
         let seeds = self.parse_seeds(addresses)?;
         let count = u32::try_from(seeds.len()).unwrap_or(u32::MAX);
@@ -124,13 +145,13 @@ struct Caller {
 
 impl Caller {
     /// Delivers the result, unless the application has stopped waiting for it.
-    async fn deliver(mut self, joined: impl Future<Output = Joined>) {
+    async fn deliver(mut self, joined: impl Future<Output = Result<Joined>>) {
         let mut joined = pin!(joined);
         while self.promise.as_ref().is_some_and(|promise| !promise.is_abandoned()) {
             if let Ok(joined) = timeout(CALLER_CHECK_INTERVAL, &mut joined).await
                 && let Some(promise) = self.promise.take()
             {
-                promise.deliver(self.shared.check().map(|()| joined));
+                promise.deliver(self.shared.check_with_reason().and(joined));
             }
         }
     }
@@ -138,7 +159,8 @@ impl Caller {
 
 impl Drop for Caller {
     fn drop(&mut self) {
-        if let (Some(promise), Err(reason)) = (self.promise.take(), self.shared.check()) {
+        if let (Some(promise), Err(reason)) = (self.promise.take(), self.shared.check_with_reason())
+        {
             promise.deliver(Err(reason));
         }
     }
@@ -235,7 +257,9 @@ async fn reach_addresses(
         attempts.spawn(async move { reach_address(&shared, address, deadline).await });
     }
     // `members` is set once any address has responded, even if that was this node itself.
-    let (mut members, mut failure, mut end) = (None, Failure::Silent, deadline);
+    let (mut members, mut failure) = (None, Failure::Silent);
+    // Each attempt ends at the deadline by itself, and then reports its last failure.
+    let mut end = deadline + GRACE;
     while let Ok(Some(outcome)) = timeout_at(end, attempts.join_next()).await {
         match outcome {
             Ok(Ok(member)) => {
@@ -282,7 +306,7 @@ async fn reach_address(
                 Err(_) => {} // the exchange was dropped without an outcome
             }
         }
-        sleep(RETRY_DELAY).await;
+        sleep_until(deadline.min(Instant::now() + RETRY_DELAY)).await;
     }
     Err(last)
 }

@@ -263,7 +263,7 @@ impl Backlog {
         unsent
     }
 
-    /// Withdraws the calls that have timed out, or all calls if the node waits for its name. Also returns when the
+    /// Withdraws the calls that have timed out, or all calls if another process has the name. Also returns when the
     /// next one times out.
     pub(super) fn expire(
         &self,

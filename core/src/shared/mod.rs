@@ -34,7 +34,7 @@ pub(crate) mod waiters;
 use std::collections::BTreeSet;
 use std::net::SocketAddr;
 use std::panic::{AssertUnwindSafe, catch_unwind};
-use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, OnceLock, Weak};
 use std::time::Duration;
 
@@ -121,6 +121,8 @@ pub(crate) struct Shared {
     pub(crate) sleeps_until: AtomicU64,
     /// Time until which this node has a quorum, in microseconds. Read without a lock.
     valid_until: AtomicU64,
+    /// A copy of [`Engine::is_name_contested`]. Written under the engine's lock.
+    is_name_contested: AtomicBool,
     /// The time from which a queued request may have expired, in microseconds. Written under the engine's lock.
     next_expiry: Arc<AtomicU64>,
     pub(crate) closing: Closing,
@@ -183,6 +185,7 @@ impl Shared {
             tasks,
             sleeps_until: AtomicU64::new(0),
             valid_until: AtomicU64::new(0),
+            is_name_contested: AtomicBool::new(false),
             next_expiry: Arc::default(),
             closing: Closing::default(),
             lookups: Arc::new(Semaphore::new(limits::LOOKUPS)),
@@ -407,7 +410,7 @@ impl Shared {
 
     /// Returns the explanation for a `ready` that has found too few members.
     fn explain_missing_members(&self, has_arbiter: bool) -> String {
-        if self.lacks_cluster() {
+        if self.lacks_cluster() || self.is_name_contested() {
             return self.explain_search();
         }
         // A wait for the name takes precedence over the arbiter, and `explain_seeds` reports it.
@@ -519,7 +522,17 @@ impl Shared {
         let recent = view.refusal.as_ref().filter(|(at, _)| self.now().since(*at) < REFUSAL_AGE);
         let refusal = recent.map(|(_, reason)| Arc::clone(reason));
         let is_valid = self.is_valid();
-        Readiness { members, groups, is_valid, validity, refusal, has_waited, lacks_cluster }
+        let is_name_contested = self.is_name_contested();
+        Readiness {
+            members,
+            groups,
+            is_valid,
+            validity,
+            refusal,
+            has_waited,
+            lacks_cluster,
+            is_name_contested,
+        }
     }
 
     /// Returns whether the first search has not ended. A node that waits for its name has found its cluster, and a
@@ -550,9 +563,7 @@ impl Shared {
     pub(crate) fn ready(&self, wanted: Wanted, timeout: Duration) -> Pending<()> {
         // A node counts itself, so this number alone would also be met by one that cannot find its cluster.
         let wanted = Wanted { settled: wanted.settled || wanted.min_members <= 1, ..wanted };
-        // If the cluster closed itself, return the reason, as a call that was waiting would.
-        let open = self.check().map_err(|error| self.reason().unwrap_or(error));
-        let open = open.and_then(|()| match wanted.min_members {
+        let open = self.check_with_reason().and_then(|()| match wanted.min_members {
             0 | 1 => Ok(()),
             _ => self.check_peers("ready with min_members above 1"),
         });

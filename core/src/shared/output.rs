@@ -65,7 +65,8 @@ impl EngineOutput {
 fn name_taken(name: &str, other: SocketAddr) -> Error {
     Error::conflict(format!(
         "another running node, at {other}, uses the name of this one, {name}, and started first: this \
-         cluster closed itself; set another name here, or stop the other node before you start this one"
+         cluster closed itself; give this process another name or none, or set wait_for_name \
+         (SEAFOAM_WAIT_FOR_NAME=true) if it replaces the other one"
     ))
 }
 
@@ -80,7 +81,10 @@ impl Shared {
     ) -> EngineOutput {
         engine.advance_maps(now);
         let holds = self.holds.lock().settle(engine, now);
+        // Before the view changes, so that no reader of the view misses it.
+        let has_contest_changed = self.copy_name_contest(engine, now);
         let mut output = EngineOutput { now, holds, ..self.publish(engine, now) };
+        output.changed |= has_contest_changed;
         // After the reports, because dropping a request can let the engine read a connection again.
         output.group_actions.extend(std::iter::from_fn(|| engine.poll_group_action()));
         self.update_expiry(engine);
@@ -102,6 +106,19 @@ impl Shared {
             self.store_voters(voters);
         }
         output
+    }
+
+    /// Copies whether the name of this node is contested. Returns whether that has changed.
+    fn copy_name_contest(&self, engine: &Engine, now: Time) -> bool {
+        let is_contested = engine.is_name_contested(now);
+        let has_changed = is_contested != self.is_name_contested();
+        if has_changed {
+            self.is_name_contested.store(is_contested, Ordering::Release);
+            if !is_contested {
+                self.seeds.try_again(); // the node has ignored the members at its seeds
+            }
+        }
+        has_changed
     }
 
     /// Returns whether the driver would miss a deadline of the engine.

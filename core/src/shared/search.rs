@@ -1,4 +1,5 @@
-//! The first search of a node for other members. `settled` and all messages wait for its end.
+//! The first search of a node for other members. `settled` and all messages wait for its end, and no key has an
+//! owner before.
 //!
 //! The search ends when the node has found a member, or when it may be the first one and its other sources have had
 //! their time. A node that is neither keeps searching (`seeds/first_contact.rs`).
@@ -38,8 +39,6 @@ pub(crate) struct Search {
     window_millis: AtomicU64,
     /// The age of the node since which it may be the first member.
     may_be_first_since: Mutex<Option<Duration>>,
-    /// Whether the node may not be the first member, although its sources have failed or are late.
-    is_overdue: AtomicBool,
     has_ended: AtomicBool,
 }
 
@@ -80,18 +79,6 @@ impl Search {
     pub(super) fn set_may_be_first(&self, age: Duration, may_be_first: bool) {
         let mut since = self.may_be_first_since.lock();
         *since = may_be_first.then_some(since.unwrap_or(age));
-    }
-
-    /// Notes that the node knows no member at this age, and may not be the first.
-    pub(super) fn note_stranded(&self, awaits_seeds: bool, age: Duration) {
-        if !awaits_seeds || age >= SHORT_PATIENCE {
-            self.is_overdue.store(true, Release);
-        }
-    }
-
-    /// Returns whether the search goes on, although a healthy cluster would have been found by now.
-    pub(super) fn is_overdue(&self) -> bool {
-        self.is_overdue.load(Acquire) && !self.has_ended()
     }
 
     /// Returns whether the node has joined a cluster, or has started one. This is final.

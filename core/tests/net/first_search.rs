@@ -255,7 +255,7 @@ fn a_node_that_has_not_found_its_cluster_is_not_ready_alone() {
 fn a_node_that_has_not_found_its_cluster_owns_nothing() {
     let scene = Scene::new();
     let (group, tags) = (scene.script.group("news").unwrap(), BTreeMap::new());
-    eventually("no owner", || scene.script.owner(b"key", &tags).unwrap().is_none());
+    assert!(scene.script.owner(b"key", &tags).unwrap().is_none());
     assert!(group.owner(b"key").unwrap().is_none());
     scene.connect();
     group.settled(LONG).wait().unwrap();
@@ -264,12 +264,27 @@ fn a_node_that_has_not_found_its_cluster_owns_nothing() {
 }
 
 #[test]
-fn a_new_node_has_owners_while_its_search_is_on_time() {
+fn a_node_that_may_be_the_first_owns_nothing_until_its_search_has_ended() {
+    // The search waits for the responses to multicast for one heartbeat.
+    let searching = config(&cluster_name()).multicast_enabled(true).heartbeat_millis(60_000_u32);
+    let (node, tags) = (start(searching), BTreeMap::new());
+    let group = node.group("feeds").unwrap();
+    group.share(["key"], None).unwrap();
+    // A node that has its cluster takes its first keys after 1 s.
+    assert_eq!(group.events().next_timeout(Duration::from_millis(1500)), Ok(None));
+    assert_eq!((node.owner(b"key", &tags), group.owner(b"key")), (Ok(None), Ok(None)));
+    assert_eq!(node.owners(b"key", 2, &tags), Ok(Vec::new()));
+    assert_eq!(group.owners(b"key", 2, false), Ok(Vec::new()));
+}
+
+#[test]
+fn a_node_has_owners_as_soon_as_its_search_has_nothing_to_wait_for() {
     let (name, tags) = (cluster_name(), BTreeMap::new());
     let first = start(config(&name));
     assert!(first.owner(b"key", &tags).unwrap().is_some());
     let second = start(config(&name).initial_hosts(vec![address(&first)]));
-    assert!(second.owner(b"key", &tags).unwrap().is_some());
+    second.settled(LONG).wait().unwrap();
+    assert_eq!(second.owners(b"key", 2, &tags).unwrap().len(), 2);
 }
 
 #[test]

@@ -13,14 +13,13 @@ fn a_new_node_cannot_take_the_name_of_a_running_one() {
     let patient = || config(&name).min_ping_time_millis(60_000_u32);
     let bystander = start(patient());
     let (seed, observed) = (address(&bystander), events(&bystander));
-    let twin = || start(patient().name("twin").wait_for_name(false).initial_hosts([seed.as_str()]));
+    let twin = || start(patient().name("twin").initial_hosts([seed.as_str()]));
     let first = twin();
     wait_status(&observed, "twin", NodeStatus::Alive);
     ready(&[&bystander, &first], 2);
-    for _ in 0..3 {
+    for members in [0, 2, 9] {
         let second = twin();
-        let error = second.ready(9, false, LONG).wait().unwrap_err();
-        // If the node has closed before the call, its error `closed` quotes the conflict.
+        let error = second.ready(members, false, LONG).wait().unwrap_err();
         for part in
             ["conflict: ", "twin", &address(&first), "uses the name of this one", "another name"]
         {
@@ -43,9 +42,7 @@ fn a_new_node_cannot_take_the_name_of_a_running_one() {
 fn a_name_conflict_is_detected_without_a_third_member() {
     let name = cluster_name();
     let first = start(config(&name).name("twin"));
-    let second = start(
-        config(&name).name("twin").wait_for_name(false).initial_hosts([address(&first).as_str()]),
-    );
+    let second = start(config(&name).name("twin").initial_hosts([address(&first).as_str()]));
     let observed = events(&second);
     let error = second.ready(9, false, LONG).wait().unwrap_err();
     assert_eq!(error.code(), ErrorCode::Conflict, "{error}");
@@ -200,4 +197,19 @@ fn calls_about_a_member_reach_the_engine() {
     );
     ready(&[&first], 2);
     assert!(first.leave(LONG).wait().is_ok());
+}
+
+#[test]
+fn no_error_repeats_a_huge_text() {
+    let (cluster, huge) = (start(config(&cluster_name())), "x".repeat(100_000));
+    let errors = [
+        cluster.group(&huge).err(),
+        cluster.job(&huge).err(),
+        cluster.map(&huge).err(),
+        Cluster::start(config(&cluster_name()).state_dir(&*huge)).wait().err(),
+    ];
+    for error in errors.map(Option::unwrap) {
+        assert_eq!(error.code(), ErrorCode::InvalidConfig);
+        assert!(error.message().len() < 300, "{:.300}", error.message());
+    }
 }

@@ -260,11 +260,27 @@ fn a_join_that_ends_in_a_name_conflict_names_it() {
     let older = start(config(&name).name("twin"));
     let generation = older.local_node().unwrap().generation;
     eventually("the clock advances", || seafoam::now_millis() > generation);
-    let newer = start(config(&name).name("twin").wait_for_name(false));
+    let newer = start(config(&name).name("twin"));
     let silent = std::net::TcpListener::bind("127.0.0.1:0").unwrap(); // keeps the call waiting
     let addresses = [address(&older), silent.local_addr().unwrap().to_string()];
     let error = newer.join(&addresses, LONG).wait().unwrap_err();
+    assert_eq!(error.code(), ErrorCode::Conflict, "{error}");
     assert!(error.message().contains("twin"), "{error}");
+}
+
+#[test]
+fn a_join_through_a_third_member_fails_if_the_name_is_taken() {
+    let patient = config(&cluster_name()).min_ping_time_millis(60_000_u32);
+    let seed = start(patient.clone());
+    let older = start(patient.clone().name("twin").initial_hosts([address(&seed).as_str()]));
+    crate::net_support::ready(&[&seed, &older], 2);
+    for waits in [false, true] {
+        let newer = start(patient.clone().name("twin").wait_for_name(waits));
+        let error = newer.join(&[address(&seed)], Duration::from_secs(2)).wait().unwrap_err();
+        assert_eq!(error.code(), ErrorCode::Conflict, "{error}");
+        assert!(error.message().contains(&address(&older)), "{error}");
+        crash(newer);
+    }
 }
 
 #[test]

@@ -95,7 +95,7 @@ func serve(ctx context.Context) error {
 	defer cluster.Close()
 	defer cluster.Leave(context.WithoutCancel(ctx)) // the others see LEFT, not a crash
 	events := cluster.Events(ctx, seafoam.Initial())
-	if err := cluster.Settled(ctx); err != nil { // until then, this node would own every key
+	if err := cluster.Settled(ctx); err != nil { // until then, no key has an owner
 		return err
 	}
 	go func() {

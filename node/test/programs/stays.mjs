@@ -7,7 +7,7 @@ import { startNode } from './start.mjs'
 const way = process.argv[2]
 const first = way === 'itself' ? await startNode({ name: 'twin' }) : undefined
 const initialHosts = first && [first.localNode().address]
-const cluster = await startNode({ name: 'twin', waitForName: false, initialHosts })
+const cluster = await startNode({ name: 'twin', initialHosts })
 cluster.on('closed', () => console.log('heard closed'))
 cluster.ref().unref().ref().ref()
 

@@ -83,7 +83,7 @@ impl Membership {
         }
         if record.status == Status::Unknown
             || !is_usable(record.address)
-            || self.defers_member(record)
+            || self.defers_member(now, record)
         {
             return;
         }

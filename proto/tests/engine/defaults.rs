@@ -17,9 +17,7 @@ fn defaults_follow_other_settings_and_explicit_settings_win() {
         ("", "admin_requires_key", "false"),
         ("keys_file=k", "admin_requires_key", "true"),
         ("keys_file=k admin_requires_key=no", "admin_requires_key", "false"),
-        ("", "wait_for_name", "false"),
-        ("name=a lighthouses=a=a:1,b=b:1,c=c:1", "wait_for_name", "true"),
-        ("name=a lighthouses=a=a:1", "wait_for_name", "false"),
+        ("name=a", "wait_for_name", "false"),
         ("", "forget_dead_after_seconds", "0"),
         ("initial_hosts=a", "forget_dead_after_seconds", "86400"),
         (

@@ -111,6 +111,24 @@ fn a_newcomer_closes_if_a_running_process_has_its_name() {
 }
 
 #[test]
+fn the_members_do_not_notice_a_newcomer_that_changes_its_record_while_it_checks_its_name() {
+    for seed in 0..8 {
+        let mut world = whole(seed, plain_or_encrypted(seed), 3);
+        let first = start_named(&mut world, TWIN, &[0], 0);
+        world.run(seconds(5));
+        world.seen.clear();
+        let second = start_named(&mut world, TWIN, &[0], 0);
+        for step in 0..200_u8 {
+            world.command(second, |engine, now| engine.set_meta(now, &[step]));
+            world.run(Duration::from_micros(250));
+            assert_eq!(world.table(second).count(), 1, "seed {seed}");
+        }
+        assert_eq!(run_and_close(&mut world, seconds(2)), [second], "seed {seed}");
+        assert!(belongs_to(&world, first) && changes(&world, second) == 0, "seed {seed}");
+    }
+}
+
+#[test]
 fn a_process_that_restarts_on_another_host_keeps_its_name() {
     let mut longest = [Duration::ZERO; 2];
     for seed in 0..120 {
@@ -151,6 +169,42 @@ fn one_of_two_processes_that_start_together_with_one_name_stays() {
         assert_eq!(closed.len(), 1, "seed {seed}: {closed:?}");
         let stays = if closed == [first] { second } else { first };
         assert!(belongs_to(&world, stays), "seed {seed}");
+    }
+}
+
+#[test]
+fn a_lone_new_node_keeps_its_name_against_a_later_one_whichever_makes_the_contact() {
+    for seed in 0..32 {
+        let (is_waiting, first_contacts) = (seed & 2 != 0, seed & 4 != 0);
+        let mut world = World::new(seed, plain_or_encrypted(seed).wait_for_name(is_waiting));
+        let first = start_named(&mut world, TWIN, &[], 0);
+        world.run(millis([10, 500, 1500, 2500][seed as usize / 8]));
+        let second = start_named(&mut world, TWIN, &[], 0);
+        let (from, to) = if first_contacts { (first, second) } else { (second, first) };
+        world.contact(from, &[to]);
+        let closed = run_and_close(&mut world, seconds(10));
+        assert_eq!(closed, Vec::from_iter((!is_waiting).then_some(second)), "seed {seed}");
+        assert!(!waits(&world, first) && (!is_waiting || waits(&world, second)), "seed {seed}");
+    }
+}
+
+/// The members find the new process by their pings to the old one.
+#[test]
+fn a_restarted_member_without_seeds_is_alive_with_its_metadata() {
+    for seed in 0..20 {
+        let mut world = whole(seed, plain_or_encrypted(seed), 4);
+        world.configure(plain_or_encrypted(seed).meta("zone-a"));
+        let node = start_named(&mut world, TWIN, &[0], 0);
+        world.run(seconds(5) + millis(seed * 37));
+        world.start_as(node, TWIN, &[]);
+        world.run(seconds(5));
+        let metadata = world.seen.iter().filter(|seen| seen.by != node).filter_map(|seen| {
+            let Event::Status { node, status: NodeStatus::Alive, .. } = &seen.event else {
+                return None;
+            };
+            (*node.name == *TWIN).then(|| node.meta())
+        });
+        assert_eq!(metadata.collect::<Vec<_>>(), [b"zone-a"; 8], "seed {seed}");
     }
 }
 

@@ -11,7 +11,6 @@ use std::collections::BTreeSet;
 use std::net::SocketAddr;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::time::Duration;
 
 use seafoam_proto::Time;
 use seafoam_proto::unstable::SeedEvidence;
@@ -55,6 +54,7 @@ impl Shared {
             self.seeds.note_unresolved(seed, "the lookup has not ended".to_owned());
         }
         self.seeds.first_contact.is_open.store(!seeds.is_empty(), Ordering::Release);
+        self.engine.lock().set_stranded(true);
         let has_source = !seeds.is_empty() || self.engine.lock().has_arbiter();
         self.seeds.first_contact.is_in_doubt.store(has_source, Ordering::Release);
         self.advance_search();
@@ -83,9 +83,11 @@ impl Shared {
         // The seeds of a node that waits for its name respond, but it adds no members.
         let obstacle = self.name_wait().or(obstacle);
         self.search.set_may_be_first(age, obstacle.is_none());
-        self.review_stranding(obstacle.is_none(), age);
         *self.seeds.first_contact.obstacle.lock() = obstacle;
-        if self.judge_search(|awaits_seeds, found| self.search.may_end(awaits_seeds, found)) {
+        let may_end =
+            self.judge_search(|awaits_seeds, found| self.search.may_end(awaits_seeds, found));
+        // A node that checks its name ignores all members, and must not take itself for the first one.
+        if may_end && !self.is_name_contested() {
             self.end_search();
             self.check_waiters().deliver();
             return Time::NEVER;
@@ -94,27 +96,14 @@ impl Shared {
         limit.min(self.expire_backlog())
     }
 
-    /// Records whether this node is *stranded*: it knows no member, and may not be the first.
-    fn review_stranding(&self, may_be_first: bool, age: Duration) {
-        // Read before the members, because an exchange adds its members before it ends.
-        // The write that lists this node in the arbiter gets as much time as a seed.
-        let awaits_seeds = self.awaits_seeds() || self.engine.lock().has_arbiter();
-        let is_stranded = !may_be_first && self.view.read().healthy_count() <= 1;
-        if is_stranded {
-            self.search.note_stranded(awaits_seeds, age);
-        }
-        let mut engine = self.engine.lock();
-        // Another thread may have ended the search.
-        if self.backlog.is_open() {
-            engine.set_stranded(is_stranded);
-        }
-    }
-
-    /// Returns whether this node has failed to find its cluster, and would take itself for the owner of every key.
-    ///
-    /// An application may ask for an owner right after the start, so a search that is still on time does not count.
+    /// Returns whether this node's table may not be that of its cluster, so that it would take itself for the owner of
+    /// other members' keys. Must run without locks.
     pub(crate) fn misses_cluster(&self) -> bool {
-        self.search.is_overdue() && self.view.read().healthy_count() <= 1
+        // The application can learn of the first member before the task of the search does.
+        if !self.search.has_ended() && self.view.read().healthy_count() > 1 {
+            self.advance_search();
+        }
+        !self.search.has_ended() || self.is_name_contested()
     }
 
     /// Returns whether a seed or the arbiter may still lead to members.
@@ -232,6 +221,9 @@ impl Shared {
 
     /// Returns why the first search has not ended.
     pub(in crate::shared) fn explain_search(&self) -> String {
+        if self.is_name_contested() {
+            return format!("another process may have the name of this node, {}", self.name);
+        }
         let obstacle = self.seeds.first_contact.obstacle.lock().clone();
         let why = obstacle.as_deref().unwrap_or("members can still respond");
         format!("this node has not found its cluster: {why}")
@@ -240,6 +232,11 @@ impl Shared {
     /// Returns why this node stays outside the cluster, if another process has its name.
     pub(crate) fn name_wait(&self) -> Option<String> {
         self.view.read().name_wait.clone()
+    }
+
+    /// Returns whether this node must close because its name is taken, or still asks the process that had the name.
+    pub(crate) fn is_name_contested(&self) -> bool {
+        self.is_name_contested.load(Ordering::Acquire)
     }
 
     /// Describes the state of each seed.

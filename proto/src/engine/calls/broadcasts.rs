@@ -43,7 +43,7 @@ impl Engine {
     }
 
     /// # Errors
-    /// `conflict` if this node waits for its name, so that no member would get its messages.
+    /// `conflict` if another process has the name of this node, so that no member would get its messages.
     pub fn check_may_send(&self) -> Result<()> {
         self.membership.check_may_send()
     }

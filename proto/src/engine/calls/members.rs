@@ -37,9 +37,15 @@ impl Engine {
         self.with_layers(|membership, layers| membership.set_unreached_seeds(layers, now, reason));
     }
 
-    /// Sets whether this node has found no member, and may not start a cluster alone. It then gets no shared keys.
+    /// Sets whether the first search of this node has not ended. It then gets no shared keys.
     pub const fn set_stranded(&mut self, is_stranded: bool) {
         self.coordination.is_stranded = is_stranded;
+    }
+
+    /// Returns whether this node must close because its name is taken, or still asks the process that had the name.
+    #[must_use]
+    pub fn is_name_contested(&self, now: Time) -> bool {
+        self.membership.is_name_contested(now)
     }
 
     /// Returns the value of [`set_stranded`](Self::set_stranded).

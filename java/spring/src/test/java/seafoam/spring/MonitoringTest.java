@@ -31,7 +31,8 @@ class MonitoringTest extends Support {
     cluster(first).ready(1, PATIENCE);
     var observer = run(application());
     cluster(observer).ready(2, PATIENCE);
-    var successor = run(application().properties("seafoam.name=a")).getBean(HealthIndicator.class);
+    var waiting = application().properties("seafoam.name=a", "seafoam.wait-for-name=true");
+    var successor = run(waiting).getBean(HealthIndicator.class);
     eventually(() -> successor.health().getStatus().equals(Status.UNKNOWN));
     cluster(first).leave(PATIENCE);
     assertThat(first.getBean(HealthIndicator.class).health().getStatus()).isEqualTo(Status.DOWN);
