@@ -2,7 +2,6 @@
 #   SEAFOAM_KEYS=$(openssl rand -base64 32) docker compose -f examples/deploy/compose-voters.yaml up
 
 x-cluster: &cluster
-  SEAFOAM_LISTEN_IP: 0.0.0.0
   SEAFOAM_KEYS: ${SEAFOAM_KEYS:?is missing, create it with openssl rand -base64 32}
   SEAFOAM_LIGHTHOUSES: a=a:9999,b=b:9999,c=c:9999
 

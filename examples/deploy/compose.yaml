@@ -7,7 +7,6 @@ services:
     deploy:
       replicas: 3
     environment:
-      SEAFOAM_LISTEN_IP: 0.0.0.0
       SEAFOAM_INITIAL_HOSTS: shop # the addresses of all three
       SEAFOAM_KEYS: ${SEAFOAM_KEYS:?is missing, create it with openssl rand -base64 32}
     stop_grace_period: 30s

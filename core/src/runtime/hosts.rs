@@ -80,10 +80,14 @@ impl Addresses {
 }
 
 impl Host {
-    fn parse(text: &str, default_port: u16) -> Option<Self> {
+    pub(super) fn parse(text: &str, default_port: u16) -> Option<Self> {
         let target = Target::parse(text, default_port)?;
         let has_port = split_host(text.trim()).is_some_and(|(_, port)| port.is_some());
         Some(Self { text: text.to_owned(), target, has_port, is_qualified: false })
+    }
+
+    pub(super) fn is_localhost(&self) -> bool {
+        self.target.host.eq_ignore_ascii_case("localhost")
     }
 
     /// Returns the addresses of the host.
@@ -107,8 +111,7 @@ impl Host {
     }
 
     fn classify(&self, found: Vec<SocketAddr>) -> Addresses {
-        let is_name =
-            self.target.literal().is_none() && !self.target.host.eq_ignore_ascii_case("localhost");
+        let is_name = self.target.literal().is_none() && !self.is_localhost();
         let ips = found.iter().map(SocketAddr::ip);
         let of_own_name = ips.filter(|ip| is_name && ip.is_loopback()).collect();
         match self.has_port {

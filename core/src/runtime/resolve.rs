@@ -42,16 +42,18 @@ impl Target {
         }
     }
 
+    /// Returns the addresses of both families.
+    pub(super) async fn all_addresses(&self) -> io::Result<Vec<SocketAddr>> {
+        if let Some(address) = self.literal() {
+            return Ok(vec![address]);
+        }
+        let host = (self.host.clone(), self.port);
+        Ok(waiting_for_names(move || host.to_socket_addrs()).await?.map(plain).collect())
+    }
+
     /// Returns the addresses of one family, at most [`limits::ADDRESSES_PER_HOST`].
     pub(super) async fn look_up(&self, ipv4: bool) -> io::Result<Vec<SocketAddr>> {
-        let mut found: Vec<SocketAddr> = match self.literal() {
-            Some(address) => vec![address],
-            None => {
-                let host = (self.host.clone(), self.port);
-                let all = waiting_for_names(move || host.to_socket_addrs()).await?;
-                all.map(plain).collect()
-            }
-        };
+        let mut found = self.all_addresses().await?;
         found.retain(|address| address.is_ipv4() == ipv4);
         found.truncate(limits::ADDRESSES_PER_HOST);
         if found.is_empty() {

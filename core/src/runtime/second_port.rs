@@ -5,7 +5,6 @@
 //! which the caller learns its real address.
 
 use std::net::SocketAddr;
-use std::ops::RangeInclusive;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -21,13 +20,13 @@ use crate::system::address::Scope;
 /// be found for this long.
 const INTERVAL: Duration = Duration::from_millis(100);
 
-/// Waits for a free port of the range, and then listens on it while the cluster runs.
+/// Waits for one of these ports to become free, and then listens on it while the cluster runs.
 pub(super) async fn listen(
     shared: Arc<Shared>,
     acceptor: Arc<Acceptor>,
     listen: SocketAddr,
     scope: Scope,
-    range: RangeInclusive<u16>,
+    ports: Vec<u16>,
 ) {
     // Many nodes can be waiting, so each begins at a different port, and tries only one per
     // attempt.
@@ -35,7 +34,7 @@ pub(super) async fn listen(
     while !shared.waiters.has_begun_leave() {
         sleep(INTERVAL).await;
         turn = turn.wrapping_add(1);
-        let Some(port) = candidate(&shared, &range, turn) else { continue };
+        let Some(port) = candidate(&shared, &ports, turn) else { continue };
         if let Ok(listener) = udp::listen_at(SocketAddr::new(listen.ip(), port), &scope) {
             logged!(Debug, "{}: also accepts connections on port {port}", shared.local_name());
             return acceptor.listen_on_second_port(listener).await;
@@ -43,11 +42,10 @@ pub(super) async fn listen(
     }
 }
 
-/// Returns a port that no healthy member uses. The first port of the range is left alone, because
-/// a process with a fixed port, such as an agent, may be restarting there.
-fn candidate(shared: &Shared, range: &RangeInclusive<u16>, turn: usize) -> Option<u16> {
+/// Returns a port that no healthy member uses.
+fn candidate(shared: &Shared, ports: &[u16], turn: usize) -> Option<u16> {
     let ip = shared.advertised().ip();
     let engine = shared.engine.lock();
-    let unused = range.clone().skip(1).filter(|port| !engine.knows_at((ip, *port).into()));
+    let unused = ports.iter().copied().filter(|port| !engine.knows_at((ip, *port).into()));
     unused.clone().nth(turn.checked_rem(unused.count())?)
 }

@@ -28,11 +28,10 @@ pub(super) const FIRST_PAUSE: Duration = Duration::from_millis(500);
 /// Maximum delay between two attempts, and the interval between two checks of a seed that is a
 /// member.
 pub(super) const LONGEST_PAUSE: Duration = Duration::from_secs(10);
-/// Time that a start waits for the names of seeds to resolve. It waits only on a host with several
-/// addresses.
-const START_PATIENCE: Duration = Duration::from_millis(500);
+/// Time that a start waits for the names of seeds to resolve, if they decide its address or its port.
+pub(super) const START_PATIENCE: Duration = Duration::from_millis(500);
 /// Maximum number of names that a start looks up.
-const START_NAMES: usize = 16;
+pub(super) const START_NAMES: usize = 16;
 
 /// Number of failed attempts before a warning. Nodes that start together need some time to find
 /// each other. The sixth attempt begins after 15.5 s.

@@ -8,9 +8,9 @@ use crate::Settings;
 use crate::system::address::Host;
 use crate::system::{container, host};
 
-/// Changes the arbiter's default for `listen_ip` to `::` on a host that has only IPv6. A host with both
+/// Changes the default `0.0.0.0` of `listen_ip` to `::` on a host that has only IPv6. A host with both
 /// families keeps IPv4, which its running peers use.
-pub async fn choose_family(settings: &mut Settings) {
+pub(super) async fn choose_family(settings: &mut Settings) {
     const FIX_THE_FAMILY: [&str; 3] = ["listen_ip", "advertise_address", "multicast_address"];
     if settings.listen_ip.is_loopback() || FIX_THE_FAMILY.iter().any(|key| settings.is_given(key)) {
         return;

@@ -15,6 +15,7 @@ use seafoam_os::{
 use socket2::{Domain, Protocol, Socket, Type};
 use tokio::net::TcpListener;
 
+use super::listen::DefaultPorts;
 use crate::sync::Mutex;
 use crate::system::address::{Scope, plain, scoped};
 use crate::system::fork::ForkLocal;
@@ -99,20 +100,25 @@ pub(super) struct Sockets {
 }
 
 /// Binds both sockets on the first port of the range that is free for both. Takes any free port if
-/// the range is 0, or if it is full and `is_default`. Must be called on the engine's thread.
-pub(super) fn bind(ip: IpAddr, ports: &RangeInclusive<u16>, is_default: bool) -> Result<Sockets> {
+/// the range is 0, or if it is full and the `default` one. Must be called on the engine's thread.
+pub(super) fn bind(
+    ip: IpAddr,
+    ports: &RangeInclusive<u16>,
+    default: Option<&DefaultPorts>,
+) -> Result<Sockets> {
     let scope: Scope = Arc::new(AtomicU32::new(interface_of(ip)));
     if *ports.start() == 0 {
         return bind_any(ip, &scope);
     }
     let mut last = None;
-    for port in ports.clone() {
+    let reserved = default.map_or(&[][..], |default| &default.reserved);
+    for port in ports.clone().filter(|port| !reserved.contains(port)) {
         match bind_at(ip, port, &scope) {
             Err(error) if error.code() == ErrorCode::AddressInUse => last = Some(error),
             outcome => return outcome,
         }
     }
-    if is_default {
+    if default.is_some() {
         return bind_any(ip, &scope);
     }
     let (first, end) = (ports.start(), ports.end());

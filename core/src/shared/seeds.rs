@@ -442,6 +442,6 @@ pub(crate) fn loopback_hint(listen: IpAddr, seed: &str) -> String {
     let any = if listen.is_ipv4() { "0.0.0.0" } else { "::" };
     format!(
         "listen_ip = {listen} can only be reached from this machine, but the seed {seed} is on another one: \
-         set listen_ip to {any} or to an address of this machine"
+         set listen_ip to {any} or to an address of this machine, and give all nodes a key"
     )
 }

@@ -86,7 +86,8 @@ fn assert_ruled_out<T>(result: Option<Result<T, Error>>) {
 
 #[test]
 fn a_seed_on_another_machine_rules_out_all_decisions() {
-    let node = start(config(&cluster_name()).initial_hosts(["localhost:1", ELSEWHERE]));
+    let on_loopback = config(&cluster_name()).listen_ip("127.0.0.1");
+    let node = start(on_loopback.initial_hosts(["localhost:1", ELSEWHERE]));
     assert_ruled_out(node.elected(0).wait_for(LONG));
     assert_ruled_out(node.job("mailer").unwrap().elected(0).wait_for(LONG));
     assert_ruled_out(Some(node.group("feeds").unwrap().share_exclusively(["one"], 1)));

@@ -420,6 +420,55 @@ fn workers_with_one_configuration_share_a_range_of_ports() {
 }
 
 #[test]
+fn two_hosts_need_only_a_seed_and_a_key() {
+    let Some(net) = Network::new() else { return };
+    connect_two_machines(&net);
+    let key = seafoam::generate_key().unwrap();
+    // Debian resolves the name of a host to 127.0.1.1 on that host.
+    for (seed, on_one) in [("10.0.0.1", "10.0.0.1"), ("one", "10.0.0.1"), ("one", "127.0.1.1")] {
+        let start = |(machine, ip)| {
+            let settings =
+                [("initial_hosts", seed), ("keys", &*key), ("multicast_enabled", "false")];
+            let role = Role::local_node(&settings).with_file("hosts", &format!("{ip} one"));
+            let node = net.start(machine, &role);
+            node.state();
+            node
+        };
+        let nodes = [("two", "10.0.0.1"), ("two", "10.0.0.1"), ("one", on_one)].map(start);
+        for node in &nodes {
+            let expected = ["10.0.0.1:9999", "10.0.0.2:10000", "10.0.0.2:9999"];
+            assert_eq!(node.meets(3).addresses(), expected, "{seed} at {on_one}");
+        }
+    }
+}
+
+#[test]
+fn without_a_key_a_node_stays_on_loopback_or_does_not_start() {
+    let Some(net) = Network::new() else { return };
+    connect_two_machines(&net);
+    let start = |key, value| net.start("one", &Role::local_node(&[(key, value)]));
+    for (key, seed) in [("initial_hosts", "10.0.0.2"), ("lighthouses", "10.0.0.2:9999")] {
+        let error = start(key, seed).error();
+        assert!(error.starts_with("key_required") && error.contains(seed), "{error}");
+    }
+    for seed in ["localhost", "10.0.0.1", "file:/no/such/file"] {
+        assert_eq!(start("initial_hosts", seed).state().address, "127.0.0.1:9999", "{seed}");
+    }
+}
+
+#[test]
+fn other_processes_leave_the_port_of_a_voter_free() {
+    let Some(net) = Network::new() else { return };
+    connect_two_machines(&net);
+    let start = |name| net.node("one", &[("name", name), ("lighthouses", "a=10.0.0.1:9999")]);
+    let worker = start("worker");
+    assert_eq!(worker.state().address, "10.0.0.1:10000");
+    let voter = start("a");
+    assert_eq!(voter.meets(2).address, "10.0.0.1:9999");
+    assert!(start("a").error().starts_with("address_in_use"));
+}
+
+#[test]
 fn machines_on_one_cable_meet_by_link_local_addresses() {
     let Some(net) = Network::new() else { return };
     for machine in ["one", "two"] {
