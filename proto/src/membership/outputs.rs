@@ -12,8 +12,7 @@ const FEW_NOTICES: usize = 4;
 impl Membership {
     /// Returns the next output for the network or the disk.
     pub(crate) fn poll_transmit(&mut self) -> Option<Transmit> {
-        if self.name_taken && !self.established {
-            // Another process has the name of this node, and no member has heard of this one yet.
+        if self.has_lost_as_newcomer() {
             self.ctx.transmits.clear();
             self.tunnels.clear_output();
             return None;
