@@ -242,7 +242,7 @@ impl Backlog {
     /// Closes the backlog, and sends its entries.
     pub(super) fn send_all(&self, engine: &mut Engine, now: Time, calls: &Calls) -> Unsent {
         let (mut unsent, mut rejoined) = (Unsent::default(), Vec::new());
-        engine.set_stranded(false);
+        engine.set_searching(false);
         for mut entry in self.close(engine) {
             let call = entry.waiting_call(calls);
             if call.is_none() && entry.outgoing.is_request() {

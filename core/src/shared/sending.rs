@@ -54,7 +54,7 @@ impl Shared {
     /// node has never found its cluster.
     fn check_may_broadcast(&self, engine: &Engine) -> Result<()> {
         let is_too_late = engine.has_last_broadcasts() && !self.waiters.has_left();
-        match is_too_late || (engine.is_stranded() && !self.backlog.is_open()) {
+        match is_too_late || (engine.is_searching() && !self.backlog.is_open()) {
             true => Err(Error::closed_because(
                 "nothing was sent, because this node leaves the cluster: broadcast before `leave`",
             )),

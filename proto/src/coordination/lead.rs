@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use crate::api::error::{Error, ErrorCode, Result};
 use crate::api::level::LogLevel;
+use crate::api::text::shown;
 use crate::api::validity::TermQuality;
 use crate::context::Context;
 use crate::ids::Ticket;
@@ -144,7 +145,10 @@ pub(super) const fn clock_term(ctx: &Context, now: Time) -> u64 {
 pub(super) fn find_successor<'a>(ctx: &'a Context, node: &str) -> Result<(MemberId, &'a Member)> {
     let found = ctx.members.find(node).and_then(|id| Some((id, ctx.members.get(id)?)));
     found.ok_or_else(|| {
-        Error::new(ErrorCode::UnknownNode, format!("no node has the name or address {node:?}"))
+        Error::new(
+            ErrorCode::UnknownNode,
+            format!("no node has the name or address {}", shown(node)),
+        )
     })
 }
 

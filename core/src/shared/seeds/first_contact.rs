@@ -54,7 +54,7 @@ impl Shared {
             self.seeds.note_unresolved(seed, "the lookup has not ended".to_owned());
         }
         self.seeds.first_contact.is_open.store(!seeds.is_empty(), Ordering::Release);
-        self.engine.lock().set_stranded(true);
+        self.engine.lock().set_searching(true);
         let has_source = !seeds.is_empty() || self.engine.lock().has_arbiter();
         self.seeds.first_contact.is_in_doubt.store(has_source, Ordering::Release);
         self.advance_search();

@@ -14,7 +14,7 @@ use crate::ids::Ticket;
 use crate::limits;
 use crate::membership::Membership;
 use crate::membership::members::{MemberId, SELF};
-use crate::membership::roles::is_valid_group_name;
+use crate::membership::roles::check_group_name;
 use crate::output::{Notice, StreamFailure};
 use crate::support::paged::PagedMap;
 use crate::time::Time;
@@ -36,13 +36,8 @@ impl Coordination {
         query: WorkQuery,
         timeout: Duration,
     ) -> Result<()> {
-        if let Some(name) = query.name.as_ref().filter(|name| !is_valid_group_name(name)) {
-            let text = format!(
-                "name {name:?} is refused: that of a group or a job takes 1 to {} letters, digits \
-                 and ._:/@-",
-                limits::GROUP_NAME_BYTES
-            );
-            return Err(Error::invalid(text));
+        if let Some(name) = &query.name {
+            check_group_name("name", name)?;
         }
         let callers = self.work_reports.surveys.iter().filter(|(ticket, _)| ticket.is_some());
         if callers.count() >= limits::WORK_SURVEYS {

@@ -38,8 +38,8 @@ impl Engine {
     }
 
     /// Sets whether the first search of this node has not ended. It then gets no shared keys.
-    pub const fn set_stranded(&mut self, is_stranded: bool) {
-        self.coordination.is_stranded = is_stranded;
+    pub const fn set_searching(&mut self, is_searching: bool) {
+        self.coordination.is_searching = is_searching;
     }
 
     /// Returns whether this node must close because its name is taken, or still asks the process that had the name.
@@ -48,10 +48,10 @@ impl Engine {
         self.membership.is_name_contested(now)
     }
 
-    /// Returns the value of [`set_stranded`](Self::set_stranded).
+    /// Returns the value of [`set_searching`](Self::set_searching).
     #[must_use]
-    pub const fn is_stranded(&self) -> bool {
-        self.coordination.is_stranded
+    pub const fn is_searching(&self) -> bool {
+        self.coordination.is_searching
     }
 
     /// Returns why this node cannot know yet whether other members exist.
