@@ -7,6 +7,7 @@ import pytest
 
 from members import KEYS, compile_member
 from releases import CURRENT_BUILD, LAST, Packages, build_current, install_library
+from samples import RECORDS_ONLY
 from stores import POSTGRES, Kubernetes, Postgres, find, servers
 
 
@@ -53,12 +54,7 @@ def postgres() -> Iterator[Postgres]:
 @pytest.fixture
 def granted(postgres: Postgres) -> Postgres:
     """Return a server with the format *records*, in which the nodes cannot create or delete."""
-    postgres.ask(
-        "ALTER DATABASE shop OWNER TO admin; REVOKE CREATE ON SCHEMA public FROM PUBLIC;"
-        "CREATE TABLE seafoam_records (cluster text NOT NULL, name text NOT NULL,"
-        " value text NOT NULL, written text NOT NULL, PRIMARY KEY (cluster, name));"
-        "GRANT SELECT, INSERT, UPDATE ON seafoam_records TO shop"
-    )
+    postgres.ask(RECORDS_ONLY)
     return postgres
 
 

@@ -5,16 +5,19 @@
 
 import json
 import re
-import shutil
 import socket
+import subprocess
 import sys
+import tarfile
 import tempfile
 import time
+from collections.abc import Iterator
+from contextlib import contextmanager
 from pathlib import Path
 
 from members import Fleet
 from releases import LAST
-from samples import SHOP, STORED, VOTER
+from samples import RECORDS_ONLY, SHOP, STORED, VOTER
 from stores import POSTGRES, Kubernetes, Postgres, call, servers
 
 CLAIMS = 20
@@ -42,10 +45,16 @@ def work(sample: Path, **settings: str) -> None:
     sample.with_suffix(".json").write_text(json.dumps(facts, indent=1) + "\n")
 
 
-def postgres_map(sample: Path) -> None:
+def postgres_records(sample: Path) -> None:
+    """Write a dump of a database in which nodes cannot create the table of rows."""
+    postgres_map(sample, RECORDS_ONLY)
+
+
+def postgres_map(sample: Path, preparation: str = "SELECT") -> None:
     """Write a dump without comments and session settings, which vary with the server's version."""
     with servers() as running:
         postgres = Postgres(running).create()
+        postgres.ask(preparation)
         work(sample, arbiter=postgres.url())
         dump = call(f"{POSTGRES}/pg_dump", "--no-owner", "--no-privileges", postgres.url())
     sample.write_text(re.sub(r"(?m)^(--.*|SET .*|\\(un)?restrict .*|)\n", "", dump + "\n"))
@@ -65,29 +74,47 @@ def voter(sample: Path) -> None:
     work(sample, state_dir=str(sample), **VOTER)
 
 
-def machine(sample: Path) -> None:
-    """Write the `state_dir` of a node without voters."""
-    work(sample, state_dir=str(sample))
+@contextmanager
+def archived(sample: Path) -> Iterator[str]:
+    """Yield a directory, and then pack it. Git would lose its hard links and empty directories."""
+    with tempfile.TemporaryDirectory() as directory:
+        yield directory
+        with tarfile.open(sample, "w:gz") as archive:
+            archive.add(directory, ".")
+
+
+def machine_map(sample: Path) -> None:
+    """Write the `store_dir` of a node without voters or an arbiter."""
+    with archived(sample) as directory:
+        work(sample, store_dir=directory)
 
 
 def once(sample: Path) -> None:
-    """Write the directory of `seafoam once` without a configuration."""
+    """Write the directory of `seafoam once` on one machine."""
     facts = {"scheduled": int(time.time())}
-    with tempfile.TemporaryDirectory() as home:
-        command = ("env", f"XDG_STATE_HOME={home}", LAST.command(), "once")
-        assert call(*command, "backup", "--", "echo", "ran") == "ran"
-        task = ("--task", "report", f"--at={facts['scheduled']}")
-        assert call(*command, *task, "--", "echo", "ran") == "ran"
-        shutil.copytree(home, sample)
+    task = ("--task", f"--at={facts['scheduled']}")
+    runs = [
+        (("backup",), "exit 0", 0),
+        (("broken",), "exit 3", 3),
+        (("crashed",), "kill -9 $PPID", -9),
+        ((*task, "report"), "exit 0", 0),
+        ((*task, "broken-report"), "exit 3", 3),
+    ]
+    with archived(sample) as home:
+        settings = ("--arbiter=none", "--cluster-name=seafoam")
+        command = ("env", f"XDG_STATE_HOME={home}", LAST.command(), "once", *settings)
+        for words, script, status in runs:
+            assert subprocess.call([*command, *words, "--", "sh", "-c", script]) == status
     sample.with_suffix(".json").write_text(json.dumps(facts, indent=1) + "\n")
 
 
 WRITERS = {
     "postgres-map.sql": postgres_map,
+    "postgres-records.sql": postgres_records,
     "kubernetes.leases": kubernetes,
     "voter": voter,
-    "machine": machine,
-    "once": once,
+    "machine-map.tgz": machine_map,
+    "once.tgz": once,
 }
 
 if __name__ == "__main__":

@@ -4,6 +4,7 @@ import base64
 import json
 import shutil
 import ssl
+import tarfile
 import threading
 import time
 from collections.abc import Iterator
@@ -29,6 +30,13 @@ VOTER = {
     "job_leases": "true",
 }
 """The further settings of the sample `voter`."""
+RECORDS_ONLY = (
+    "ALTER DATABASE shop OWNER TO admin; REVOKE CREATE ON SCHEMA public FROM PUBLIC;"
+    "CREATE TABLE seafoam_records (cluster text NOT NULL, name text NOT NULL,"
+    " value text NOT NULL, written text NOT NULL, PRIMARY KEY (cluster, name));"
+    "GRANT SELECT, INSERT, UPDATE ON seafoam_records TO shop"
+)
+"""Prepares a database for the format *records*."""
 
 Lease = dict[str, Any]
 
@@ -59,9 +67,24 @@ def facts(sample: Path) -> dict[str, int]:
     return dict(json.loads(sample.with_suffix(".json").read_text()))
 
 
+def identity(sample: Path) -> dict[str, str]:
+    """Return the name and the keys with which today's build opens a sample."""
+    differences = {"machine.tgz": {"keys": ""}, "machine-key.tgz": {"cluster_name": "seafoam"}}
+    return SHOP | differences.get(sample.name, {})
+
+
+def copy(sample: Path, directory: Path) -> Path:
+    """Copy the files of a directory or an archive into a directory, and return that."""
+    if sample.is_dir():
+        return shutil.copytree(sample, directory, dirs_exist_ok=True)
+    with tarfile.open(sample) as archive:
+        archive.extractall(directory)
+    return directory
+
+
 @contextmanager
 def restored(sample: Path, clock: Clock) -> Iterator[dict[str, str]]:
-    """Serve a copy of a sample of the cluster `shop`, and yield the settings of its node."""
+    """Serve a copy of a sample, and yield the settings of its node."""
     # The servers get the clock too, and so do the dates in their certificates.
     with mock.patch.dict(ENVIRONMENT, clock.variables()), servers() as running:
         if sample.suffix == ".sql":
@@ -71,9 +94,11 @@ def restored(sample: Path, clock: Clock) -> Iterator[dict[str, str]]:
         elif sample.suffix == ".leases":
             with _serving_leases(json.loads(sample.read_text()), running, clock) as url:
                 yield {**SHOP, "arbiter": url}
+        elif sample.suffix == ".tgz":
+            yield {**identity(sample), "store_dir": str(copy(sample, running.directory / "store"))}
         else:
-            copy = shutil.copytree(sample, running.directory / "state")
-            yield {**SHOP, **(VOTER if sample.name == "voter" else {}), "state_dir": str(copy)}
+            state = copy(sample, running.directory / "state")
+            yield {**SHOP, **(VOTER if sample.name == "voter" else {}), "state_dir": str(state)}
 
 
 @contextmanager

@@ -16,6 +16,8 @@ import seafoam.blocking
 
 # Long enough that only its record can keep an occurrence from running.
 GRACE_SECONDS = 30 * 86_400
+# The tests of the samples expect a claim after one day, but not after 400.
+REMEMBER_SECONDS = 35 * 86_400
 
 cluster = seafoam.shared()
 locks: dict[str, seafoam.blocking.Lock] = {}
@@ -68,7 +70,7 @@ def shared_map() -> seafoam.blocking.Map:
 COMMANDS: dict[str, Callable[..., object]] = {
     "members": lambda: len(cluster.healthy_nodes()),
     "lead": lead,
-    "claim": lambda name: cluster.claim(name, remember=86_400, timeout=20),
+    "claim": lambda name: cluster.claim(name, remember=REMEMBER_SECONDS, timeout=20),
     "task": lambda *words: run_task(*words, hangs=False),
     "hang": lambda *words: run_task(*words, hangs=True),
     "lock": try_lock,

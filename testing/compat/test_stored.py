@@ -18,13 +18,17 @@ import pytest
 from harness import free_port
 from members import Fleet, Member, compile_member, complaints, run_alone
 from releases import CURRENT_COMMAND, CURRENT_PACKAGES, TREE
-from samples import SHOP, STORED, Clock, facts, restored
+from samples import SHOP, STORED, Clock, copy, facts, identity, restored
 from stores import POSTGRES, call
 
 HOUR = 3600
 DAY = 24 * HOUR
 # Without a stored job, the highest token of a job was that of a permit: the term times this.
 PERMITS_PER_TERM = 128
+# Samples that cannot be opened side by side: those of voters name fixed addresses, and a cluster
+# can use only one store on this machine.
+EXCLUSIVE = {"state": "state", "voter": "voter"}
+EXCLUSIVE |= dict.fromkeys(("machine", "machine*", "machine-*", "state/a/claims"), "machine")
 
 ClockAt = Callable[[int], Clock]
 
@@ -33,17 +37,14 @@ def each_sample(*patterns: str) -> pytest.MarkDecorator:
     """Run a test for the samples of all releases whose names match a pattern."""
     cases = []
     for pattern in patterns:
-        samples = sorted(STORED.glob(f"*/{pattern}"))
+        samples = sorted(it for it in STORED.glob(f"*/{pattern}") if it.suffix != ".json")
         assert samples, pattern
-        # The samples of voters name fixed addresses, so these cannot be opened side by side.
-        # Neither can two stores of one cluster on this machine.
-        is_exclusive = pattern in ("state", "voter", "machine", "state/a/claims")
-        marks = [pytest.mark.xdist_group(pattern)] if is_exclusive else []
+        marks = [pytest.mark.xdist_group(EXCLUSIVE[pattern])] if pattern in EXCLUSIVE else []
         cases += [pytest.param(it, id=str(it.relative_to(STORED)), marks=marks) for it in samples]
     return pytest.mark.parametrize("sample", cases)
 
 
-each_store = each_sample("*.sql", "*.leases", "voter", "machine")
+each_store = each_sample("*.sql", "*.leases", "voter", "machine*")
 
 
 @pytest.fixture(scope="module")
@@ -79,7 +80,7 @@ def test_claims_tasks_and_locks_are_kept(sample: Path, clock_at: ClockAt) -> Non
         assert node.ask("task", f"report {scheduled + DAY}") == "1"
 
 
-@each_sample("postgres-map.sql", "kubernetes.leases", "voter", "machine")
+@each_sample("postgres-map.sql", "kubernetes.leases", "voter", "machine", "machine-*")
 def test_control_everything_has_expired_by_a_later_clock(sample: Path, clock_at: ClockAt) -> None:
     with opened(sample, clock_at(facts(sample)["scheduled"] + 400 * DAY)) as node:
         assert node.ask("claim", "'stored 0'") == "True"
@@ -93,22 +94,24 @@ def test_tokens_keep_rising(sample: Path, clock_at: ClockAt) -> None:
     with opened(sample, clock_at(stored["scheduled"] - HOUR), admin_address=admin) as node:
         assert int(node.ask("lead")) > stored["term"]
         job_token = stored.get("job_token", stored["term"] * PERMITS_PER_TERM)
-        assert int(node.ask("lead", "mailer")) > job_token
+        # In a directory, the first run of a job waits until the clock has passed the first term.
+        if sample.name != "machine.tgz":
+            assert int(node.ask("lead", "mailer")) > job_token
 
         # Version 0.2.0 has stored no names of locks.
-        locks = json.loads(operate("locks", "--json", "--admin", admin))
+        locks = json.loads(operate(sample, "locks", "--json", "--admin", admin))
         (lock,) = (it for it in locks if it["name"] in ("migrate", ""))
         # Where the token was not noted, it is known to be the time in microseconds.
         assert lock["token"] >= stored.get("lock_token", stored["scheduled"] * 1_000_000)
-        operate("locks", "--release", "migrate", "--admin", admin)
+        operate(sample, "locks", "--release", "migrate", "--admin", admin)
         assert int(node.ask("await", "migrate")) > lock["token"]
         if "map_version" in stored:
             assert int(node.ask("set", "price")) > stored["map_version"]
 
 
-def operate(*words: str) -> str:
-    """Run the command `seafoam` with the key of the samples, and return its output."""
-    variables = [f"SEAFOAM_{key.upper()}={value}" for key, value in SHOP.items()]
+def operate(sample: Path, *words: str) -> str:
+    """Run the command `seafoam` with the key of a sample, and return its output."""
+    variables = [f"SEAFOAM_{key.upper()}={it}" for key, it in identity(sample).items() if it]
     return call("env", *variables, CURRENT_COMMAND, *words)
 
 
@@ -155,20 +158,44 @@ def test_one_machine_imports_the_claims_file_of_each_release(
     lines = sample.read_text().splitlines()[3:]
     expires = min(int(words[3]) for words in map(str.split, lines) if words[3] != "0") // 1000
     for seconds, is_free in ((expires - HOUR, "False"), (expires + HOUR, "True")):
-        copy = tmp_path / str(seconds) / "claims"
-        copy.parent.mkdir()
-        shutil.copy(sample, copy)
-        with Fleet(Path(), Path(), cluster_name="seafoam", state_dir=str(copy.parent)) as fleet:
+        file = tmp_path / str(seconds) / "claims"
+        file.parent.mkdir()
+        shutil.copy(sample, file)
+        with Fleet(Path(), Path(), cluster_name="seafoam", state_dir=str(file.parent)) as fleet:
             fleet.variables = clock_at(seconds).variables()
             node = fleet.start_python("a", "tasks.py", CURRENT_PACKAGES, keys=SHOP["keys"])
             assert {node.ask("claim", f"'stored {number}'") for number in range(20)} == {is_free}
             node.leave()
-        assert copy.read_bytes() == sample.read_bytes()
+        assert file.read_bytes() == sample.read_bytes()
+
+
+def run_after_once(sample: Path, clock_at: ClockAt, home: Path, lines: list[str]) -> list[str]:
+    """Run lines of shell two minutes after a sample of `seafoam once`, and return their output."""
+    variables = {"XDG_STATE_HOME": str(copy(sample, home)), "SEAFOAM_CLUSTER_NAME": "seafoam"}
+    return run_alone(lines, variables | clock_at(facts(sample)["scheduled"] + 120).variables())
+
+
+@each_sample("once.tgz")
+def test_once_remembers_its_outcomes(sample: Path, clock_at: ClockAt, tmp_path: Path) -> None:
+    scheduled = facts(sample)["scheduled"]
+    task = f"--task --grace=1h --at={scheduled}"
+    expected = {
+        "backup": "exit 0",
+        "broken": "exit 123",
+        "crashed": "exit 123",
+        "cleanup": "ran exit 0",
+        f"{task} report": "exit 0",
+        f"{task} broken-report": "exit 123",
+        f"--task --grace=1h --at={scheduled + 60} report": "ran exit 0",
+    }
+    once = f"{shlex.quote(str(CURRENT_COMMAND))} once"
+    lines = ["set +e", *(f"{once} {it} -- printf 'ran '; echo exit $?" for it in expected)]
+    lines += [f"{once} broken --release >&2", f"{once} broken -- echo again"]
+    assert run_after_once(sample, clock_at, tmp_path, lines) == [*expected.values(), "again"]
 
 
 @each_sample("once")
-def test_once_remembers_its_runs(sample: Path, clock_at: ClockAt, tmp_path: Path) -> None:
-    shutil.copytree(sample, tmp_path, dirs_exist_ok=True)
+def test_once_imports_its_runs(sample: Path, clock_at: ClockAt, tmp_path: Path) -> None:
     scheduled = facts(sample)["scheduled"]
     runs = {
         "stored-claim": "backup",
@@ -179,7 +206,7 @@ def test_once_remembers_its_runs(sample: Path, clock_at: ClockAt, tmp_path: Path
     command = shlex.quote(str(CURRENT_COMMAND))
     lines = [f"{command} once {words} -- echo {name}" for name, words in runs.items()]
     # The file stays, and must not undo the release.
-    lines += [f"{command} claims --cluster-name seafoam backup --release"]
+    lines += [f"{command} claims backup --release"]
     lines += [f"touch {tmp_path}/seafoam/*/local/claims", f"{command} once backup -- echo again"]
-    variables = {"XDG_STATE_HOME": str(tmp_path), **clock_at(scheduled + 120).variables()}
-    assert run_alone(lines, variables) == ["new-claim", "new-task", "released", "again"]
+    printed = run_after_once(sample, clock_at, tmp_path, lines)
+    assert printed == ["new-claim", "new-task", "released", "again"]
