@@ -73,7 +73,7 @@ const fn is_trusted(owner: Owner) -> bool {
     match owner {
         Owner::Same => true,
         Owner::Other(user) => user.is_root(),
-        Owner::Nobody => false,
+        Owner::Nobody | Owner::Hidden => false,
     }
 }
 

@@ -89,6 +89,7 @@ impl Guard {
             Ok(Owner::Other(user)) if user.is_root() => return None,
             Ok(Owner::Other(user)) => format!("this request is from {user}"),
             Ok(Owner::Nobody) => "no process of this machine owns the client's socket".to_owned(),
+            Ok(Owner::Hidden) => "no process of that user owns the client's socket".to_owned(),
             Err(error) => format!("the user of the client is unknown ({error})"),
         };
         Some(format!(

@@ -3,6 +3,7 @@
 //!
 //! Nodes of different users tell each other only the hash of their cluster name, so that both can
 //! report a split: the caller sends an introduction, and the other node responds with its beginning.
+//! macOS shows only the sockets of the own user, so there this exchange is what tells another user from a closed socket.
 //!
 //! TCP probes and announcements are not checked. Linux reports a socket's owner in about 5 µs, or without netlink in
 //! up to 5 ms.
@@ -12,7 +13,7 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use seafoam_os::{Owner, SocketOwners, SocketQuery, is_exhausted};
+use seafoam_os::{Owner, SocketOwners, SocketQuery, User, is_exhausted};
 use seafoam_proto::wire::{FrameWriter, HEADER_BYTES, Message};
 use seafoam_proto::{SortedMap, hash};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
@@ -122,7 +123,9 @@ impl UserCheck {
         }
         match self.find(SocketQuery::datagrams(at, self.listen)) {
             // Not cached, so that the first datagram of a new process at this address passes.
-            Ok(Owner::Nobody) => cached_within(CLOSED_TIME).or(Some(Owner::Nobody)),
+            Ok(absent @ (Owner::Nobody | Owner::Hidden)) => {
+                cached_within(CLOSED_TIME).or(Some(absent))
+            }
             Ok(owner) => {
                 if cache.len() >= CACHED_ADDRESSES && cached.is_none() {
                     cache.clear();
@@ -167,14 +170,26 @@ impl UserCheck {
             Ok(Owner::Other(user)) => {
                 let first = timeout(GREETING_TIME, self.read_first(stream)).await;
                 if first.is_ok_and(|first| self.has_same_name(&first)) {
-                    let _ = stream.write_all(&self.introduction[..HEADER.end]).await;
-                    shared.meet_other_user(user, None);
+                    self.respond_to_other_user(shared, stream, user).await;
                 }
             }
+            Ok(Owner::Hidden) => match timeout(GREETING_TIME, self.read_first(stream)).await {
+                // Any other request can be from a process of this user that has closed its socket since.
+                Ok(first) if first == self.introduction => {
+                    self.respond_to_other_user(shared, stream, User::UNKNOWN).await;
+                }
+                Ok(_) | Err(_) => reject_as_busy(stream),
+            },
             // Usually the peer has closed its socket. If not, it must not take this node for dead.
             Ok(Owner::Nobody) | Err(_) => reject_as_busy(stream),
         }
         false
+    }
+
+    /// Tells a node of another user that this one has the same cluster name.
+    async fn respond_to_other_user(&self, shared: &Shared, stream: &mut TcpStream, user: User) {
+        let _ = stream.write_all(&self.introduction[..HEADER.end]).await;
+        shared.meet_other_user(user, None);
     }
 
     /// Returns whether a connection that this node has opened may be used. The caller needs a time
@@ -190,6 +205,12 @@ impl UserCheck {
             return true;
         }
         self.expire(to);
+        let owner = match owner {
+            // A node of this user that has closed its listener can still respond on a connection that it has accepted.
+            Owner::Hidden if self.is_other_end_hidden(stream, to) => Owner::Other(User::UNKNOWN),
+            Owner::Hidden => return false,
+            Owner::Same | Owner::Other(_) | Owner::Nobody => owner,
+        };
         let _ = stream.write_all(&self.introduction).await; // a peer that has closed sends nothing
         let response = self.read_first(stream).await;
         match owner {
@@ -204,9 +225,15 @@ impl UserCheck {
             Owner::Nobody if !response.is_empty() => {
                 self.warn_of_unknown(&format_args!("no socket of this machine listens at {to}"));
             }
-            Owner::Same | Owner::Other(_) | Owner::Nobody => {}
+            Owner::Same | Owner::Other(_) | Owner::Nobody | Owner::Hidden => {}
         }
         false
+    }
+
+    /// Returns whether no process of this user has the other end of an outgoing connection.
+    fn is_other_end_hidden(&self, stream: &TcpStream, to: SocketAddr) -> bool {
+        let owner = stream.local_addr().and_then(|own| self.find(SocketQuery::client(to, own)));
+        owner.is_ok_and(|owner| owner == Owner::Hidden)
     }
 
     /// Reads up to the end of the first header, or of the connection.

@@ -1,4 +1,4 @@
-//! Linux: sock_diag(7), or the tables in `/proc/net` where netlink or its modules are missing.
+//! Linux: sock_diag(7), or the tables in `/proc` where netlink or its modules are missing.
 
 use std::fs::File;
 use std::io::{self, BufRead, BufReader, Read};
@@ -6,7 +6,7 @@ use std::net::{IpAddr, SocketAddr};
 
 use socket2::{Socket, Type};
 
-use super::{Row, SocketQuery};
+use super::{Row, SocketQuery, libproc};
 pub(super) use crate::unix::is_current_user;
 
 /// From `linux/sock_diag.h`. The crate `libc` lacks it.
@@ -22,23 +22,34 @@ const INODE: usize = 84;
 
 #[derive(Debug)]
 pub(super) enum Source {
+    /// Exists only in tests that imitate macOS.
+    Libproc(libproc::Source),
     /// The socket stays open, so that it also works while the process has no free descriptor.
     Netlink(Socket),
     Tables,
 }
 
 impl Source {
-    /// Returns the possible sources, the fastest first.
+    /// Returns the possible sources, in the order of preference.
     pub(super) fn all() -> impl Iterator<Item = Self> {
         let (domain, protocol) = (libc::AF_NETLINK.into(), libc::NETLINK_SOCK_DIAG.into());
         let netlink = Socket::new(domain, Type::DGRAM.nonblocking(), Some(protocol));
-        netlink.map(Self::Netlink).into_iter().chain([Self::Tables])
+        let imitated = libproc::Source::all().map(Self::Libproc);
+        imitated.chain(netlink.map(Self::Netlink)).chain([Self::Tables])
+    }
+
+    pub(super) const fn shows_other_users(&self) -> bool {
+        match self {
+            Self::Libproc(source) => source.shows_other_users(),
+            Self::Netlink(_) | Self::Tables => true,
+        }
     }
 
     /// Returns the user id. A socket without an inode has been closed, and its user id can be a
     /// placeholder of 0, so it counts as absent.
-    pub(super) fn find(&self, query: &SocketQuery) -> io::Result<Option<u32>> {
+    pub(super) fn find(&mut self, query: &SocketQuery) -> io::Result<Option<u32>> {
         match self {
+            Self::Libproc(source) => source.find(query),
             Self::Netlink(socket) => ask(socket, query),
             Self::Tables => search_tables(query),
         }
@@ -96,7 +107,8 @@ fn request(query: &SocketQuery) -> Vec<u8> {
 }
 
 fn search_tables(query: &SocketQuery) -> io::Result<Option<u32>> {
-    let path = if query.is_tcp { "/proc/net/tcp" } else { "/proc/net/udp" };
+    // systemd's `ProcSubset=pid` hides the link `/proc/net`.
+    let path = if query.is_tcp { "/proc/self/net/tcp" } else { "/proc/self/net/udp" };
     let first = File::open(path)?;
     // The table of IPv6 also has the dual-stack sockets. It is missing if IPv6 is disabled.
     let second = match File::open(format!("{path}6")) {

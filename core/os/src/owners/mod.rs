@@ -3,27 +3,35 @@
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 use std::{fmt, io};
 
+#[cfg(target_os = "linux")]
+mod libproc;
 #[cfg_attr(target_os = "linux", path = "linux.rs")]
-#[cfg_attr(target_vendor = "apple", path = "apple.rs")]
+#[cfg_attr(target_vendor = "apple", path = "libproc.rs")]
 #[cfg_attr(windows, path = "windows.rs")]
 mod system;
 
 /// Another user of this machine: a user id, or on Windows the id of one of the user's processes.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
-pub struct User(u32);
+pub struct User(Option<u32>);
 
 impl User {
+    /// The user of a socket that is open, but [hidden](Owner::Hidden).
+    pub const UNKNOWN: Self = Self(None);
+
     /// Returns whether this is the superuser of Unix.
     #[must_use]
     pub const fn is_root(self) -> bool {
-        cfg!(unix) && self.0 == 0
+        cfg!(unix) && matches!(self.0, Some(0))
     }
 }
 
 impl fmt::Display for User {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let kind = if cfg!(windows) { "the user of process" } else { "user" };
-        write!(f, "{kind} {}", self.0)
+        match self.0 {
+            Some(process) if cfg!(windows) => write!(f, "the user of process {process}"),
+            Some(user) => write!(f, "user {user}"),
+            None => f.write_str("an unknown user"),
+        }
     }
 }
 
@@ -36,6 +44,8 @@ pub enum Owner {
     Other(User),
     /// No process has such a socket, for example because it was closed.
     Nobody,
+    /// No process of this user has such a socket. macOS does not show whether it is closed or belongs to another user.
+    Hidden,
 }
 
 /// Describes a socket by its addresses.
@@ -119,7 +129,7 @@ impl SocketOwners {
     /// The system does not report these sockets, or the process has no free file descriptors.
     pub fn new(own: &[SocketQuery]) -> io::Result<Self> {
         let mut failure = io::Error::other("it lists no sockets");
-        for source in system::Source::all() {
+        for mut source in system::Source::all() {
             let owners: io::Result<Option<Vec<_>>> =
                 own.iter().map(|query| source.find(query)).collect();
             match owners.map(|owners| owners?.first().copied()) {
@@ -138,8 +148,9 @@ impl SocketOwners {
     pub fn find(&mut self, query: SocketQuery) -> io::Result<Owner> {
         Ok(match self.source.find(&query)? {
             Some(id) if id == self.first_owner || system::is_current_user(id)? => Owner::Same,
-            Some(id) => Owner::Other(User(id)),
-            None => Owner::Nobody,
+            Some(id) => Owner::Other(User(Some(id))),
+            None if self.source.shows_other_users() => Owner::Nobody,
+            None => Owner::Hidden,
         })
     }
 }
@@ -153,7 +164,7 @@ mod tests {
     #[test]
     fn every_source_finds_open_sockets_and_no_others() {
         let sources = |ip| system::Source::all().map(move |source| (source, ip));
-        for (source, ip) in sources("127.0.0.1").chain(sources("::1")) {
+        for (mut source, ip) in sources("127.0.0.1").chain(sources("::1")) {
             let Ok(listener) = TcpListener::bind((ip, 0)) else { continue }; // IPv6 is disabled
             let (udp, server) = (UdpSocket::bind((ip, 0)).unwrap(), listener.local_addr().unwrap());
             let client = TcpStream::connect(server).unwrap();

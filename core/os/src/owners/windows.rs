@@ -5,7 +5,9 @@ use std::net::{IpAddr, SocketAddr};
 use std::os::windows::io::{AsRawHandle, FromRawHandle, OwnedHandle};
 use std::ptr::null_mut;
 
-use windows_sys::Win32::Foundation::{ERROR_INSUFFICIENT_BUFFER, NO_ERROR};
+use windows_sys::Win32::Foundation::{
+    ERROR_INSUFFICIENT_BUFFER, ERROR_INVALID_PARAMETER, NO_ERROR,
+};
 use windows_sys::Win32::NetworkManagement::IpHelper::{
     GetExtendedTcpTable, GetExtendedUdpTable, MIB_TCP_STATE_LISTEN, MIB_TCP6ROW_OWNER_PID,
     MIB_TCPROW_OWNER_PID, MIB_UDP6ROW_OWNER_PID, MIB_UDPROW_OWNER_PID, TCP_TABLE_OWNER_PID_ALL,
@@ -30,16 +32,28 @@ impl Source {
         [Self].into_iter()
     }
 
+    #[expect(clippy::unused_self, reason = "it depends on the source on Linux")]
+    pub(super) const fn shows_other_users(&self) -> bool {
+        true
+    }
+
     /// Returns the id of the process.
-    pub(super) fn find(&self, query: &SocketQuery) -> io::Result<Option<u32>> {
+    pub(super) fn find(&mut self, query: &SocketQuery) -> io::Result<Option<u32>> {
         let rows = if query.is_tcp { tcp_rows()? } else { udp_rows()? };
         Ok(match query.select(rows.into_iter()) {
             // Wine names no process until a socket has carried data, so it cannot keep users apart.
             Some(0) if is_wine() => Some(std::process::id()),
-            // On Windows, process 0 has the connections that have been closed.
-            process => process.filter(|process| *process != 0),
+            // On Windows, process 0 has the connections that have been closed. Until then, a connection keeps
+            // the id of a process that has exited, which must not count as another user's.
+            process => process.filter(|process| *process != 0 && !has_exited(*process)),
         })
     }
+}
+
+/// `OpenProcess` reports an unknown id as an invalid parameter, and a process of another user as "access denied".
+fn has_exited(process: u32) -> bool {
+    let unknown = Some(ERROR_INVALID_PARAMETER.cast_signed());
+    user_of(process).is_err_and(|error| error.raw_os_error() == unknown)
 }
 
 fn is_wine() -> bool {

@@ -3,8 +3,9 @@
 use std::collections::BTreeMap;
 use std::io::{Read, Write};
 use std::net::{TcpListener, TcpStream, UdpSocket};
+use std::path::{Path, PathBuf};
 use std::process::Command;
-use std::sync::{Arc, Mutex};
+use std::sync::{Arc, LazyLock, Mutex};
 
 use seafoam::{Cluster, Config, LogLevel, set_logger};
 use seccompiler::{
@@ -17,6 +18,8 @@ use crate::net_support::LONG;
 
 /// Environment variable with the steps of the role, as JSON.
 const VARIABLE: &str = "HOSTS_TEST_ROLE";
+/// The step that takes effect before the process starts.
+const AS_ON_MACOS: &str = "as on macOS";
 /// Precedes each answer, to tell it from the output of the test harness.
 pub const ANSWER: &str = "answer: ";
 
@@ -99,6 +102,17 @@ impl Role {
         self.and("refuse netlink", "", "")
     }
 
+    /// Hides all of `/proc` but the processes, as a systemd unit with `ProcSubset=pid` does.
+    pub fn with_subset_of_proc(mut self) -> Self {
+        self.0.insert(0, ["hide proc", "", ""].map(str::to_owned)); // while the user is root
+        self
+    }
+
+    /// Runs under `apple_rules.c`, so that the node finds the owners of sockets as on macOS.
+    pub fn imitating_macos(self) -> Self {
+        self.and(AS_ON_MACOS, "", "")
+    }
+
     /// Refuses the socket option `IPV6_MULTICAST_ALL`, as Linux did before 4.20.
     pub fn without_multicast_all(self) -> Self {
         self.and("refuse multicast_all", "", "")
@@ -121,8 +135,24 @@ impl Role {
 
     pub fn assign(&self, command: &mut Command) {
         command.env(VARIABLE, json!(self.0).to_string());
+        if self.0.iter().any(|[verb, ..]| verb == AS_ON_MACOS) {
+            command.env("LD_PRELOAD", &*APPLE_RULES);
+        }
     }
 }
+
+/// The path of the compiled `apple_rules.c`.
+static APPLE_RULES: LazyLock<PathBuf> = LazyLock::new(|| {
+    let source = Path::new(env!("CARGO_MANIFEST_DIR")).join("../tools/checks/apple_rules.c");
+    let library = Path::new(env!("CARGO_TARGET_TMPDIR")).join("apple_rules.so");
+    // Tests in other processes may have loaded the library, so it is replaced as a whole.
+    let draft = library.with_extension(std::process::id().to_string());
+    let mut compiler = Command::new("cc");
+    compiler.args(["-shared", "-fPIC", "-o"]).args([&draft, &source]);
+    assert!(compiler.status().unwrap().success());
+    std::fs::rename(draft, &library).unwrap();
+    library
+});
 
 /// Plays the role of this process and exits. Returns at once if the process has none.
 pub fn play_if_assigned() {
@@ -155,6 +185,8 @@ pub fn play_if_assigned() {
                 let option = [(1, libc::IPPROTO_IP), (2, libc::IP_MULTICAST_IF)];
                 refuse(libc::SYS_setsockopt, &option, libc::EADDRNOTAVAIL);
             }
+            "hide proc" => hide_proc(),
+            AS_ON_MACOS => {}
             "serve names" => serve_names(),
             "hold ports" => hold_ports(),
             _ => panic!("{verb} is no step"),
@@ -169,8 +201,12 @@ pub fn play_if_assigned() {
 
 #[expect(unsafe_code, reason = "the standard library cannot change the user of this process")]
 fn become_user(user: &str) {
-    // SAFETY: the call takes an integer.
-    assert_eq!(unsafe { libc::setuid(user.parse().unwrap()) }, 0);
+    // SAFETY: the calls take integers.
+    unsafe {
+        assert_eq!(libc::setuid(user.parse().unwrap()), 0);
+        // As if the user had started the process, its files in `/proc` become that user's.
+        assert_eq!(libc::prctl(libc::PR_SET_DUMPABLE, libc::c_ulong::from(true)), 0);
+    }
 }
 
 fn request(address: &str, request: &str) -> String {
@@ -233,6 +269,11 @@ fn replace_file(name: &str, text: &str) {
         Command::new("mount").arg("--bind").arg(&file).arg(format!("/etc/{name}")).status();
     std::fs::remove_file(file).unwrap();
     assert!(mounted.unwrap().success());
+}
+
+fn hide_proc() {
+    let words = ["-t", "proc", "-o", "subset=pid,hidepid=invisible", "proc", "/proc"];
+    assert!(Command::new("mount").args(words).status().unwrap().success());
 }
 
 /// Makes a system call fail if it has these arguments, on this thread and on those that it starts.

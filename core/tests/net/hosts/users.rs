@@ -17,6 +17,9 @@ fn role(user: u32, config: &[(&str, &str)]) -> Role {
     Role::local_node(config).run_by(user).settling()
 }
 
+/// The ways in which a node finds the owner of a socket: that of Linux, and that of macOS.
+const LOOKUPS: [fn(Role) -> Role; 2] = [std::convert::identity, Role::imitating_macos];
+
 /// Starts a node, and waits until its first search has ended.
 fn running(net: &Network, role: &Role) -> Program {
     let node = net.start("host", role);
@@ -33,12 +36,38 @@ fn response(net: &Network, user: u32, request: &str) -> String {
 #[test]
 fn users_without_settings_form_separate_clusters_without_warnings() {
     let Some(net) = Network::new() else { return };
-    let start = |user| [role(user, &[]), role(user, &[]).without_netlink()];
-    let nodes = [ANN, BOB, ROOT].map(|user| start(user).map(|role| running(&net, &role)));
-    for [one, other] in &nodes {
-        let (one, other) = (one.meets(2), other.meets(2));
-        assert_eq!((one.nodes.len(), &one.nodes), (2, &other.nodes));
-        assert_eq!(one.warnings(&[]) + other.warnings(&[]), 0, "{one:?} {other:?}");
+    let hardened = |role: Role| role.without_netlink().with_subset_of_proc();
+    let lookups = [LOOKUPS[0], hardened, Role::imitating_macos, Role::imitating_macos];
+    let start = |user| lookups.map(|lookup| running(&net, &lookup(role(user, &[]))));
+    for nodes in &[ANN, BOB, ROOT].map(start) {
+        let states = nodes.each_ref().map(|node| node.meets(4));
+        for state in &states {
+            assert_eq!((state.nodes.len(), &state.nodes), (4, &states[0].nodes));
+            // The rules of macOS reject the socket from which Linux sends to the group.
+            assert_eq!(state.warnings(&[]), state.warnings(&["no multicast"]), "{state:?}");
+        }
+    }
+}
+
+#[test]
+fn macos_reports_a_split_between_users_although_it_hides_their_sockets() {
+    let Some(net) = Network::new() else { return };
+    let service = running(&net, &role(ANN, &[SHOP]).imitating_macos());
+    for user in [BOB, ROOT] {
+        let error = net.start("host", &role(user, &[SHOP]).imitating_macos()).error();
+        assert!(error.contains("an unknown user") && error.contains("SEAFOAM_KEYS"), "{error}");
+    }
+    let state = service.until(|state| state.warnings(&["an unknown user", "SEAFOAM_KEYS"]) == 1);
+    assert_eq!(state.nodes.len(), 1);
+}
+
+#[test]
+fn on_macos_the_endpoint_admits_only_its_own_user() {
+    let Some(net) = Network::new() else { return };
+    let _node = running(&net, &role(ANN, &[SHOP, NO_MULTICAST, ADMIN]).imitating_macos());
+    for (user, status) in [(ANN, " 200 "), (BOB, " 403 "), (ROOT, " 403 ")] {
+        let response = response(&net, user, "GET /members");
+        assert!(response.contains(status), "{response}");
     }
 }
 
@@ -105,13 +134,14 @@ fn no_datagram_passes_between_users() {
     // The answer is the state of the node, or the text of an error.
     let is_answered =
         |role: Role, address| net.start("host", &role.pinging(address)).ask().is_array();
-    for (user, is_same) in [(ANN, true), (BOB, false)] {
+    let users = [(ANN, true), (BOB, false)];
+    for (lookup, (user, is_same)) in LOOKUPS.iter().flat_map(|it| users.map(|user| (it, user))) {
         let receiver = net.start("host", &Role::receiver("127.0.0.1:7000").run_by(user));
         receiver.ask();
-        assert!(!is_answered(role(ANN, &[NO_MULTICAST]), "127.0.0.1:7000"));
+        assert!(!is_answered(lookup(role(ANN, &[NO_MULTICAST])), "127.0.0.1:7000"));
         assert_eq!(receiver.ask() != 0, is_same);
         // With `insecure`, the sender checks nothing, so only the receiver can drop the ping.
-        let _node = running(&net, &role(ANN, &[NO_MULTICAST]));
+        let _node = running(&net, &lookup(role(ANN, &[NO_MULTICAST])));
         let sender = role(user, &[NO_MULTICAST, ("insecure", "true")]);
         assert_eq!(is_answered(sender, "127.0.0.1:9999"), is_same);
     }
