@@ -26,12 +26,22 @@ const RESERVE_BYTES: usize = 64 << 10;
 const BACKLOG: c_int = 64;
 
 /// Returns a text that is equal for the processes that share abstract sockets with this thread: the
-/// boot id of the kernel, and the network namespace. Returns `None` without `/proc`.
+/// boot id of the kernel, and the network namespace. Returns `None` without `/proc`, or if nothing
+/// distinguishes this host from others.
 #[must_use]
 pub fn place() -> Option<String> {
-    let boot = std::fs::read_to_string("/proc/sys/kernel/random/boot_id").ok()?;
+    let host = std::fs::read_to_string("/proc/sys/kernel/random/boot_id").ok().or_else(host_id)?;
     let namespace = std::fs::metadata("/proc/thread-self/ns/net").ok()?;
-    Some(format!("{} {}", boot.trim(), namespace.ino()))
+    Some(format!("{} {}", host.trim(), namespace.ino()))
+}
+
+/// Replaces the boot id, which systemd's `ProcSubset=pid` hides.
+fn host_id() -> Option<String> {
+    const DIGITS: usize = 32; // an image has an empty file, or a placeholder (machine-id(5))
+    let text = std::fs::read_to_string("/etc/machine-id").ok()?;
+    let machine = Some(text.trim()).filter(|machine| machine.len() == DIGITS)?;
+    // Cloned virtual machines often keep the machine id.
+    Some(format!("{machine} {}", crate::unix::host_name()?))
 }
 
 /// A descriptor that the runtime watches, and that forked children close.

@@ -7,7 +7,7 @@ use std::process::{Child, ChildStdin, ChildStdout, Command, Stdio};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use crate::net_support::{LONG, cluster_name, config, eventually, free_ports, start};
+use crate::net_support::{LONG, cluster_name, config, eventually, free_ports, skip, start};
 use seafoam::{Cluster, Config, Group};
 use seafoam_os::will::{Listener, Sender};
 
@@ -175,6 +175,24 @@ fn a_pause_executes_nothing_and_a_kill_executes_the_will() {
     assert_eq!(pair.executed(), 0);
     pair.kill();
     eventually("the will is executed", || pair.executed() == 1);
+}
+
+/// systemd's `ProcSubset=pid` hides the boot id.
+#[test]
+fn a_will_is_executed_if_proc_has_only_processes() {
+    let in_container = |script: &str| {
+        let mut command = Command::new("unshare");
+        command.args(["--map-root-user", "--mount", "--pid", "--kill-child", "sh", "-ec", script]);
+        command.arg(std::env::current_exe().unwrap()).output().unwrap()
+    };
+    let hide = "mount -t proc -o subset=pid proc /proc; mount -t tmpfs etc /etc";
+    if !in_container(hide).status.success() {
+        return skip("needs root or user namespaces");
+    }
+    let test = "last_will::a_pause_executes_nothing_and_a_kill_executes_the_will";
+    let script = format!("{hide}; printf '%032d' 7 > /etc/machine-id; \"$0\" --exact {test}");
+    let output = in_container(&script);
+    assert!(String::from_utf8_lossy(&output.stdout).contains("ok. 1 passed"), "{output:?}");
 }
 
 #[test]

@@ -10,7 +10,8 @@
 //! nothing.
 //!
 //! The *place* of a process is its kernel's boot id, a space, and the inode number of its network
-//! namespace in decimal. A custodian listens on `seafoam-will-` and 32 hexadecimal digits: the first
+//! namespace in decimal. If the boot id is hidden, the machine id, a space and the host's name replace it.
+//! A custodian listens on `seafoam-will-` and 32 hexadecimal digits: the first
 //! 16 bytes of the SHA-256 of cluster tag u32, its instance id u64, and its place.
 //!
 //! | first byte | frame |
