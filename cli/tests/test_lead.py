@@ -9,6 +9,7 @@ import re
 import shutil
 import signal
 import subprocess
+import sys
 import time
 from pathlib import Path
 
@@ -107,6 +108,23 @@ def test_a_command_without_a_death_signal_ends_with_member_and_guard(tmp_path: P
         os.kill(guard, signal.SIGKILL)
         member.kill()
         until("its end", lambda: not any(map(is_running, pids)))
+
+
+def test_a_process_that_proc_hides_ends_with_the_command() -> None:
+    container = ("unshare", "--user", "--map-root-user", "--pid", "--kill-child", "--mount-proc")
+    if subprocess.run([*container, "true"], capture_output=True, check=False).returncode:
+        pytest.skip("needs root or user namespaces, to create a process namespace")
+    # As under ProtectProc. Unlike `invisible`, this mode exempts no group.
+    protect = 'mount -t proc -o hidepid=ptraceable proc /proc; setpriv --bounding-set=-all "$@"'
+    daemon = (
+        "import ctypes, os, time; ctypes.CDLL(None).prctl(4, 0);"  # PR_SET_DUMPABLE
+        "child = os.fork() or os.setsid() or time.sleep(600);"
+        "print(os.path.exists(f'/proc/{child}'))"
+    )
+    lead = (str(PROGRAM), *only_voter(), "--", sys.executable, "-c", daemon)
+    with Process((*container, "sh", "-ec", protect, "sh", *lead), env=environment()) as outside:
+        assert outside.read_line() == "False"
+        assert outside.wait(30) == 0
 
 
 @pytest.fixture

@@ -2,7 +2,9 @@
 
 use std::{ffi::OsString, io};
 
-use rustix::process::{Pid, Signal, WaitOptions, getpid, kill_process, wait};
+use rustix::process::{
+    Pid, Signal, WaitId, WaitIdOptions, WaitOptions, getpid, kill_process, wait, waitid,
+};
 
 /// Sends a signal to every living descendant of this process. Returns whether there is none.
 ///
@@ -13,12 +15,31 @@ pub fn signal_all(signal: Signal) -> bool {
         return true; // other systems lack these files in /proc
     }
     let (all, is_complete) = processes();
-    let family = descendants(getpid(), &all);
+    let mut family = descendants(getpid(), &all);
+    // systemd's `ProtectProc` hides processes that cannot be traced, such as ssh-agent. Each becomes
+    // a child of this process when its parent has been killed.
+    let own = children();
+    let hidden = own.iter().filter(|child| !all.iter().any(|(pid, ..)| pid == *child));
+    family.extend(hidden.filter(|child| is_running_child(**child)));
     for pid in &family {
         // It may have ended by now. Another user's process cannot be signalled, and is counted.
         let _ = kill_process(*pid, signal);
     }
-    is_complete && family.is_empty()
+    // A hidden child that has just exited may have left children of its own.
+    is_complete && family.is_empty() && children() == own
+}
+
+/// Returns the children of this process, including those that have exited (proc_tid_children(5)).
+fn children() -> Vec<Pid> {
+    let threads = std::fs::read_dir("/proc/self/task").into_iter().flatten().flatten();
+    let lists = threads.flat_map(|thread| std::fs::read_to_string(thread.path().join("children")));
+    let ids: String = lists.collect(); // each id ends with a space
+    ids.split_whitespace().filter_map(|id| Pid::from_raw(id.parse().ok()?)).collect()
+}
+
+fn is_running_child(child: Pid) -> bool {
+    let options = WaitIdOptions::EXITED | WaitIdOptions::NOHANG | WaitIdOptions::NOWAIT;
+    matches!(waitid(WaitId::Pid(child), options), Ok(None))
 }
 
 /// Asks Linux to make this process the parent of its orphaned descendants. Sandboxes such as older versions
