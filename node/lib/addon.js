@@ -27,7 +27,7 @@ function load(attempt, platform) {
   for (const name of names) {
     const { native, cause } = attempt(name)
     if (cause !== undefined && !isMissing(cause, name)) {
-      fail(`cannot load the addon ${name}: ${cause.message}. ${BUNDLES}`, cause)
+      fail(`cannot load the addon ${name}: ${cause.message.replace(/\.$/, '')}. ${adviceFor(cause)}`, cause)
     }
     if (native === undefined) continue
     check(native, name)
@@ -40,6 +40,15 @@ function load(attempt, platform) {
       '--omit=optional, on the platform where it will run. In a checkout, run `npm --prefix node run build`. ' +
       BUNDLES,
   )
+}
+
+/** Returns what to do about an addon that exists, but does not load. */
+function adviceFor(cause) {
+  if (cause.code === 'ERR_DLOPEN_DISABLED')
+    return 'With --permission, also pass --allow-addons. Do not pass --no-addons.'
+  if (cause.code === 'ERR_ACCESS_DENIED')
+    return `With --permission, also pass --allow-fs-read=${cause.resource}`
+  return BUNDLES
 }
 
 /** Returns whether an error says that this module is missing, and not another module or a system library. */

@@ -1,6 +1,7 @@
 // Which addon is loaded, and the refusals where none fits.
 
 import assert from 'node:assert/strict'
+import { spawnSync } from 'node:child_process'
 import { copyFileSync, cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { createRequire } from 'node:module'
 import { tmpdir } from 'node:os'
@@ -114,6 +115,21 @@ function copyOfPackage(t) {
   cpSync(join(root, 'lib'), join(copy, 'lib'), { recursive: true })
   return copy
 }
+
+test('under --permission, the error names the option that is missing', (t) => {
+  const copy = copyOfPackage(t)
+  const errors = (...options) => {
+    const words = ['--permission', ...options, '--eval', `require(${JSON.stringify(join(copy, 'index.js'))})`]
+    const { status, stderr } = spawnSync(process.execPath, words, { encoding: 'utf8' })
+    return status === 0 ? '' : stderr.match(/^Error.*/m)[0]
+  }
+  const scripts = ['package.json', 'index.js', 'native.js', 'lib'].map(
+    (name) => `--allow-fs-read=${join(copy, name)}`,
+  )
+  assert.match(errors('--allow-fs-read=*'), /also pass --allow-addons/)
+  assert.match(errors('--allow-addons', ...scripts), /also pass --allow-fs-read=.*\.node$/)
+  assert.equal(errors('--allow-addons', '--allow-fs-read=*'), '')
+})
 
 test('a map adapter works with a cluster from another copy of the package', async (t) => {
   const { Cluster } = require(copyOfPackage(t))
