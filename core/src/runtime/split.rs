@@ -46,7 +46,10 @@ impl Shared {
         *state.last.lock() = Some((user, Instant::now()));
         let text = format!("{}: {SHARING_REMEDY}", describe(user));
         state.warning.warn(format_args!("{name}: {text}"));
-        if !state.is_established.load(Ordering::Acquire) && !self.has_waited_for_members() {
+        // The flag is set up to `SEARCH_CHECK` late, and the exchange with that process looks like a search.
+        let is_established =
+            state.is_established.load(Ordering::Acquire) || self.search.has_ended();
+        if !is_established && !self.has_waited_for_members() {
             self.shut(Some(Error::conflict(text)));
         }
     }
