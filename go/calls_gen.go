@@ -149,8 +149,9 @@ func (c *Cluster) RemoveTag(name string) error {
 //
 // The bytes can be anything, such as JSON or a protobuf message. The members receive a NodeEvent,
 // and find the bytes unchanged in the "Node" value that describes this node. An empty payload
-// removes the metadata. If you configure the metadata with the setting meta instead, no member ever
-// sees this node without its metadata.
+// removes the metadata. If you configure the metadata with the setting meta instead, it arrives
+// with the event that reports this node as alive, provided that all members have the same
+// max_datagram_bytes.
 //
 // Metadata and tags together can take up to 816 bytes. Each tag takes the length of its name and
 // value, plus 4 bytes. Metadata takes its length plus 6 bytes, and its length counts a third more

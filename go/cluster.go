@@ -106,7 +106,8 @@ func freeCluster(raw uintptr) {
 // a quorum, and [Cluster.Settled] needs no number.
 //
 // Errors: ErrTimeout, whose message gives the number of members, the missing voters and the state
-// of each seed (an address in initial_hosts); ErrClosed, the context's error.
+// of each seed (an address in initial_hosts); ErrConflict if another running process has the name
+// of this node, unless wait_for_name is set; ErrClosed, the context's error.
 func (c *Cluster) Ready(ctx context.Context, minMembers int) error {
 	return c.ready(ctx, minMembers, false)
 }

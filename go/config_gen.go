@@ -204,8 +204,8 @@ const (
 
 var configKeys = []ConfigKey{
 	{"cluster_name", "SEAFOAM_CLUSTER_NAME", "seafoam", "a text of 1 to 255 bytes", false, false, "Name of the cluster, part of every packet. A node ignores packets of other clusters. Leaders, jobs, tasks, locks, claims and maps require it, unless the cluster has voters. Groups require it too, unless the cluster has voters or a key."},
-	{"listen_ip", "SEAFOAM_LISTEN_IP", "127.0.0.1", "an IPv4 or IPv6 address", false, false, "IPv4 or IPv6 address to listen on. An address beyond loopback requires a key or `insecure`. Default: `127.0.0.1`, or `0.0.0.0` with a store as `arbiter`."},
-	{"listen_port", "SEAFOAM_LISTEN_PORT", "9999", "a whole number from 0 to 65535, or a range of at most 64 ports such as 9999-10030", false, false, "UDP and TCP port to listen on. A range such as `9999-10030` means its first free port, and 0 any free port. Default: `9999-10030` on loopback or with an `arbiter`, or any free port if that is full; otherwise, and always with voters or a port in `advertise_address`, `9999`."},
+	{"listen_ip", "SEAFOAM_LISTEN_IP", "127.0.0.1", "an IPv4 or IPv6 address", false, false, "IPv4 or IPv6 address to listen on. An address beyond loopback requires a key or `insecure`. Default: `127.0.0.1`; `0.0.0.0` with a store as `arbiter`, or with seeds or voters on other hosts."},
+	{"listen_port", "SEAFOAM_LISTEN_PORT", "9999", "a whole number from 0 to 65535, or a range of at most 64 ports such as 9999-10030", false, false, "UDP and TCP port to listen on. A range such as `9999-10030` means its first free port, and 0 any free port. Default: `9999-10030`, or any free port if that is full; `9999` for a voter, or with a port in `advertise_address`."},
 	{"advertise_address", "SEAFOAM_ADVERTISE_ADDRESS", "", "host:port, ip:port or [ipv6]:port, or only the host", false, false, "The `host:port` that other members use to reach this node. Without a port, the port that the node listens on. Default: the listen address."},
 	{"name", "SEAFOAM_NAME", "", "1 to 253 bytes of ASCII letters, digits and the characters ._:%[]-", false, false, "Name of this node, unique in the cluster. Default: the advertised address."},
 	{"heartbeat_millis", "SEAFOAM_HEARTBEAT_MILLIS", "500", "a whole number from 10 to 60000", true, false, "Probe interval of the failure detector, in milliseconds."},
@@ -234,11 +234,11 @@ var configKeys = []ConfigKey{
 	{"job_leases", "SEAFOAM_JOB_LEASES", "false", "true or false", false, false, "Has no effect: with voters, each job has a lease of its own. It is accepted because nodes of 0.6.0 need `true`, so keep that value for as long as you might roll back."},
 	{"last_will", "SEAFOAM_LAST_WILL", "true", "true or false", false, false, "Let another member on this host report the exit of this process, so that its leadership and exclusive work move immediately. This node reports the exits of others too. Linux only."},
 	{"last_will_awaits_children", "SEAFOAM_LAST_WILL_AWAITS_CHILDREN", "false", "true or false", false, false, "Report the exit of this process only when its child processes have exited too. They inherit a file descriptor for this."},
-	{"wait_for_name", "SEAFOAM_WAIT_FOR_NAME", "false", "true or false", false, false, "If a running member has this node's name at the start, wait until it has exited instead of closing with `conflict`. Until then, this node is not a member and does not vote, lead or decide claims. Default: `true` with a `name`, except for a sole voter; otherwise `false`."},
-	{"state_dir", "SEAFOAM_STATE_DIR", "", "a path", false, false, "Directory in which a node remembers the addresses of members, and a voter also its list, terms, claims, tasks and locks. Each node needs its own. Default: none; for a voter, one in the user's directory."},
-	{"store_dir", "SEAFOAM_STORE_DIR", "", "a path", false, false, "Directory that decides leaders, jobs, tasks, locks and claims on one machine, if there are neither voters nor an `arbiter`. Default: the one that the cluster has used on this machine, or else `seafoam` in the user's directory for state, such as `~/.local/state`."},
+	{"wait_for_name", "SEAFOAM_WAIT_FOR_NAME", "false", "true or false", false, false, "If a running member has this node's name at the start, wait until it has exited instead of closing with `conflict`. Until then, this node is not a member and does not vote, lead or decide claims."},
+	{"state_dir", "SEAFOAM_STATE_DIR", "", "a path of up to 4096 bytes", false, false, "Directory in which a node remembers the addresses of members, and a voter also its list, terms, claims, tasks and locks. Each node needs its own. Default: none; for a voter, one in the user's directory."},
+	{"store_dir", "SEAFOAM_STORE_DIR", "", "a path of up to 4096 bytes", false, false, "Directory that decides leaders, jobs, tasks, locks and claims on one machine, if there are neither voters nor an `arbiter`. Default: the one that the cluster has used on this machine, or else `seafoam` in the user's directory for state, such as `~/.local/state`."},
 	{"keys", "SEAFOAM_KEYS", "", "comma-separated 32-byte keys in base64 or hexadecimal", false, true, "Keys that encrypt the traffic, 32 bytes each in base64 or hexadecimal. The node encrypts with the first one and decrypts with all. Never shown."},
-	{"keys_file", "SEAFOAM_KEYS_FILE", "", "a path", false, false, "File with one key per line, instead of `keys`. Other users must not be able to read it (mode 0600). If root owns it, its group may."},
+	{"keys_file", "SEAFOAM_KEYS_FILE", "", "a path of up to 4096 bytes", false, false, "File with one key per line, instead of `keys`. Other users must not be able to read it (mode 0600). If root owns it, its group may."},
 	{"work_timeout_millis", "SEAFOAM_WORK_TIMEOUT_MILLIS", "20000", "a whole number from 0 to 86400000", false, false, "Time in which the application must stop its work, in milliseconds. `leave` then continues. The lead, jobs, exclusive keys, tasks and locks stay held until their work has ended. An application that reads no events for this long loses its keys of `share` and `owner`, is told to stop its work on exclusive keys, and gets no new ones. One that does not start a job for this long loses that job. 0 means no limit."},
 	{"insecure", "SEAFOAM_INSECURE", "false", "true or false", false, false, "Admit anybody without a key: allow listening beyond loopback, and on loopback admit the other users of the machine, also to the admin endpoint."},
 	{"tags", "SEAFOAM_TAGS", "", "key=value pairs with commas between, 512 bytes at most", true, false, "Key and value pairs that all members see."},
@@ -252,9 +252,9 @@ var configKeys = []ConfigKey{
 	{"log_level", "SEAFOAM_LOG_LEVEL", "info", "one of all, trace, debug, info, warn, error, fatal, off", true, false, "Lowest level that is logged. It applies to the whole process: the last cluster that sets it wins."},
 	{"profile", "SEAFOAM_PROFILE", "fast", "one of fast, patient, one_second", false, false, "Set of defaults for the timing of the failure detector."},
 	{"admin_address", "SEAFOAM_ADMIN_ADDRESS", "", "ip:port, [ipv6]:port, localhost:port or unix:path; the port can be a range of at most 64 ports such as 7373-7390", false, false, "Address of the admin endpoint: members, statistics, metrics and actions over HTTP, and a live page. Not set by default. Port 0 takes any free port, a range such as `127.0.0.1:7373-7404` its first free port; `admin_address` then returns the address in use."},
-	{"admin_token_file", "SEAFOAM_ADMIN_TOKEN_FILE", "", "a path", false, false, "File with the token that clients of the admin endpoint must send. Required beyond loopback. Other users must not be able to read it (mode 0600). If root owns it, its group may."},
+	{"admin_token_file", "SEAFOAM_ADMIN_TOKEN_FILE", "", "a path of up to 4096 bytes", false, false, "File with the token that clients of the admin endpoint must send. Required beyond loopback. Other users must not be able to read it (mode 0600). If root owns it, its group may."},
 	{"admin_requires_key", "SEAFOAM_ADMIN_REQUIRES_KEY", "false", "true or false", false, false, "Selects nothing: a node with a key always requires it from the clients of its admin endpoint. For an endpoint on loopback without `admin_token_file`, the node does not start if this is set to `false` with a key, or to `true` without one. Default: `true` with a key; otherwise `false`."},
-	{"arbiter_password_file", "SEAFOAM_ARBITER_PASSWORD_FILE", "", "a path", false, false, "File with the password for PostgreSQL, instead of the one in `arbiter`. It is read at each login, so the password can change without a restart."},
+	{"arbiter_password_file", "SEAFOAM_ARBITER_PASSWORD_FILE", "", "a path of up to 4096 bytes", false, false, "File with the password for PostgreSQL, instead of the one in `arbiter`. It is read at each login, so the password can change without a restart."},
 	{"defaults", "SEAFOAM_DEFAULTS", "", "one of 0.2, 0.3, 0.4, 0.5, 0.6, 0.7", false, false, "Has no effect. It is accepted because nodes of 0.6.0 need `0.6`, so keep that value for as long as you might roll back."},
 }
 
@@ -265,14 +265,14 @@ func WithClusterName(value string) Option {
 	return With("cluster_name", value)
 }
 
-// WithListenIP sets listen_ip. IPv4 or IPv6 address to listen on. An address beyond loopback requires a key or insecure. Default: 127.0.0.1, or 0.0.0.0 with a store as arbiter.
+// WithListenIP sets listen_ip. IPv4 or IPv6 address to listen on. An address beyond loopback requires a key or insecure. Default: 127.0.0.1; 0.0.0.0 with a store as arbiter, or with seeds or voters on other hosts.
 //
 // Takes an IPv4 or IPv6 address.
 func WithListenIP(value string) Option {
 	return With("listen_ip", value)
 }
 
-// WithListenPort sets listen_port. UDP and TCP port to listen on. A range such as 9999-10030 means its first free port, and 0 any free port. Default: 9999-10030 on loopback or with an arbiter, or any free port if that is full; otherwise, and always with voters or a port in advertise_address, 9999.
+// WithListenPort sets listen_port. UDP and TCP port to listen on. A range such as 9999-10030 means its first free port, and 0 any free port. Default: 9999-10030, or any free port if that is full; 9999 for a voter, or with a port in advertise_address.
 //
 // Takes a whole number from 0 to 65535, or a range of at most 64 ports such as 9999-10030.
 func WithListenPort(value int) Option {
@@ -475,23 +475,23 @@ func WithLastWillAwaitsChildren(value bool) Option {
 	return With("last_will_awaits_children", strconv.FormatBool(value))
 }
 
-// WithWaitForName sets wait_for_name. If a running member has this node's name at the start, wait until it has exited instead of closing with conflict. Until then, this node is not a member and does not vote, lead or decide claims. Default: true with a name, except for a sole voter; otherwise false.
+// WithWaitForName sets wait_for_name. If a running member has this node's name at the start, wait until it has exited instead of closing with conflict. Until then, this node is not a member and does not vote, lead or decide claims.
 //
-// Takes true or false.
+// Takes true or false; false by default.
 func WithWaitForName(value bool) Option {
 	return With("wait_for_name", strconv.FormatBool(value))
 }
 
 // WithStateDir sets state_dir. Directory in which a node remembers the addresses of members, and a voter also its list, terms, claims, tasks and locks. Each node needs its own. Default: none; for a voter, one in the user's directory.
 //
-// Takes a path.
+// Takes a path of up to 4096 bytes.
 func WithStateDir(value string) Option {
 	return With("state_dir", value)
 }
 
 // WithStoreDir sets store_dir. Directory that decides leaders, jobs, tasks, locks and claims on one machine, if there are neither voters nor an arbiter. Default: the one that the cluster has used on this machine, or else seafoam in the user's directory for state, such as ~/.local/state.
 //
-// Takes a path.
+// Takes a path of up to 4096 bytes.
 func WithStoreDir(value string) Option {
 	return With("store_dir", value)
 }
@@ -505,7 +505,7 @@ func WithKeys(values ...string) Option {
 
 // WithKeysFile sets keys_file. File with one key per line, instead of keys. Other users must not be able to read it (mode 0600). If root owns it, its group may.
 //
-// Takes a path.
+// Takes a path of up to 4096 bytes.
 func WithKeysFile(value string) Option {
 	return With("keys_file", value)
 }
@@ -603,7 +603,7 @@ func WithAdminAddress(value string) Option {
 
 // WithAdminTokenFile sets admin_token_file. File with the token that clients of the admin endpoint must send. Required beyond loopback. Other users must not be able to read it (mode 0600). If root owns it, its group may.
 //
-// Takes a path.
+// Takes a path of up to 4096 bytes.
 func WithAdminTokenFile(value string) Option {
 	return With("admin_token_file", value)
 }
@@ -617,7 +617,7 @@ func WithAdminRequiresKey(value bool) Option {
 
 // WithArbiterPasswordFile sets arbiter_password_file. File with the password for PostgreSQL, instead of the one in arbiter. It is read at each login, so the password can change without a restart.
 //
-// Takes a path.
+// Takes a path of up to 4096 bytes.
 func WithArbiterPasswordFile(value string) Option {
 	return With("arbiter_password_file", value)
 }

@@ -10,8 +10,8 @@ import "context"
 // read. The time of a lookup does not grow with the group.
 //
 // Errors: ErrConflict if a member of the group shares keys exclusively; ErrNotFound if no member
-// reads with a weight above 0, if all workers hang, or if this node waits for its name or has
-// failed to find its cluster; ErrClosed.
+// reads with a weight above 0, if all workers hang, or if this node waits for its name or has not
+// found its cluster yet; ErrClosed.
 func (g *Group) Owner(key string) (*Node, error) {
 	owner, err := g.cluster.lookUp(&g.handle, seafoamFlatGroupOwnerId, seafoamGroupOwner, func() *arguments { return pass().key(key) })
 	return orNotFound(owner, err, "no member of the group reads")

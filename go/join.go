@@ -40,6 +40,9 @@ type JoinFailure struct {
 // The call fails if this node has left the cluster, because such a node cannot join again. In that
 // case, close the cluster and start a new one.
 //
+// It fails with ErrConflict if another running process has the name of this node. With
+// wait_for_name, the call first waits for that process to exit, until the timeout.
+//
 // Note: The timeout is the deadline of ctx, or 5 s. If there are failures and no member answered,
 // Join returns the result together with ErrNotAvailable, whose message has the reason for each
 // address. Before it returns, the callbacks for status events have run for the new members. It waits

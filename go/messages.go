@@ -103,7 +103,7 @@ func (c *Cluster) SetTags(tags map[string]string) error {
 // Note: The key can contain any bytes. If tags is nil, all members are considered.
 //
 // Errors: ErrNotFound if there is no such member, or if this node has left, waits for its name, or
-// has failed to find its cluster; ErrClosed.
+// has not found its cluster yet (see {settled()}); ErrClosed.
 func (c *Cluster) Owner(key string, tags map[string]string) (*Node, error) {
 	owner, err := c.lookUp(&c.handle, seafoamFlatOwnerId, seafoamClusterOwner, func() *arguments { return pass().key(key).tags(tags) })
 	return orNotFound(owner, err, "no healthy member has these tags")
@@ -112,7 +112,7 @@ func (c *Cluster) Owner(key string, tags map[string]string) (*Node, error) {
 // Owners returns the first count owners of a key, in order of preference.
 //
 // The list is shorter if there are not enough members, and empty if this node has left, waits for
-// its name, or has failed to find its cluster. Its first entry is the member that [Cluster.Owner]
+// its name, or has not found its cluster yet. Its first entry is the member that [Cluster.Owner]
 // returns, and the tags select members in the same way as in that call.
 //
 // Errors: ErrClosed.

@@ -341,7 +341,7 @@ enum {
 #define SEAFOAM_DEFAULT_CLUSTER_NAME "seafoam"
 
 /**
- * IPv4 or IPv6 address to listen on. An address beyond loopback requires a key or `insecure`. Default: `127.0.0.1`, or `0.0.0.0` with a store as `arbiter`.
+ * IPv4 or IPv6 address to listen on. An address beyond loopback requires a key or `insecure`. Default: `127.0.0.1`; `0.0.0.0` with a store as `arbiter`, or with seeds or voters on other hosts.
  * Takes an IPv4 or IPv6 address; fixed at start.
  */
 #define SEAFOAM_KEY_LISTEN_IP "listen_ip"
@@ -349,7 +349,7 @@ enum {
 #define SEAFOAM_DEFAULT_LISTEN_IP "127.0.0.1"
 
 /**
- * UDP and TCP port to listen on. A range such as `9999-10030` means its first free port, and 0 any free port. Default: `9999-10030` on loopback or with an `arbiter`, or any free port if that is full; otherwise, and always with voters or a port in `advertise_address`, `9999`.
+ * UDP and TCP port to listen on. A range such as `9999-10030` means its first free port, and 0 any free port. Default: `9999-10030`, or any free port if that is full; `9999` for a voter, or with a port in `advertise_address`.
  * Takes a whole number from 0 to 65535, or a range of at most 64 ports such as 9999-10030; fixed at start.
  */
 #define SEAFOAM_KEY_LISTEN_PORT "listen_port"
@@ -581,7 +581,7 @@ enum {
 #define SEAFOAM_DEFAULT_LAST_WILL_AWAITS_CHILDREN "false"
 
 /**
- * If a running member has this node's name at the start, wait until it has exited instead of closing with `conflict`. Until then, this node is not a member and does not vote, lead or decide claims. Default: `true` with a `name`, except for a sole voter; otherwise `false`.
+ * If a running member has this node's name at the start, wait until it has exited instead of closing with `conflict`. Until then, this node is not a member and does not vote, lead or decide claims.
  * Takes true or false; fixed at start.
  */
 #define SEAFOAM_KEY_WAIT_FOR_NAME "wait_for_name"
@@ -590,7 +590,7 @@ enum {
 
 /**
  * Directory in which a node remembers the addresses of members, and a voter also its list, terms, claims, tasks and locks. Each node needs its own. Default: none; for a voter, one in the user's directory.
- * Takes a path; fixed at start.
+ * Takes a path of up to 4096 bytes; fixed at start.
  */
 #define SEAFOAM_KEY_STATE_DIR "state_dir"
 #define SEAFOAM_ENV_STATE_DIR "SEAFOAM_STATE_DIR"
@@ -598,7 +598,7 @@ enum {
 
 /**
  * Directory that decides leaders, jobs, tasks, locks and claims on one machine, if there are neither voters nor an `arbiter`. Default: the one that the cluster has used on this machine, or else `seafoam` in the user's directory for state, such as `~/.local/state`.
- * Takes a path; fixed at start.
+ * Takes a path of up to 4096 bytes; fixed at start.
  */
 #define SEAFOAM_KEY_STORE_DIR "store_dir"
 #define SEAFOAM_ENV_STORE_DIR "SEAFOAM_STORE_DIR"
@@ -614,7 +614,7 @@ enum {
 
 /**
  * File with one key per line, instead of `keys`. Other users must not be able to read it (mode 0600). If root owns it, its group may.
- * Takes a path; fixed at start.
+ * Takes a path of up to 4096 bytes; fixed at start.
  */
 #define SEAFOAM_KEY_KEYS_FILE "keys_file"
 #define SEAFOAM_ENV_KEYS_FILE "SEAFOAM_KEYS_FILE"
@@ -726,7 +726,7 @@ enum {
 
 /**
  * File with the token that clients of the admin endpoint must send. Required beyond loopback. Other users must not be able to read it (mode 0600). If root owns it, its group may.
- * Takes a path; fixed at start.
+ * Takes a path of up to 4096 bytes; fixed at start.
  */
 #define SEAFOAM_KEY_ADMIN_TOKEN_FILE "admin_token_file"
 #define SEAFOAM_ENV_ADMIN_TOKEN_FILE "SEAFOAM_ADMIN_TOKEN_FILE"
@@ -742,7 +742,7 @@ enum {
 
 /**
  * File with the password for PostgreSQL, instead of the one in `arbiter`. It is read at each login, so the password can change without a restart.
- * Takes a path; fixed at start.
+ * Takes a path of up to 4096 bytes; fixed at start.
  */
 #define SEAFOAM_KEY_ARBITER_PASSWORD_FILE "arbiter_password_file"
 #define SEAFOAM_ENV_ARBITER_PASSWORD_FILE "SEAFOAM_ARBITER_PASSWORD_FILE"
@@ -1480,8 +1480,10 @@ seafoam_code seafoam_cluster_start_prepared(const seafoam_cluster *cluster, seaf
  * Threads: any. If another thread calls `seafoam_cluster_close`, the wait ends.
  *
  * Errors: `SEAFOAM_TIMEOUT`, whose message gives the number of members, the missing voters and the
- * state of each seed (an address in `initial_hosts`); `SEAFOAM_NOT_VALID`, immediately, if `valid`
- * is set and the configuration does not allow a quorum; `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
+ * state of each seed (an address in `initial_hosts`); `SEAFOAM_CONFLICT` if another running
+ * process has the name of this node, unless `wait_for_name` is set; `SEAFOAM_NOT_VALID`,
+ * immediately, if `valid` is set and the configuration does not allow a quorum; `SEAFOAM_CLOSED`,
+ * `SEAFOAM_FORKED`.
  */
 seafoam_code seafoam_cluster_ready(const seafoam_cluster *cluster,
                                    size_t min_members,
@@ -1618,6 +1620,9 @@ void seafoam_cluster_free(seafoam_cluster *cluster);
  *
  * The call fails if this node has left the cluster, because such a node cannot join again. In that
  * case, close the cluster and start a new one.
+ *
+ * It fails with `SEAFOAM_CONFLICT` if another running process has the name of this node. With
+ * `wait_for_name`, the call first waits for that process to exit, until the timeout.
  *
  * A negative `timeout_millis` waits without limit.
  *
@@ -2190,7 +2195,8 @@ seafoam_code seafoam_cluster_remove_tag(const seafoam_cluster *cluster,
  * The bytes can be anything, such as JSON or a protobuf message. The members receive a
  * `SEAFOAM_EVENT_NODE` event, and find the bytes unchanged in the `Node` value that describes this
  * node. An empty payload removes the metadata. If you configure the metadata with the setting
- * `meta` instead, no member ever sees this node without its metadata.
+ * `meta` instead, it arrives with the event that reports this node as alive, provided that all
+ * members have the same `max_datagram_bytes`.
  *
  * Metadata and tags together can take up to 816 bytes. Each tag takes the length of its name and
  * value, plus 4 bytes. Metadata takes its length plus 6 bytes, and its length counts a third more
@@ -2214,7 +2220,7 @@ seafoam_code seafoam_cluster_set_meta(const seafoam_cluster *cluster,
  * all of the given tags are considered.
  *
  * The call succeeds and `*owner` is NULL if there is no such member, or if this node has left,
- * waits for its name, or has failed to find its cluster.
+ * waits for its name, or has not found its cluster yet (see `seafoam_cluster_settled`).
  *
  * Note: The tags are the `count` strings in `names` and in `values`.
  *
@@ -2236,7 +2242,7 @@ seafoam_code seafoam_cluster_owner(const seafoam_cluster *cluster,
  * Gets the first `most` owners of a key, in order of preference.
  *
  * The list is shorter if there are not enough members, and empty if this node has left, waits for
- * its name, or has failed to find its cluster. Its first entry is the member that
+ * its name, or has not found its cluster yet. Its first entry is the member that
  * `seafoam_cluster_owner` returns, and the tags select members in the same way as in that call.
  *
  * Ownership: free `*owners` with `seafoam_nodes_free`.
@@ -2601,7 +2607,7 @@ seafoam_code seafoam_group_settled(const seafoam_group *group,
  * the members that read. The time of a lookup does not grow with the group.
  *
  * The call succeeds and `*owner` is NULL if no member reads with a weight above 0, if all workers
- * hang, or if this node waits for its name or has failed to find its cluster.
+ * hang, or if this node waits for its name or has not found its cluster yet.
  *
  * Ownership: free `*owner` with `seafoam_node_free`.
  * Threads: any.

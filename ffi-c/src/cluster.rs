@@ -151,8 +151,10 @@ pub(crate) fn seafoam_cluster_start_prepared(cluster: &seafoam_cluster) -> Resul
 /// Threads: any. If another thread calls `seafoam_cluster_close`, the wait ends.
 ///
 /// Errors: `SEAFOAM_TIMEOUT`, whose message gives the number of members, the missing voters and the
-/// state of each seed (an address in `initial_hosts`); `SEAFOAM_NOT_VALID`, immediately, if `valid`
-/// is set and the configuration does not allow a quorum; `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
+/// state of each seed (an address in `initial_hosts`); `SEAFOAM_CONFLICT` if another running
+/// process has the name of this node, unless `wait_for_name` is set; `SEAFOAM_NOT_VALID`,
+/// immediately, if `valid` is set and the configuration does not allow a quorum; `SEAFOAM_CLOSED`,
+/// `SEAFOAM_FORKED`.
 pub(crate) fn seafoam_cluster_ready(
     cluster: &Cluster,
     min_members: usize,

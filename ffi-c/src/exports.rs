@@ -542,8 +542,10 @@ pub unsafe extern "C" fn seafoam_cluster_start_prepared(
 /// Threads: any. If another thread calls `seafoam_cluster_close`, the wait ends.
 ///
 /// Errors: `SEAFOAM_TIMEOUT`, whose message gives the number of members, the missing voters and the
-/// state of each seed (an address in `initial_hosts`); `SEAFOAM_NOT_VALID`, immediately, if `valid`
-/// is set and the configuration does not allow a quorum; `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
+/// state of each seed (an address in `initial_hosts`); `SEAFOAM_CONFLICT` if another running
+/// process has the name of this node, unless `wait_for_name` is set; `SEAFOAM_NOT_VALID`,
+/// immediately, if `valid` is set and the configuration does not allow a quorum; `SEAFOAM_CLOSED`,
+/// `SEAFOAM_FORKED`.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn seafoam_cluster_ready(
     cluster: *const seafoam_cluster,
@@ -717,6 +719,9 @@ pub unsafe extern "C" fn seafoam_cluster_free(
 ///
 /// The call fails if this node has left the cluster, because such a node cannot join again. In that
 /// case, close the cluster and start a new one.
+///
+/// It fails with `SEAFOAM_CONFLICT` if another running process has the name of this node. With
+/// `wait_for_name`, the call first waits for that process to exit, until the timeout.
 ///
 /// A negative `timeout_millis` waits without limit.
 ///
@@ -1554,7 +1559,8 @@ pub unsafe extern "C" fn seafoam_cluster_remove_tag(
 /// The bytes can be anything, such as JSON or a protobuf message. The members receive a
 /// `SEAFOAM_EVENT_NODE` event, and find the bytes unchanged in the `Node` value that describes this
 /// node. An empty payload removes the metadata. If you configure the metadata with the setting
-/// `meta` instead, no member ever sees this node without its metadata.
+/// `meta` instead, it arrives with the event that reports this node as alive, provided that all
+/// members have the same `max_datagram_bytes`.
 ///
 /// Metadata and tags together can take up to 816 bytes. Each tag takes the length of its name and
 /// value, plus 4 bytes. Metadata takes its length plus 6 bytes, and its length counts a third more
@@ -1584,7 +1590,7 @@ pub unsafe extern "C" fn seafoam_cluster_set_meta(
 /// all of the given tags are considered.
 ///
 /// The call succeeds and `*owner` is NULL if there is no such member, or if this node has left,
-/// waits for its name, or has failed to find its cluster.
+/// waits for its name, or has not found its cluster yet (see `seafoam_cluster_settled`).
 ///
 /// Note: The tags are the `count` strings in `names` and in `values`.
 ///
@@ -1613,7 +1619,7 @@ pub unsafe extern "C" fn seafoam_cluster_owner(
 /// Gets the first `most` owners of a key, in order of preference.
 ///
 /// The list is shorter if there are not enough members, and empty if this node has left, waits for
-/// its name, or has failed to find its cluster. Its first entry is the member that
+/// its name, or has not found its cluster yet. Its first entry is the member that
 /// `seafoam_cluster_owner` returns, and the tags select members in the same way as in that call.
 ///
 /// Ownership: free `*owners` with `seafoam_nodes_free`.
@@ -2146,7 +2152,7 @@ pub unsafe extern "C" fn seafoam_group_settled(
 /// the members that read. The time of a lookup does not grow with the group.
 ///
 /// The call succeeds and `*owner` is NULL if no member reads with a weight above 0, if all workers
-/// hang, or if this node waits for its name or has failed to find its cluster.
+/// hang, or if this node waits for its name or has not found its cluster yet.
 ///
 /// Ownership: free `*owner` with `seafoam_node_free`.
 /// Threads: any.

@@ -167,7 +167,7 @@ pub(crate) fn seafoam_group_settled(group: &Group, timeout: Duration) -> Result<
 /// the members that read. The time of a lookup does not grow with the group.
 ///
 /// The call succeeds and `*owner` is NULL if no member reads with a weight above 0, if all workers
-/// hang, or if this node waits for its name or has failed to find its cluster.
+/// hang, or if this node waits for its name or has not found its cluster yet.
 ///
 /// Ownership: free `*owner` with `seafoam_node_free`.
 /// Threads: any.

@@ -55,6 +55,9 @@ impl seafoam_joined {
 /// The call fails if this node has left the cluster, because such a node cannot join again. In that
 /// case, close the cluster and start a new one.
 ///
+/// It fails with `SEAFOAM_CONFLICT` if another running process has the name of this node. With
+/// `wait_for_name`, the call first waits for that process to exit, until the timeout.
+///
 /// A negative `timeout_millis` waits without limit.
 ///
 /// Note: `addresses` is an array of `count` strings. It can be NULL if `count` is 0.

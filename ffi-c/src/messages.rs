@@ -120,7 +120,8 @@ pub(crate) fn seafoam_cluster_remove_tag(cluster: &Cluster, name: &str) -> Resul
 /// The bytes can be anything, such as JSON or a protobuf message. The members receive a
 /// `SEAFOAM_EVENT_NODE` event, and find the bytes unchanged in the `Node` value that describes this
 /// node. An empty payload removes the metadata. If you configure the metadata with the setting
-/// `meta` instead, no member ever sees this node without its metadata.
+/// `meta` instead, it arrives with the event that reports this node as alive, provided that all
+/// members have the same `max_datagram_bytes`.
 ///
 /// Metadata and tags together can take up to 816 bytes. Each tag takes the length of its name and
 /// value, plus 4 bytes. Metadata takes its length plus 6 bytes, and its length counts a third more
@@ -141,7 +142,7 @@ pub(crate) fn seafoam_cluster_set_meta(cluster: &Cluster, bytes: &[u8]) -> Resul
 /// all of the given tags are considered.
 ///
 /// The call succeeds and `*owner` is NULL if there is no such member, or if this node has left,
-/// waits for its name, or has failed to find its cluster.
+/// waits for its name, or has not found its cluster yet (see `seafoam_cluster_settled`).
 ///
 /// Note: The tags are the `count` strings in `names` and in `values`.
 ///
@@ -162,7 +163,7 @@ pub(crate) fn seafoam_cluster_owner(
 /// Gets the first `most` owners of a key, in order of preference.
 ///
 /// The list is shorter if there are not enough members, and empty if this node has left, waits for
-/// its name, or has failed to find its cluster. Its first entry is the member that
+/// its name, or has not found its cluster yet. Its first entry is the member that
 /// `seafoam_cluster_owner` returns, and the tags select members in the same way as in that call.
 ///
 /// Ownership: free `*owners` with `seafoam_nodes_free`.

@@ -112,8 +112,9 @@ public:
   /// missing. After `leave`, the call fails with `closed`.
   ///
   /// Throws `timeout`, whose message gives the number of members, the missing voters and the state
-  /// of each seed (an address in `initial_hosts`); `not_valid`, immediately, if `valid` is set and
-  /// the configuration does not allow a quorum.
+  /// of each seed (an address in `initial_hosts`); `conflict` if another running process has the
+  /// name of this node, unless `wait_for_name` is set; `not_valid`, immediately, if `valid` is set
+  /// and the configuration does not allow a quorum.
   void ready(std::uint32_t min_members, bool valid, Millis timeout) const {
     detail::must(seafoam_cluster_ready, raw(), min_members, valid, detail::millis(timeout));
   }
@@ -330,7 +331,8 @@ public:
   /// The bytes can be anything, such as JSON or a protobuf message. The members receive a `node`
   /// event, and find the bytes unchanged in the `Node` value that describes this node. An empty
   /// payload removes the metadata. If you configure the metadata with the setting `meta` instead,
-  /// no member ever sees this node without its metadata.
+  /// it arrives with the event that reports this node as alive, provided that all members have the
+  /// same `max_datagram_bytes`.
   ///
   /// Metadata and tags together can take up to 816 bytes. Each tag takes the length of its name and
   /// value, plus 4 bytes. Metadata takes its length plus 6 bytes, and its length counts a third
@@ -387,6 +389,9 @@ public:
   ///
   /// The call fails if this node has left the cluster, because such a node cannot join again. In
   /// that case, close the cluster and start a new one.
+  ///
+  /// It fails with `conflict` if another running process has the name of this node. With
+  /// `wait_for_name`, the call first waits for that process to exit, until the timeout.
   ///
   /// Throws `invalid_address` if an item of the list is not an address; `invalid_config` for more
   /// than 256 addresses; `busy` if other calls are contacting too many addresses. No address was
@@ -681,7 +686,7 @@ public:
   /// all of the given tags are considered.
   ///
   /// Returns `nullopt` if there is no such member, or if this node has left, waits for its name, or
-  /// has failed to find its cluster.
+  /// has not found its cluster yet (see `settled`).
   std::optional<Node> owner(std::string_view key, const Tags& tags = {}) const {
     const detail::TagArrays pairs(tags);
     return detail::maybe_node(
@@ -691,7 +696,7 @@ public:
   /// Returns the first `count` owners of a key, in order of preference.
   ///
   /// The list is shorter if there are not enough members, and empty if this node has left, waits
-  /// for its name, or has failed to find its cluster. Its first entry is the member that `owner`
+  /// for its name, or has not found its cluster yet. Its first entry is the member that `owner`
   /// returns, and the tags select members in the same way as in that call.
   std::vector<Node> owners(std::string_view key, std::uint32_t count, const Tags& tags = {}) const {
     const detail::TagArrays pairs(tags);

@@ -94,7 +94,7 @@ public:
   /// read. The time of a lookup does not grow with the group.
   ///
   /// Returns `nullopt` if no member reads with a weight above 0, if all workers hang, or if this
-  /// node waits for its name or has failed to find its cluster.
+  /// node waits for its name or has not found its cluster yet.
   ///
   /// Throws `conflict` if a member of the group shares keys exclusively.
   std::optional<Node> owner(std::string_view key) const {

@@ -20,15 +20,16 @@ public:
   }
 
   /// IPv4 or IPv6 address to listen on. An address beyond loopback requires a key or `insecure`.
-  /// Default: `127.0.0.1`, or `0.0.0.0` with a store as `arbiter`.
+  /// Default: `127.0.0.1`; `0.0.0.0` with a store as `arbiter`, or with seeds or voters on other
+  /// hosts.
   /// Takes an IPv4 or IPv6 address; fixed at start.
   Self& listen_ip(std::string_view value) {
     return self().set("listen_ip", value);
   }
 
   /// UDP and TCP port to listen on. A range such as `9999-10030` means its first free port, and 0
-  /// any free port. Default: `9999-10030` on loopback or with an `arbiter`, or any free port if
-  /// that is full; otherwise, and always with voters or a port in `advertise_address`, `9999`.
+  /// any free port. Default: `9999-10030`, or any free port if that is full; `9999` for a voter, or
+  /// with a port in `advertise_address`.
   /// Takes a whole number from 0 to 65535, or a range of at most 64 ports such as 9999-10030; fixed
   /// at start.
   Self& listen_port(std::int64_t value) {
@@ -228,8 +229,8 @@ public:
 
   /// If a running member has this node's name at the start, wait until it has exited instead of
   /// closing with `conflict`. Until then, this node is not a member and does not vote, lead or
-  /// decide claims. Default: `true` with a `name`, except for a sole voter; otherwise `false`.
-  /// Takes true or false; fixed at start.
+  /// decide claims.
+  /// Takes true or false; default `false`; fixed at start.
   Self& wait_for_name(detail::Flag value) {
     return self().set("wait_for_name", value.text());
   }
@@ -237,7 +238,7 @@ public:
   /// Directory in which a node remembers the addresses of members, and a voter also its list,
   /// terms, claims, tasks and locks. Each node needs its own. Default: none; for a voter, one in
   /// the user's directory.
-  /// Takes a path; fixed at start.
+  /// Takes a path of up to 4096 bytes; fixed at start.
   Self& state_dir(std::string_view value) {
     return self().set("state_dir", value);
   }
@@ -245,7 +246,7 @@ public:
   /// Directory that decides leaders, jobs, tasks, locks and claims on one machine, if there are
   /// neither voters nor an `arbiter`. Default: the one that the cluster has used on this machine,
   /// or else `seafoam` in the user's directory for state, such as `~/.local/state`.
-  /// Takes a path; fixed at start.
+  /// Takes a path of up to 4096 bytes; fixed at start.
   Self& store_dir(std::string_view value) {
     return self().set("store_dir", value);
   }
@@ -259,7 +260,7 @@ public:
 
   /// File with one key per line, instead of `keys`. Other users must not be able to read it (mode
   /// 0600). If root owns it, its group may.
-  /// Takes a path; fixed at start.
+  /// Takes a path of up to 4096 bytes; fixed at start.
   Self& keys_file(std::string_view value) {
     return self().set("keys_file", value);
   }
@@ -361,7 +362,7 @@ public:
 
   /// File with the token that clients of the admin endpoint must send. Required beyond loopback.
   /// Other users must not be able to read it (mode 0600). If root owns it, its group may.
-  /// Takes a path; fixed at start.
+  /// Takes a path of up to 4096 bytes; fixed at start.
   Self& admin_token_file(std::string_view value) {
     return self().set("admin_token_file", value);
   }
@@ -377,7 +378,7 @@ public:
 
   /// File with the password for PostgreSQL, instead of the one in `arbiter`. It is read at each
   /// login, so the password can change without a restart.
-  /// Takes a path; fixed at start.
+  /// Takes a path of up to 4096 bytes; fixed at start.
   Self& arbiter_password_file(std::string_view value) {
     return self().set("arbiter_password_file", value);
   }

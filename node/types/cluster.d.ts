@@ -168,8 +168,9 @@ export declare class Cluster {
    * respond.
    *
    * @throws {SeafoamError} `timeout`, whose message gives the number of members, the missing voters
-   * and the state of each seed (an address in `initialHosts`); `not_valid`, immediately, if `valid`
-   * is set and the configuration does not allow a quorum.
+   * and the state of each seed (an address in `initialHosts`); `conflict` if another running
+   * process has the name of this node, unless `waitForName` is set; `not_valid`, immediately, if
+   * `valid` is set and the configuration does not allow a quorum.
    */
   ready(options?: ReadyOptions): Promise<void>
   /**
@@ -379,8 +380,9 @@ export declare class Cluster {
    *
    * The bytes can be anything, such as JSON or a protobuf message. The members receive a `node`
    * event, and find the bytes unchanged in the `Node` value that describes this node. An empty
-   * payload removes the metadata. If you configure the metadata with the setting `meta` instead, no
-   * member ever sees this node without its metadata.
+   * payload removes the metadata. If you configure the metadata with the setting `meta` instead, it
+   * arrives with the event that reports this node as alive, provided that all members have the same
+   * `maxDatagramBytes`.
    *
    * Metadata and tags together can take up to 816 bytes. Each tag takes the length of its name and
    * value, plus 4 bytes. Metadata takes its length plus 6 bytes, and its length counts a third more
@@ -431,6 +433,9 @@ export declare class Cluster {
    *
    * The call fails if this node has left the cluster, because such a node cannot join again. In
    * that case, close the cluster and start a new one.
+   *
+   * It fails with `conflict` if another running process has the name of this node. With
+   * `waitForName`, the call first waits for that process to exit, until the timeout.
    *
    * @throws {SeafoamError} `invalid_address` if an item of the list is not an address;
    * `invalid_config` for more than 256 addresses; `busy` if other calls are contacting too many
@@ -877,15 +882,15 @@ export declare class Cluster {
    * all of the given tags are considered.
    *
    * Returns null if there is no such member, or if this node has left, waits for its name, or has
-   * failed to find its cluster.
+   * not found its cluster yet (see `settled`).
    */
   owner(key: Uint8Array | string, tags?: Record<string, string>): Node | null
   /**
    * Returns the first `count` owners of a key, in order of preference.
    *
    * The list is shorter if there are not enough members, and empty if this node has left, waits for
-   * its name, or has failed to find its cluster. Its first entry is the member that `owner`
-   * returns, and the tags select members in the same way as in that call.
+   * its name, or has not found its cluster yet. Its first entry is the member that `owner` returns,
+   * and the tags select members in the same way as in that call.
    */
   owners(key: Uint8Array | string, count: number, tags?: Record<string, string>): Node[]
 

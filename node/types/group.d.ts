@@ -179,7 +179,7 @@ export interface Group {
    * The time of a lookup does not grow with the group.
    *
    * Returns null if no member reads with a weight above 0, if all workers hang, or if this node
-   * waits for its name or has failed to find its cluster.
+   * waits for its name or has not found its cluster yet.
    *
    * @throws {SeafoamError} `conflict` if a member of the group shares keys exclusively.
    */

@@ -473,7 +473,8 @@ impl ClusterBase {
     /// The bytes can be anything, such as JSON or a protobuf message. The members receive a
     /// NodeEvent, and find the bytes unchanged in the `Node` value that describes this node. An
     /// empty payload removes the metadata. If you configure the metadata with the setting `meta`
-    /// instead, no member ever sees this node without its metadata.
+    /// instead, it arrives with the event that reports this node as alive, provided that all
+    /// members have the same `max_datagram_bytes`.
     ///
     /// Metadata and tags together can take up to 816 bytes. Each tag takes the length of its name
     /// and value, plus 4 bytes. Metadata takes its length plus 6 bytes, and its length counts a
@@ -665,7 +666,7 @@ impl ClusterBase {
     /// have all of the given tags are considered.
     ///
     /// Returns None if there is no such member, or if this node has left, waits for its name, or
-    /// has failed to find its cluster.
+    /// has not found its cluster yet (see `settled`).
     #[pyo3(signature = (key, tags = None))]
     fn owner(&self, key: &Payload<'_>, tags: Option<&TagsArgument<'_>>) -> PyResult<Option<Node>> {
         let (key, tags) = (bytes_of("key", key)?, tags_of(tags)?);
@@ -675,7 +676,7 @@ impl ClusterBase {
     /// Return the first `count` owners of a key, in order of preference.
     ///
     /// The list is shorter if there are not enough members, and empty if this node has left, waits
-    /// for its name, or has failed to find its cluster. Its first entry is the member that `owner`
+    /// for its name, or has not found its cluster yet. Its first entry is the member that `owner`
     /// returns, and the tags select members in the same way as in that call.
     #[pyo3(signature = (key, count, tags = None))]
     fn owners(

@@ -18,7 +18,7 @@ impl Group {
     /// group.
     ///
     /// Returns `None` if no member reads with a weight above 0, if all workers hang, or if this
-    /// node waits for its name or has failed to find its cluster.
+    /// node waits for its name or has not found its cluster yet.
     ///
     /// # Errors
     /// `conflict` if a member of the group shares keys exclusively; `closed`, `forked`.

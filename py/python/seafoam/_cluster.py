@@ -179,8 +179,9 @@ class Cluster(OwnLogger, LiveSetters):
         there are none.
 
         Raises `timeout`, whose message gives the number of members, the missing voters and the
-        state of each seed (an address in `initial_hosts`); `not_valid`, immediately, if `valid` is
-        set and the configuration does not allow a quorum.
+        state of each seed (an address in `initial_hosts`); `conflict` if another running process
+        has the name of this node, unless `wait_for_name` is set; `not_valid`, immediately, if
+        `valid` is set and the configuration does not allow a quorum.
         """
         timeout = to_seconds("timeout", timeout)
         await result(self._ready(min_members, valid, timeout))
@@ -257,6 +258,9 @@ class Cluster(OwnLogger, LiveSetters):
 
         The call fails if this node has left the cluster, because such a node cannot join again. In
         that case, close the cluster and start a new one.
+
+        It fails with `conflict` if another running process has the name of this node. With
+        `wait_for_name`, the call first waits for that process to exit, until the timeout.
 
         `timeout` is in seconds; None waits without a limit.
 

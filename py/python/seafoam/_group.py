@@ -75,7 +75,7 @@ class GroupCalls:
         read. The time of a lookup does not grow with the group.
 
         Returns None if no member reads with a weight above 0, if all workers hang, or if this node
-        waits for its name or has failed to find its cluster.
+        waits for its name or has not found its cluster yet.
 
         Raises `conflict` if a member of the group shares keys exclusively.
         """

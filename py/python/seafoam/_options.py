@@ -28,14 +28,15 @@ class Options(TypedDict, total=False):
     """
     listen_ip: IPv4Address | IPv6Address | str | None
     """IPv4 or IPv6 address to listen on. An address beyond loopback requires a key or `insecure`.
-    Default: `127.0.0.1`, or `0.0.0.0` with a store as `arbiter`.
+    Default: `127.0.0.1`; `0.0.0.0` with a store as `arbiter`, or with seeds or voters on other
+    hosts.
 
     Environment: SEAFOAM_LISTEN_IP.
     """
     listen_port: int | str | None
     """UDP and TCP port to listen on. A range such as `9999-10030` means its first free port, and 0
-    any free port. Default: `9999-10030` on loopback or with an `arbiter`, or any free port if
-    that is full; otherwise, and always with voters or a port in `advertise_address`, `9999`.
+    any free port. Default: `9999-10030`, or any free port if that is full; `9999` for a voter,
+    or with a port in `advertise_address`.
 
     Environment: SEAFOAM_LISTEN_PORT.
     """
@@ -203,9 +204,9 @@ class Options(TypedDict, total=False):
     wait_for_name: bool | str | None
     """If a running member has this node's name at the start, wait until it has exited instead of
     closing with `conflict`. Until then, this node is not a member and does not vote, lead or
-    decide claims. Default: `true` with a `name`, except for a sole voter; otherwise `false`.
+    decide claims.
 
-    Environment: SEAFOAM_WAIT_FOR_NAME.
+    Environment: SEAFOAM_WAIT_FOR_NAME. Default: false.
     """
     state_dir: PathLike[str] | str | None
     """Directory in which a node remembers the addresses of members, and a voter also its list,

@@ -189,7 +189,8 @@ abstract sealed class ClusterCalls extends LiveKeys permits TaskCalls {
    * <p>The bytes can be anything, such as JSON or a protobuf message. The members receive a {@link
    * NodeEvent}, and find the bytes unchanged in the {@code Node} value that describes this node. An
    * empty payload removes the metadata. If you configure the metadata with the setting {@code meta}
-   * instead, no member ever sees this node without its metadata.
+   * instead, it arrives with the event that reports this node as alive, provided that all members
+   * have the same {@code max_datagram_bytes}.
    *
    * <p>Metadata and tags together can take up to 816 bytes. Each tag takes the length of its name
    * and value, plus 4 bytes. Metadata takes its length plus 6 bytes, and its length counts a third

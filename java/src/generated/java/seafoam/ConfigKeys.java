@@ -23,8 +23,9 @@ abstract sealed class ConfigKeys permits Config {
 
   /**
    * IPv4 or IPv6 address to listen on. An address beyond loopback requires a key or
-   * <code>insecure</code>. Default: <code>127.0.0.1</code>, or <code>0.0.0.0</code> with a store as
-   * <code>arbiter</code>. Takes an IPv4 or IPv6 address. Variable: <code>SEAFOAM_LISTEN_IP</code>.
+   * <code>insecure</code>. Default: <code>127.0.0.1</code>; <code>0.0.0.0</code> with a store as
+   * <code>arbiter</code>, or with seeds or voters on other hosts. Takes an IPv4 or IPv6 address.
+   * Variable: <code>SEAFOAM_LISTEN_IP</code>.
    */
   public Config listenIp(String value) {
     return set("listen_ip", value);
@@ -32,10 +33,9 @@ abstract sealed class ConfigKeys permits Config {
 
   /**
    * UDP and TCP port to listen on. A range such as <code>9999-10030</code> means its first free
-   * port, and 0 any free port. Default: <code>9999-10030</code> on loopback or with an
-   * <code>arbiter</code>, or any free port if that is full; otherwise, and always with voters or a
-   * port in <code>advertise_address</code>, <code>9999</code>. Takes a whole number from 0 to
-   * 65535, or a range of at most 64 ports such as 9999-10030. Variable:
+   * port, and 0 any free port. Default: <code>9999-10030</code>, or any free port if that is full;
+   * <code>9999</code> for a voter, or with a port in <code>advertise_address</code>. Takes a whole
+   * number from 0 to 65535, or a range of at most 64 ports such as 9999-10030. Variable:
    * <code>SEAFOAM_LISTEN_PORT</code>.
    */
   public Config listenPort(int value) {
@@ -316,8 +316,7 @@ abstract sealed class ConfigKeys permits Config {
   /**
    * If a running member has this node's name at the start, wait until it has exited instead of
    * closing with <code>conflict</code>. Until then, this node is not a member and does not vote,
-   * lead or decide claims. Default: <code>true</code> with a <code>name</code>, except for a sole
-   * voter; otherwise <code>false</code>. Takes true or false. Variable:
+   * lead or decide claims. Takes true or false. Default: <code>false</code>. Variable:
    * <code>SEAFOAM_WAIT_FOR_NAME</code>.
    */
   public Config waitForName(boolean value) {
@@ -327,7 +326,7 @@ abstract sealed class ConfigKeys permits Config {
   /**
    * Directory in which a node remembers the addresses of members, and a voter also its list, terms,
    * claims, tasks and locks. Each node needs its own. Default: none; for a voter, one in the user's
-   * directory. Takes a path. Variable: <code>SEAFOAM_STATE_DIR</code>.
+   * directory. Takes a path of up to 4096 bytes. Variable: <code>SEAFOAM_STATE_DIR</code>.
    */
   public Config stateDir(Path value) {
     return set("state_dir", value.toString());
@@ -337,7 +336,8 @@ abstract sealed class ConfigKeys permits Config {
    * Directory that decides leaders, jobs, tasks, locks and claims on one machine, if there are
    * neither voters nor an <code>arbiter</code>. Default: the one that the cluster has used on this
    * machine, or else <code>seafoam</code> in the user's directory for state, such as
-   * <code>~/.local/state</code>. Takes a path. Variable: <code>SEAFOAM_STORE_DIR</code>.
+   * <code>~/.local/state</code>. Takes a path of up to 4096 bytes. Variable:
+   * <code>SEAFOAM_STORE_DIR</code>.
    */
   public Config storeDir(Path value) {
     return set("store_dir", value.toString());
@@ -363,7 +363,7 @@ abstract sealed class ConfigKeys permits Config {
 
   /**
    * File with one key per line, instead of <code>keys</code>. Other users must not be able to read
-   * it (mode 0600). If root owns it, its group may. Takes a path. Variable:
+   * it (mode 0600). If root owns it, its group may. Takes a path of up to 4096 bytes. Variable:
    * <code>SEAFOAM_KEYS_FILE</code>.
    */
   public Config keysFile(Path value) {
@@ -495,7 +495,7 @@ abstract sealed class ConfigKeys permits Config {
   /**
    * File with the token that clients of the admin endpoint must send. Required beyond loopback.
    * Other users must not be able to read it (mode 0600). If root owns it, its group may. Takes a
-   * path. Variable: <code>SEAFOAM_ADMIN_TOKEN_FILE</code>.
+   * path of up to 4096 bytes. Variable: <code>SEAFOAM_ADMIN_TOKEN_FILE</code>.
    */
   public Config adminTokenFile(Path value) {
     return set("admin_token_file", value.toString());
@@ -514,8 +514,8 @@ abstract sealed class ConfigKeys permits Config {
 
   /**
    * File with the password for PostgreSQL, instead of the one in <code>arbiter</code>. It is read
-   * at each login, so the password can change without a restart. Takes a path. Variable:
-   * <code>SEAFOAM_ARBITER_PASSWORD_FILE</code>.
+   * at each login, so the password can change without a restart. Takes a path of up to 4096 bytes.
+   * Variable: <code>SEAFOAM_ARBITER_PASSWORD_FILE</code>.
    */
   public Config arbiterPasswordFile(Path value) {
     return set("arbiter_password_file", value.toString());

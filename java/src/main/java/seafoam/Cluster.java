@@ -105,7 +105,9 @@ public final class Cluster extends LockCalls implements Leadership, AutoCloseabl
    * that some are missing. After {@link #leave}, the call fails with {@code CLOSED}.
    *
    * @throws SeafoamException {@code TIMEOUT}, whose message gives the number of members, the
-   *     missing voters and the state of each seed (an address in {@code initial_hosts}).
+   *     missing voters and the state of each seed (an address in {@code initial_hosts}); {@code
+   *     CONFLICT} if another running process has the name of this node, unless {@code
+   *     wait_for_name} is set.
    */
   public void ready(int minMembers, Duration timeout) throws InterruptedException {
     counting(minMembers, false, timeout).get();
@@ -343,6 +345,9 @@ public final class Cluster extends LockCalls implements Leadership, AutoCloseabl
    * <p>The call fails if this node has left the cluster, because such a node cannot join again. In
    * that case, close the cluster and start a new one.
    *
+   * <p>It fails with {@code CONFLICT} if another running process has the name of this node. With
+   * {@code wait_for_name}, the call first waits for that process to exit, until the timeout.
+   *
    * @throws SeafoamException {@code INVALID_ADDRESS} if an item of the list is not an address;
    *     {@code INVALID_CONFIG} for more than 256 addresses; {@code BUSY} if other calls are
    *     contacting too many addresses. No address was contacted in these cases.
@@ -395,7 +400,7 @@ public final class Cluster extends LockCalls implements Leadership, AutoCloseabl
    * have all of the given tags are considered.
    *
    * <p>The result is empty if there is no such member, or if this node has left, waits for its
-   * name, or has failed to find its cluster.
+   * name, or has not found its cluster yet (see {@link #settled}).
    */
   public Optional<Node> owner(String key) {
     return owner(key, Map.of());
@@ -418,7 +423,7 @@ public final class Cluster extends LockCalls implements Leadership, AutoCloseabl
    * Returns the first {@code count} owners of a key, in order of preference.
    *
    * <p>The list is shorter if there are not enough members, and empty if this node has left, waits
-   * for its name, or has failed to find its cluster. Its first entry is the member that {@link
+   * for its name, or has not found its cluster yet. Its first entry is the member that {@link
    * #owner} returns, and the tags select members in the same way as in that call.
    */
   public List<Node> owners(String key, int count, Map<String, String> tags) {

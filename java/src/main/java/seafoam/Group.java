@@ -77,7 +77,7 @@ public final class Group implements AutoCloseable {
    * members that read. The time of a lookup does not grow with the group.
    *
    * <p>The result is empty if no member reads with a weight above 0, if all workers hang, or if
-   * this node waits for its name or has failed to find its cluster.
+   * this node waits for its name or has not found its cluster yet.
    *
    * @throws SeafoamException {@code CONFLICT} if a member of the group shares keys exclusively.
    */
