@@ -94,9 +94,7 @@ def test_tokens_keep_rising(sample: Path, clock_at: ClockAt) -> None:
     with opened(sample, clock_at(stored["scheduled"] - HOUR), admin_address=admin) as node:
         assert int(node.ask("lead")) > stored["term"]
         job_token = stored.get("job_token", stored["term"] * PERMITS_PER_TERM)
-        # In a directory, the first run of a job waits until the clock has passed the first term.
-        if sample.name != "machine.tgz":
-            assert int(node.ask("lead", "mailer")) > job_token
+        assert int(node.ask("lead", "mailer")) > job_token
 
         # Version 0.2.0 has stored no names of locks.
         locks = json.loads(operate(sample, "locks", "--json", "--admin", admin))

@@ -205,6 +205,22 @@ fn the_job_of_a_holder_that_is_cut_off_moves() {
 }
 
 #[test]
+fn a_new_job_starts_although_the_clock_is_behind_the_first_term() {
+    for (store, mut world) in stores() {
+        let world = &mut world;
+        world.want_job(1, "mailer");
+        world.wait_until(SPAN, |world| term_of_job(world, 1, "mailer").is_some());
+        // Its lock is in another record than that of the first job, so no stored token raises its own.
+        set_back(world);
+        for job in ["crawler", "indexer", "reporter"] {
+            world.want_job(0, job);
+            world.wait_until(SPAN, |world| term_of_job(world, 0, job).is_some());
+            assert_eq!(term_of_job(world, 1, job), None, "{store}");
+        }
+    }
+}
+
+#[test]
 fn a_map_with_silent_copies_starts_empty_after_its_lease() {
     for (store, world) in stores() {
         let options = MapOptions::default().lease(SPAN);

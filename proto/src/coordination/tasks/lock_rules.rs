@@ -39,6 +39,8 @@ pub(crate) struct LockRequest {
     pub(super) rank: Option<u64>,
     /// The lock of a job has no turns, because candidates wait for days and many of them get killed.
     pub(super) is_job: bool,
+    /// A lower bound for the token, besides those of the store.
+    pub(super) least_token: u64,
 }
 
 /// A change that a node makes for a waiter. It neither grants nor ends a hold, so it is safe at any time.
@@ -254,7 +256,11 @@ impl LockRequest {
         }
         if lock.held.is_zero() || lock.is_held_by(self.caller) {
             let wall_millis = ctx.wall_millis(found.basis);
-            self.enter(&mut lock.entry, found.token_after(token), wall_millis);
+            self.enter(
+                &mut lock.entry,
+                found.token_after(token).max(self.least_token),
+                wall_millis,
+            );
             return self.hold(lock, self.options.at_least);
         }
         self.verdict_if_held(ctx, found, lock)

@@ -63,13 +63,14 @@ impl JobLock {
         }
     }
 
-    /// Begins, follows or ends the call for the lock.
+    /// Begins, follows or ends the call for the lock. A new call asks for at least `least_token`.
     pub(super) fn update(
         &mut self,
         tasks: &mut Tasks,
         io: &mut TaskIo<'_>,
         job: &str,
         is_wanted: bool,
+        least_token: u64,
     ) {
         if !is_wanted {
             self.release();
@@ -78,7 +79,7 @@ impl JobLock {
         if is_wanted && self.call.is_none() && io.now >= self.retry_at {
             self.began = io.now;
             // A node with too many calls retries at the next update.
-            self.call = tasks.begin_job(io, job).ok();
+            self.call = tasks.begin_job(io, job, least_token).ok();
         }
         let Some(id) = self.call else { return };
         match tasks.last_status(id) {

@@ -20,6 +20,7 @@ use super::permit::PermitRenewal;
 use super::wire::WorkResponse;
 use crate::api::error::{Error, Result};
 use crate::context::Context;
+use crate::coordination::arbiter::job_rules::JobTerms;
 use crate::coordination::arbiter::jobs::{Interest, JobView};
 use crate::coordination::job_leases::rules::{Intent, Lessee};
 use crate::coordination::tasks::{RunId, TaskIo, Tasks};
@@ -266,7 +267,8 @@ impl Job {
             true => self.lock.held.is_some(),
             false => self.is_nominated() || (lacks_leader && is_cleared),
         };
-        self.lock.update(tasks, io, job_of(&self.name).unwrap_or_default(), is_wanted);
+        let least_token = view.terms.map_or(0, JobTerms::least_lock_token);
+        self.lock.update(tasks, io, job_of(&self.name).unwrap_or_default(), is_wanted, least_token);
         if self.is_working() {
             self.report_new_end(io.ctx, out, now, before);
         } else {
