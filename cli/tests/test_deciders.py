@@ -5,7 +5,9 @@
 import re
 import shlex
 import shutil
+import subprocess
 import time
+from pathlib import Path
 
 import pytest
 import seafoam
@@ -231,6 +233,31 @@ def test_a_user_namespace_can_use_a_directory_below_one_of_root(host):
     if host.run(f"{namespace} true", "app"):
         pytest.skip("needs user namespaces")
     assert result(host, before=namespace, SEAFOAM_ARBITER="/tmp/guide") == "True"
+
+
+@pytest.fixture
+def confined(tmp_path):
+    """Yield a host, and the variable that preloads `confined.c`."""
+    source, library = Path(__file__).with_name("confined.c"), tmp_path / "confined.so"
+    subprocess.run(["cc", "-shared", "-fPIC", "-o", library, source], check=True)
+    with hosts.host("machine", tmp_path) as made:
+        yield made, {"LD_PRELOAD": str(library)}
+
+
+def test_a_volume_of_gvisor_holds_a_store_but_proves_no_exit(confined):
+    host, preload = confined
+    assert "inside a container" in result(host, user="root", **preload, CONFINED="gvisor")
+    for sandbox, files in (("gvisor", "0"), ("none", "1")):
+        variables = {**preload, "CONFINED": sandbox, "NAME": sandbox}
+        service = host.start(SERVICE, **variables, SEAFOAM_ARBITER=f"/srv/{sandbox}")
+        assert ask(service, "claim()") == "True"
+        assert host.run(f"find /srv/{sandbox} -path '*/processes/*' | wc -l") == files
+
+
+def test_a_unit_without_unix_sockets_learns_the_option(confined):
+    host, preload = confined
+    assert "add AF_UNIX" in result(host, "lock()", "root", **preload, CONFINED="systemd")
+    assert result(host, "1", "root", **preload, **ARBITER, CONFINED="systemd") == "1"
 
 
 @pytest.mark.skipif(not shutil.which("systemd-tmpfiles"), reason="needs systemd-tmpfiles")

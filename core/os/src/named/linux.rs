@@ -44,7 +44,13 @@ impl Namespace for AbstractNames {
 }
 
 fn create() -> io::Result<Socket> {
-    Socket::new(Domain::UNIX, Type::STREAM.nonblocking(), None)
+    Socket::new(Domain::UNIX, Type::STREAM.nonblocking(), None).map_err(|error| {
+        if error.raw_os_error() != Some(libc::EAFNOSUPPORT) {
+            return error;
+        }
+        let remedy = "in a systemd unit, add AF_UNIX to RestrictAddressFamilies";
+        io::Error::new(error.kind(), format!("Unix sockets are not allowed ({error}): {remedy}"))
+    })
 }
 
 fn address(name: &str) -> io::Result<SockAddr> {

@@ -354,12 +354,7 @@ pub(super) fn describe(error: io::Error) -> String {
     if error.kind() == ErrorKind::ResourceBusy {
         return error.to_string();
     }
-    let remedy = if NamedSocket::uses_files() {
-        ""
-    } else {
-        ". That needs Unix sockets: in a systemd unit, RestrictAddressFamilies must include AF_UNIX"
-    };
-    format!("cannot check that all processes of the cluster use the same store: {error}{remedy}")
+    format!("cannot check that all processes of the cluster use the same store: {error}")
 }
 
 #[cfg(test)]

@@ -29,7 +29,7 @@ impl UserMark {
                 "{} nodes of the cluster ran on this machine, which is the limit",
                 SLOTS.len()
             ),
-            Err(error) => describe(error),
+            Err(error) => error.to_string(),
         };
         Err(format!(
             "at its start, this node could not make itself known to the processes of other users, so both could \
