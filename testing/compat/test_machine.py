@@ -150,7 +150,10 @@ def test_each_node_imports_its_copies_at_its_start_but_undoes_no_release(
 def once(version: str, words: str) -> str:
     """Return a line of shell that runs `seafoam once`."""
     program = {"old": LAST.command(), "new": CURRENT_COMMAND}[version]
-    return f"{shlex.quote(str(program))} once {words}"
+    name = (
+        "env SEAFOAM_CLUSTER_NAME=seafoam " if version == "new" else ""
+    )  # the step of the upgrade
+    return f"{name}{shlex.quote(str(program))} once {words}"
 
 
 @pytest.mark.parametrize(
@@ -180,15 +183,15 @@ def test_runs_of_a_task_of_once_do_not_overlap(tmp_path: Path) -> None:
 
 
 @pytest.mark.usefixtures("released")
-def test_without_a_name_the_lead_is_not_shared_with_the_release(tmp_path: Path) -> None:
+def test_the_lead_is_not_shared_with_an_unnamed_node_of_the_release(tmp_path: Path) -> None:
     old, new = (shlex.quote(str(program)) for program in (LAST.command(), CURRENT_COMMAND))
     lines = [
         f"cd {tmp_path}",
         f"{old} lead -- sh -c 'touch leads; until test -e end; do sleep 0.05; done' &",
         "until test -e leads; do sleep 0.05; done",
-        f"{new} lead --timeout 5 -- echo beside 2>&1 | grep -o '{ADVICE}' | uniq",
-        once("new", "unrelated -- echo once"),
+        f"{new} lead --cluster-name seafoam --timeout 5 -- echo beside 2>&1 | grep -o '{ADVICE}' | uniq",
+        once("new", "unrelated --cluster-name blog -- echo once"),
         "touch end; wait",
-        f"{new} lead -- echo afterwards",
+        f"{new} lead --cluster-name seafoam -- echo afterwards",
     ]
     assert run_alone(lines, {"XDG_STATE_HOME": str(tmp_path)}) == [ADVICE, "once", "afterwards"]
