@@ -4,6 +4,7 @@
 # make lint       the format, and the Javadoc
 # make fmt        rewrites the sources in the format
 # make bench      how events reach Java, and what 1,000 clusters leave behind; ARGS=events for the first
+# make calls      the start of a node, and short calls
 # make rival      messages between three processes, beside Hazelcast
 # LIBRARY_DIR=folder takes a library that was built elsewhere. JAVA_HOME chooses among several JDKs.
 
@@ -26,7 +27,7 @@ DOCLINT := -Xdoclint:all,-missing
 SYSTEM := $(if $(filter Darwin,$(shell uname -s)),macos,linux)
 PLATFORM := $(SYSTEM)-$(if $(filter x86_64,$(shell uname -m)),x64,arm64)$(if $(shell ldd /bin/sh 2>/dev/null | grep musl),-musl)
 
-.PHONY: jar classes javadoc check tck lint fmt bench rival tools library
+.PHONY: jar classes javadoc check tck lint fmt bench calls rival tools library
 
 jar: $(OUT)/seafoam.jar
 classes: $(OUT)/classes/module-info.class
@@ -64,7 +65,7 @@ $(OUT)/tests/.ready: $(TESTS) $(OUT)/classes/module-info.class $(TOOLS)/.ready |
 
 # The tests mostly wait, so they run side by side.
 check: jar $(OUT)/tests/.ready
-	@$(JAVA) $(QUICK) -ea -Xcheck:jni -Dseafoam.top=$(TOP) -Duser.home=$(OUT) -cp $(TEST_PATH):$(OUT)/tests \
+	@$(JAVA) $(QUICK) -ea -Dseafoam.top=$(TOP) -Duser.home=$(OUT) -cp $(TEST_PATH):$(OUT)/tests \
 	  org.junit.platform.console.ConsoleLauncher execute $(or $(ARGS),--scan-classpath $(OUT)/tests) \
 	  --disable-banner --disable-ansi-colors --details=summary --fail-if-no-tests \
 	  $(addprefix --config=junit.jupiter.execution.,timeout.default=60s parallel.enabled=true \
@@ -98,6 +99,10 @@ bench: classes $(BENCH_LIBRARY)
 	@$(JAVAC) -cp $(OUT)/classes -d $(OUT)/bench bench/seafoam/*.java
 	@$(JAVA) -Xms256m -Xmx256m -XX:+AlwaysPreTouch -Dseafoam.library=$(BENCH_LIBRARY) \
 	  -cp $(OUT)/classes:$(OUT)/bench seafoam.Bench $(ARGS)
+
+calls: jar
+	@$(JAVAC) -cp $(OUT)/seafoam.jar -d $(OUT)/bench bench/seafoam/Calls.java
+	@$(JAVA) -cp $(OUT)/seafoam.jar:$(OUT)/bench seafoam.Calls $(ARGS)
 
 HAZELCAST := $(OUT)/rival/hazelcast-5.7.0.jar
 # Hazelcast asks for these options, for its best performance.

@@ -80,9 +80,6 @@ mod log;
 #[rustfmt::skip]
 mod exports;
 
-/// cbindgen:ignore
-mod jni;
-
 #[cfg(feature = "bench")]
 mod bench;
 

@@ -1,7 +1,7 @@
 # For run.sh: the library exports what the header declares, and nothing else but functions for Go and Java
-# (src/flat_*.rs, src/jni). How compilers take the header is checked by tools/checks/headers.py.
+# (src/flat_*.rs). How compilers take the header is checked by tools/checks/headers.py.
 # shellcheck shell=bash disable=SC2154
-others='seafoam_flat_|Java_seafoam_(Jni|Anchor)_register$'
+others='seafoam_flat_'
 [[ $out != */debug ]] || others+='|seafoam_bench_' # only that build has the feature `bench`
 diff <(grep -oE '\bseafoam_[a-z_]+\(' ../../include/seafoam.h | tr -d '(' | sort -u) \
   <(nm -D --defined-only "$out/libseafoam.so" | awk -v others="^($others)" '$3 !~ others { print $3 }' | sort -u)

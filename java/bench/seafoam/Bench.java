@@ -1,12 +1,6 @@
 package seafoam;
 
-import static java.lang.foreign.ValueLayout.JAVA_INT;
-import static java.lang.foreign.ValueLayout.JAVA_LONG;
-
 import java.io.IOException;
-import java.lang.foreign.FunctionDescriptor;
-import java.lang.foreign.Linker;
-import java.lang.foreign.SymbolLookup;
 import java.lang.management.ManagementFactory;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -66,19 +60,15 @@ final class Bench {
         .logLevel(LogLevel.OFF);
   }
 
-  @SuppressWarnings("restricted")
   private static Producer door(Cluster cluster) throws ReflectiveOperationException {
     var field = Cluster.class.getDeclaredField("handle");
     field.setAccessible(true);
     var handle = (Handle) field.get(cluster);
-    var publish =
-        Linker.nativeLinker()
-            .downcallHandle(
-                SymbolLookup.loaderLookup().find("seafoam_bench_publish").orElseThrow(),
-                FunctionDescriptor.of(JAVA_INT, JAVA_LONG, JAVA_INT, JAVA_LONG, JAVA_LONG));
+    var publish = Downcall.find("bench_publish");
     return count -> {
       try {
-        var code = (int) publish.invokeExact(handle.acquire(), count, (long) PAYLOAD_BYTES, 0L);
+        var code =
+            (int) Downcall.call(publish, handle.acquire(), count, PAYLOAD_BYTES, 0, 0, 0, 0, 0, 0);
         if (code != 0) {
           throw new IllegalStateException(ErrorCode.of(code).toString());
         }

@@ -1,4 +1,4 @@
-"""The classes in java/src/generated and their native methods, from the manifest and exports."""
+"""The classes in java/src/generated, from the manifest and exports."""
 
 import re
 
@@ -22,9 +22,8 @@ def write(sources: Sources, calls: list[Call]) -> None:
     bodies["ClusterCalls"] = f"{_CALLS}{java_methods(calls)}}}\n"
     bodies["MapCalls"] = maps.base_class(calls)
     callers = [*map(sources.read, sources.find("java/src/main/**/*.java")), *bodies.values()]
-    used = set(re.findall(r"\bC(?:\.|::)([a-z]\w*)", "".join(callers)))
-    bodies["C"], bodies["Jni"], methods = functions.write(sources, used)
-    sources.write("ffi-c/src/jni/methods.rs", methods)
+    used = set(re.findall(r"\bC(?:\.|::)(\w+)", "".join(callers)))
+    bodies["C"] = functions.write(sources, used)
     for path in sources.find(f"{FOLDER}/*.java"):
         sources.write(path, None)
     for name, body in bodies.items():

@@ -1,7 +1,4 @@
-"""The three layers through which Java calls a function of the C library.
-
-The class `C` has a method with Java's types. It calls a native method of the class `Jni`, which a
-row of ffi-c/src/jni/methods.rs implements.
+"""The class `C`, which has a method with Java's types for each function of the C library.
 
 The conventions of the C API determine each method. A pointer and its length become one argument,
 results that are stored through pointers are returned, an error is thrown, and a handle cannot be
@@ -14,64 +11,41 @@ from dataclasses import dataclass, field
 from typing import NamedTuple
 
 from codegen import exports
-from codegen.text import NOTICE, camel, listed, pascal
+from codegen.text import camel, listed, pascal, prefixed
 from codegen.tree import HEADER, SourceError, Sources
 
+# The number of arguments of `Downcall.call`, which passes each as a long.
+_WORDS = 9
 _HANDLE = re.compile(r"\*(const|mut) seafoam_(cluster|group|events|run|map|flat_cache)")
-# Java's types. A pointer is a long.
-_NUMBERS = {
-    "bool": "boolean",
-    "f64": "double",
-    **dict.fromkeys(("c_int", "u8", "u32"), "int"),
-    **dict.fromkeys(("usize", "i64", "u64"), "long"),
-}
-# A native method passes each of them as a long.
-_TO_WORD = {"boolean": "{} ? 1 : 0", "double": "Double.doubleToRawLongBits({})"}
-_FROM_WORD = {"boolean": "{} != 0", "double": "Double.longBitsToDouble({})", "int": "(int) {}"}
-# For each type in ffi-c/src/jni/values.rs, the type in `Jni` and its signature.
-_NATIVE = {
-    "Long": ("long", "J"),
-    "Bytes": ("byte[]", "[B"),
-    "Texts": ("byte[]", "[B"),
-    "Buffer": ("ByteBuffer", "Ljava/nio/ByteBuffer;"),
-}
-_JNI = """\
-/** The native methods, which only {@link C} and {@link Native} call. Loads the library. */
-final class Jni {
-  static {
-    Library.load(Jni::register);
-  }
-
-  private Jni() {}
-
-  private static native boolean register();
-
-  static native byte[] readText(long start);
-
-  static native byte[] readBytes(long start, long length);
-
-  static native ByteBuffer allocateBuffer(long bytes);
-
-  static native void freeBuffer(ByteBuffer buffer);
-
-"""
-_METHODS = f"""\
-// {NOTICE}
-
-use super::values::{{Buffer, Bytes, Long, Texts}};
-
-super::define_methods! {{
-"""
 
 
-class _Parameter(NamedTuple):
-    name: str
+class _Number(NamedTuple):
+    """A type of C. An empty conversion is one that `Downcall` or `Frame` cannot make."""
+
     java: str
-    """The type in `C`."""
-    native: str
-    """A key of `_NATIVE`."""
-    argument: str
-    """The expression that `C` passes to `Jni`."""
+    to_word: str
+    from_word: str
+    """The upper bits of a narrow result are undefined."""
+    getter: str
+    """The method of `Frame` that reads it."""
+
+
+_LONG = _Number("long", "{}", "{}", "getLong")
+_NUMBERS = {
+    "bool": _Number("boolean", "{} ? 1 : 0", "(byte) {} != 0", "getBoolean"),
+    "u8": _Number("int", "{} & 0xff", "(int) {} & 0xff", ""),
+    "f64": _Number("double", "", "", "getDouble"),
+    **dict.fromkeys(("c_int", "u32"), _Number("int", "{}", "(int) {}", "getInt")),
+    **dict.fromkeys(("usize", "i64", "u64"), _LONG),
+}
+_HEAD = """\
+/**
+ * The functions of the C library. include/seafoam.h documents them.
+ *
+ * <p>All addresses are looked up at the start, because a lookup allocates.
+ */
+final class C {
+"""
 
 
 class _Result(NamedTuple):
@@ -86,143 +60,129 @@ class _Call:
 
     name: str
     result: str
-    parameters: list[_Parameter] = field(default_factory=list)
-    rust_arguments: list[str] = field(default_factory=list)
-    stored: list[str] = field(default_factory=list)
+    parameters: list[str] = field(default_factory=list)
+    statements: list[str] = field(default_factory=list)
+    """They run before the call."""
+    words: list[str] = field(default_factory=list)
+    slots: list[str] = field(default_factory=list)
     results: list[_Result] = field(default_factory=list)
     handle: str = ""
-    sized: str = ""
-    """The last parameter, if the next one can be its length."""
+    length: str = ""
+    """The length of the last parameter, which the next one can take."""
 
     def add(self, kind: str, name: str) -> None:
         """Add a parameter of the C function."""
-        sized, self.sized = self.sized, ""
+        length, self.length = self.length, ""
         own = camel(name)
-        if sized and kind == "usize":
-            self.rust_arguments.append(f"{sized}.len()")
+        if length and kind == "usize":
+            self.words.append(length)
         elif _HANDLE.fullmatch(kind) and not self.name.endswith("_free"):
             self.handle = own
-            self._take(name, "Handle", "Long", "raw")
+            self._take(f"Handle {own}", "raw")
         elif kind == "*const c_char":
-            self._take(name, "String", "Bytes", f'Native.text("{own}", {own})')
+            self._take(f"String {own}", f'frame.text("{own}", {own})')
         elif kind == "*const *const c_char":
-            self._take(name, "List<String>", "Texts", f'Native.texts("{own}", {own})')
-            self.sized = name
+            self.statements.append(f'var {own}Copy = frame.texts("{own}", {own});')
+            self._take(f"List<String> {own}", f"{own}Copy.address()", f"{own}Copy.count()")
         elif kind == "*const c_void":
-            self._take(name, "byte[]", "Bytes", f'Objects.requireNonNull({own}, "{own}")')
-            self.sized = name
+            self._take(f"byte[] {own}", f'frame.bytes("{own}", {own})', f"{own}.length")
         elif kind == "*mut c_void":
-            self._take(name, "ByteBuffer", "Buffer", own)
-            self.sized = name
+            self._take(f"ByteBuffer {own}", f"Native.address({own})", f"{own}.capacity()")
         elif kind.startswith("*mut *") or (kind.startswith("*mut ") and kind[5:] in _NUMBERS):
-            self._give(kind.removeprefix("*mut "), name)
+            self._give(kind.removeprefix("*mut "), own)
         elif kind == "usize":
-            self._take(name, "long", "Long", f'Arguments.notNegative("{own}", {own})')
+            self._take(f"long {own}", f'Arguments.notNegative("{own}", {own})')
         else:
-            self._take(name, _type(kind), "Long", _TO_WORD.get(_type(kind), "{}").format(own))
+            number = _number(kind)
+            self._take(f"{number.java} {own}", self.checked(number.to_word, kind).format(own))
 
-    def _take(self, name: str, java: str, native: str, argument: str) -> None:
-        self.parameters.append(_Parameter(name, java, native, argument))
-        self.rust_arguments.append(f"{name}.get()")
+    def checked(self, conversion: str, kind: str) -> str:
+        """Return a conversion of `_Number`, if it exists."""
+        if not conversion:
+            raise SourceError(f"Java cannot pass the {kind} of seafoam_{self.name} in this way")
+        return conversion
+
+    def _take(self, parameter: str, word: str, length: str = "") -> None:
+        self.parameters.append(parameter)
+        self.words.append(word)
+        self.length = length
 
     def _give(self, kind: str, name: str) -> None:
-        word = f"stored[{len(self.stored)}]"
-        self.stored.append(name)
-        self.rust_arguments.append(f"&raw mut {name}")
+        number, slot = _number(kind), len(self.slots)
+        self.slots.append(name)
+        self.words.append(f"frame.slot({slot})")
+        value = f"frame.{self.checked(number.getter, kind)}({slot})"
         if kind == "*mut c_char":
-            self.results.append(_Result("String", camel(name), f"Native.takeText({word})"))
+            self.results.append(_Result("String", name, f"Native.takeText({value})"))
         elif kind != "*mut seafoam_error":
-            self.results.append(_result(kind, camel(name), word))
+            self.results.append(_Result(number.java, name, value))
 
 
-def _type(kind: str) -> str:
-    return "long" if kind.startswith("*") else _NUMBERS[kind]
-
-
-def _result(kind: str, name: str, word: str) -> _Result:
-    return _Result(_type(kind), name, _FROM_WORD.get(_type(kind), "{}").format(word))
+def _number(kind: str) -> _Number:
+    return _LONG if kind.startswith("*") else _NUMBERS[kind]
 
 
 def _parse(name: str, result: str, parameters: str) -> _Call:
     call = _Call(name, result)
     for own, kind in exports.split(parameters).items():
         call.add(kind, own)
+    if len(call.words) > _WORDS:
+        raise SourceError(f"Java cannot pass more than {_WORDS} arguments to seafoam_{name}")
     if result == "*const c_char":
         call.results.insert(0, _Result("String", "result", "Native.readText(result)"))
     elif result == "*const u8":
-        call.results = [_Result("byte[]", "result", "Jni.readBytes(result, stored[0])")]
-    elif result and "error" not in call.stored:
-        call.results.insert(0, _result(result, "result", "result"))
+        call.results = [_Result("byte[]", "result", "Native.readBytes(result, frame.getLong(0))")]
+    elif result and "error" not in call.slots:
+        value = call.checked(_number(result).from_word, result).format("result")
+        call.results.insert(0, _Result(_number(result).java, "result", value))
     return call
 
 
+def _indented(code: str) -> str:
+    return prefixed("  ", code.splitlines())
+
+
 def _method(call: _Call) -> str:
-    """Return the method of `C`."""
-    name, indent = camel(call.name), " " * (6 if call.handle else 4)
-    body = f"{indent}var stored = new long[{len(call.stored)}];\n" if call.stored else ""
-    body += listed(
-        f"{indent}{'var result = ' if call.result else ''}Jni.{name}(",
-        [*(each.argument for each in call.parameters), "stored" if call.stored else "null"],
-        ");",
-    )
-    if "error" in call.stored:
-        body += f"{indent}Native.check((int) result, stored[{call.stored.index('error')}]);\n"
-    code, returned = "", "void"
+    words = [call.name.upper(), *call.words, *["0"] * (_WORDS - len(call.words))]
+    body = prefixed("", call.statements)
+    body += listed(f"{'var result = ' if call.result else ''}Downcall.call(", words, ");")
+    if "error" in call.slots:
+        body += f"Native.check((int) result, frame.getLong({call.slots.index('error')}));\n"
+    record, returned = "", "void"
     if len(call.results) == 1:
         returned = call.results[0].java
-        body += f"{indent}return {call.results[0].value};\n"
+        body += f"return {call.results[0].value};\n"
     elif call.results:
         returned = f"{pascal(call.name)}Result"
         components = (f"{each.java} {each.name}" for each in call.results)
-        code += listed(f"  record {returned}(", components, ") {}") + "\n"
-        body += listed(f"{indent}return new {returned}(", (it.value for it in call.results), ");")
+        record = listed(f"record {returned}(", components, ") {}") + "\n"
+        body += listed(f"return new {returned}(", (it.value for it in call.results), ");")
+    if "frame." in body:
+        body = f"try (var frame = new Frame({len(call.slots)})) {{\n{_indented(body)}}}\n"
     if call.handle:
         body = (
-            f"    var raw = {call.handle}.acquire();\n    try {{\n{body}"
-            f"    }} finally {{\n      {call.handle}.release();\n    }}\n"
+            f"var raw = {call.handle}.acquire();\ntry {{\n{_indented(body)}"
+            f"}} finally {{\n  {call.handle}.release();\n}}\n"
         )
-    parameters = (f"{each.java} {camel(each.name)}" for each in call.parameters)
-    return code + listed(f"  static {returned} {name}(", parameters, ") {") + f"{body}  }}\n"
+    head = listed(f"static {returned} {camel(call.name)}(", call.parameters, ") {")
+    return _indented(f"{record}{head}{_indented(body)}}}\n")
 
 
-def _declaration(call: _Call) -> str:
-    """Return the method of `Jni`."""
-    parameters = [f"{_NATIVE[each.native][0]} {camel(each.name)}" for each in call.parameters]
-    return listed(f"  static native long {camel(call.name)}(", [*parameters, "long[] stored"], ");")
-
-
-def _row(call: _Call) -> str:
-    """Return the row for the macro in ffi-c/src/jni/mod.rs."""
-    signature = "".join(_NATIVE[each.native][1] for each in call.parameters)
-    parameters = ", ".join(f"{each.name}: {each.native}" for each in call.parameters)
-    return (
-        f'    c"{camel(call.name)}" c"({signature}[J)J" ({parameters}) [{", ".join(call.stored)}]\n'
-        + listed(f"        => crate::exports::seafoam_{call.name}(", call.rust_arguments, ");")
-    )
-
-
-class Layers(NamedTuple):
-    """The classes `C` and `Jni`, and the text of methods.rs."""
-
-    c: str
-    jni: str
-    rust: str
-
-
-def write(sources: Sources, used: Collection[str]) -> Layers:
-    """Return the code for the methods of these names."""
+def write(sources: Sources, used: Collection[str]) -> str:
+    """Return the class with these members: methods, and constants with a function's address."""
     words = "|".join(re.findall(r"^typedef int32_t (\w+);", sources.read(HEADER), re.MULTILINE))
     enumeration = re.compile(rf"\b({words})\b")
     calls = [
         _parse(name, enumeration.sub("c_int", result), enumeration.sub("c_int", parameters))
         for name, parameters, result in exports.signatures(sources)
-        if camel(name) in used
+        if camel(name) in used or name.upper() in used
     ]
-    if unknown := sorted(set(used) - {camel(call.name) for call in calls}):
+    known = {member for call in calls for member in (camel(call.name), call.name.upper())}
+    if unknown := sorted({*used} - known):
         raise SourceError(f"the C library has no function for C.{', C.'.join(unknown)}")
-    head = "/** The functions of the C library. include/seafoam.h documents them. */\n"
-    return Layers(
-        f"{head}final class C {{\n  private C() {{}}\n\n" + "\n".join(map(_method, calls)) + "}\n",
-        _JNI + "\n".join(map(_declaration, calls)) + "}\n",
-        _METHODS + "".join(map(_row, calls)) + "}\n",
+    addresses = "".join(
+        f'  static final MemorySegment {call.name.upper()} = Downcall.find("{call.name}");\n'
+        for call in calls
     )
+    methods = "\n".join(_method(call) for call in calls if camel(call.name) in used)
+    return f"{_HEAD}{addresses}\n  private C() {{}}\n\n{methods}}}\n"

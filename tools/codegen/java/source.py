@@ -7,6 +7,7 @@ from codegen.comments import Block
 from codegen.text import NOTICE, WIDTH, wrap
 
 _IMPORTS = (
+    "java.lang.foreign.MemorySegment",
     "java.net.InetAddress",
     "java.nio.ByteBuffer",
     "java.nio.charset.StandardCharsets",

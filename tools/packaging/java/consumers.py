@@ -81,7 +81,7 @@ def relocated(project: Path) -> Runner:
     pom.write_text(pom.read_text().replace("<plugins>", f"<plugins>{_SHADE}", 1))
     maven("java", "Hello.java", "Hello", project, goal="package")
     jar = project / "target" / "shaded.jar"
-    if zipfile.Path(jar, "seafoam/Jni.class").exists():
+    if zipfile.Path(jar, "seafoam/Downcall.class").exists():
         raise ProblemError(f"{jar} was not relocated")
     return java.runner(project, "--enable-native-access=ALL-UNNAMED", "-cp", str(jar), "Hello")
 

@@ -2,94 +2,445 @@
 
 package seafoam;
 
+import java.lang.foreign.MemorySegment;
 import java.nio.ByteBuffer;
 import java.util.List;
-import java.util.Objects;
 
-/** The functions of the C library. include/seafoam.h documents them. */
+/**
+ * The functions of the C library. include/seafoam.h documents them.
+ *
+ * <p>All addresses are looked up at the start, because a lookup allocates.
+ */
 final class C {
+  static final MemorySegment VERSION = Downcall.find("version");
+  static final MemorySegment SET_LANGUAGE = Downcall.find("set_language");
+  static final MemorySegment NOW_MILLIS = Downcall.find("now_millis");
+  static final MemorySegment LOCAL_IP = Downcall.find("local_ip");
+  static final MemorySegment STRING_FREE = Downcall.find("string_free");
+  static final MemorySegment ERROR_MESSAGE = Downcall.find("error_message");
+  static final MemorySegment ERROR_FREE = Downcall.find("error_free");
+  static final MemorySegment CONFIG_NEW = Downcall.find("config_new");
+  static final MemorySegment CONFIG_SET = Downcall.find("config_set");
+  static final MemorySegment CONFIG_SET_META = Downcall.find("config_set_meta");
+  static final MemorySegment CONFIG_IGNORE_ENVIRONMENT = Downcall.find("config_ignore_environment");
+  static final MemorySegment CONFIG_FREE = Downcall.find("config_free");
+  static final MemorySegment CLUSTER_PREPARE = Downcall.find("cluster_prepare");
+  static final MemorySegment CLUSTER_START_PREPARED = Downcall.find("cluster_start_prepared");
+  static final MemorySegment CLUSTER_LEAVE = Downcall.find("cluster_leave");
+  static final MemorySegment CLUSTER_CLOSE = Downcall.find("cluster_close");
+  static final MemorySegment CLUSTER_IS_CLOSED = Downcall.find("cluster_is_closed");
+  static final MemorySegment CLUSTER_FREE = Downcall.find("cluster_free");
+  static final MemorySegment JOINED_MEMBERS_LENGTH = Downcall.find("joined_members_length");
+  static final MemorySegment JOINED_MEMBERS = Downcall.find("joined_members");
+  static final MemorySegment JOINED_FAILURES_LENGTH = Downcall.find("joined_failures_length");
+  static final MemorySegment JOINED_FAILURE_ADDRESS = Downcall.find("joined_failure_address");
+  static final MemorySegment JOINED_FAILURE_REASON = Downcall.find("joined_failure_reason");
+  static final MemorySegment JOINED_FAILURE_MESSAGE = Downcall.find("joined_failure_message");
+  static final MemorySegment JOINED_FREE = Downcall.find("joined_free");
+  static final MemorySegment CLUSTER_LEADER = Downcall.find("cluster_leader");
+  static final MemorySegment CLUSTER_IS_LEADER = Downcall.find("cluster_is_leader");
+  static final MemorySegment CLUSTER_LEASE = Downcall.find("cluster_lease");
+  static final MemorySegment CLUSTER_VALIDITY = Downcall.find("cluster_validity");
+  static final MemorySegment CLUSTER_IS_VALID = Downcall.find("cluster_is_valid");
+  static final MemorySegment VALIDITY_STATE = Downcall.find("validity_state");
+  static final MemorySegment VALIDITY_BASIS = Downcall.find("validity_basis");
+  static final MemorySegment VALIDITY_NEEDED = Downcall.find("validity_needed");
+  static final MemorySegment VALIDITY_SEEN_LENGTH = Downcall.find("validity_seen_length");
+  static final MemorySegment VALIDITY_SEEN = Downcall.find("validity_seen");
+  static final MemorySegment VALIDITY_MISSING_LENGTH = Downcall.find("validity_missing_length");
+  static final MemorySegment VALIDITY_MISSING = Downcall.find("validity_missing");
+  static final MemorySegment VALIDITY_FREE = Downcall.find("validity_free");
+  static final MemorySegment CLUSTER_LOCAL_NODE = Downcall.find("cluster_local_node");
+  static final MemorySegment CLUSTER_ALL_NODES = Downcall.find("cluster_all_nodes");
+  static final MemorySegment CLUSTER_HEALTHY_NODES = Downcall.find("cluster_healthy_nodes");
+  static final MemorySegment CLUSTER_NODE = Downcall.find("cluster_node");
+  static final MemorySegment CLUSTER_ADD_NODE = Downcall.find("cluster_add_node");
+  static final MemorySegment CLUSTER_REMOVE_NODE = Downcall.find("cluster_remove_node");
+  static final MemorySegment CLUSTER_FORGET = Downcall.find("cluster_forget");
+  static final MemorySegment CLUSTER_UPDATE_NODE_STATUS = Downcall.find("cluster_update_node_status");
+  static final MemorySegment CLUSTER_TOUCH_NODE = Downcall.find("cluster_touch_node");
+  static final MemorySegment CLUSTER_WHY = Downcall.find("cluster_why");
+  static final MemorySegment CLUSTER_BROADCAST = Downcall.find("cluster_broadcast");
+  static final MemorySegment CLUSTER_SET_TAGS = Downcall.find("cluster_set_tags");
+  static final MemorySegment CLUSTER_SET_TAG = Downcall.find("cluster_set_tag");
+  static final MemorySegment CLUSTER_REMOVE_TAG = Downcall.find("cluster_remove_tag");
+  static final MemorySegment CLUSTER_SET_META = Downcall.find("cluster_set_meta");
+  static final MemorySegment CLUSTER_OWNER = Downcall.find("cluster_owner");
+  static final MemorySegment CLUSTER_OWNERS = Downcall.find("cluster_owners");
+  static final MemorySegment RECEIPT_LABEL = Downcall.find("receipt_label");
+  static final MemorySegment RECEIPT_CONFIRMED_LENGTH = Downcall.find("receipt_confirmed_length");
+  static final MemorySegment RECEIPT_CONFIRMED = Downcall.find("receipt_confirmed");
+  static final MemorySegment RECEIPT_MISSING_LENGTH = Downcall.find("receipt_missing_length");
+  static final MemorySegment RECEIPT_MISSING = Downcall.find("receipt_missing");
+  static final MemorySegment RECEIPT_FREE = Downcall.find("receipt_free");
+  static final MemorySegment CLUSTER_GET = Downcall.find("cluster_get");
+  static final MemorySegment CLUSTER_SET = Downcall.find("cluster_set");
+  static final MemorySegment CLUSTER_GROUP_WITH_WEIGHT = Downcall.find("cluster_group_with_weight");
+  static final MemorySegment CLUSTER_GROUP_FOR_SENDING = Downcall.find("cluster_group_for_sending");
+  static final MemorySegment GROUP_MEMBERS = Downcall.find("group_members");
+  static final MemorySegment GROUP_OWNER = Downcall.find("group_owner");
+  static final MemorySegment GROUP_POST = Downcall.find("group_post");
+  static final MemorySegment GROUP_POST_TO = Downcall.find("group_post_to");
+  static final MemorySegment GROUP_STREAM = Downcall.find("group_stream");
+  static final MemorySegment GROUP_ASK = Downcall.find("group_ask");
+  static final MemorySegment GROUP_REPLY = Downcall.find("group_reply");
+  static final MemorySegment GROUP_REFUSE = Downcall.find("group_refuse");
+  static final MemorySegment GROUP_COUNT_FAILURE = Downcall.find("group_count_failure");
+  static final MemorySegment GROUP_OWNERS = Downcall.find("group_owners");
+  static final MemorySegment GROUP_SET_WEIGHT = Downcall.find("group_set_weight");
+  static final MemorySegment GROUP_SHARE = Downcall.find("group_share");
+  static final MemorySegment GROUP_SHARE_EXCLUSIVELY = Downcall.find("group_share_exclusively");
+  static final MemorySegment GROUP_TOKEN = Downcall.find("group_token");
+  static final MemorySegment GROUP_FENCE = Downcall.find("group_fence");
+  static final MemorySegment GROUP_LEAVE = Downcall.find("group_leave");
+  static final MemorySegment GROUP_FREE = Downcall.find("group_free");
+  static final MemorySegment GENERATE_KEY = Downcall.find("generate_key");
+  static final MemorySegment CLUSTER_KEYRING_LIST = Downcall.find("cluster_keyring_list");
+  static final MemorySegment CLUSTER_KEYRING_INSTALL = Downcall.find("cluster_keyring_install");
+  static final MemorySegment CLUSTER_KEYRING_USE = Downcall.find("cluster_keyring_use");
+  static final MemorySegment CLUSTER_KEYRING_RETIRE = Downcall.find("cluster_keyring_retire");
+  static final MemorySegment CLUSTER_KEYRING_RELOAD = Downcall.find("cluster_keyring_reload");
+  static final MemorySegment KEYS_LENGTH = Downcall.find("keys_length");
+  static final MemorySegment KEYS_ID = Downcall.find("keys_id");
+  static final MemorySegment KEYS_SEALS = Downcall.find("keys_seals");
+  static final MemorySegment KEYS_FREE = Downcall.find("keys_free");
+  static final MemorySegment KEY_REPORT_LENGTH = Downcall.find("key_report_length");
+  static final MemorySegment KEY_REPORT_NAME = Downcall.find("key_report_name");
+  static final MemorySegment KEY_REPORT_ANSWERED = Downcall.find("key_report_answered");
+  static final MemorySegment KEY_REPORT_KEYS = Downcall.find("key_report_keys");
+  static final MemorySegment KEY_REPORT_FREE = Downcall.find("key_report_free");
+  static final MemorySegment GROUP_WITHDRAW = Downcall.find("group_withdraw");
+  static final MemorySegment GROUP_WATCH_PRESENCE = Downcall.find("group_watch_presence");
+  static final MemorySegment GROUP_UNWATCH_PRESENCE = Downcall.find("group_unwatch_presence");
+  static final MemorySegment PRESENCE_LENGTH = Downcall.find("presence_length");
+  static final MemorySegment PRESENCE_NODE = Downcall.find("presence_node");
+  static final MemorySegment PRESENCE_SUBJECT = Downcall.find("presence_subject");
+  static final MemorySegment PRESENCE_KEY = Downcall.find("presence_key");
+  static final MemorySegment PRESENCE_VALUE = Downcall.find("presence_value");
+  static final MemorySegment PRESENCE_FREE = Downcall.find("presence_free");
+  static final MemorySegment GROUP_UNSUBSCRIBE = Downcall.find("group_unsubscribe");
+  static final MemorySegment GROUP_POST_SUBJECT = Downcall.find("group_post_subject");
+  static final MemorySegment NODE_FREE = Downcall.find("node_free");
+  static final MemorySegment NODES_FREE = Downcall.find("nodes_free");
+  static final MemorySegment WHY_NODE = Downcall.find("why_node");
+  static final MemorySegment WHY_SINCE_MILLIS = Downcall.find("why_since_millis");
+  static final MemorySegment WHY_SOURCE = Downcall.find("why_source");
+  static final MemorySegment WHY_WITNESSES_LENGTH = Downcall.find("why_witnesses_length");
+  static final MemorySegment WHY_WITNESS = Downcall.find("why_witness");
+  static final MemorySegment WHY_OWN_PING_FAILED = Downcall.find("why_own_ping_failed");
+  static final MemorySegment WHY_OWN_HEALTH = Downcall.find("why_own_health");
+  static final MemorySegment WHY_ACCUSER = Downcall.find("why_accuser");
+  static final MemorySegment WHY_SUSPECTED_MILLIS = Downcall.find("why_suspected_millis");
+  static final MemorySegment WHY_HEARD_MILLIS = Downcall.find("why_heard_millis");
+  static final MemorySegment WHY_WITNESS_HINT = Downcall.find("why_witness_hint");
+  static final MemorySegment WHY_WITNESS_MILLIS = Downcall.find("why_witness_millis");
+  static final MemorySegment WHY_OWN_HINT = Downcall.find("why_own_hint");
+  static final MemorySegment WHY_HELPERS_FAILED_LENGTH = Downcall.find("why_helpers_failed_length");
+  static final MemorySegment WHY_HELPERS_FAILED = Downcall.find("why_helpers_failed");
+  static final MemorySegment WHY_HELPERS_SILENT_LENGTH = Downcall.find("why_helpers_silent_length");
+  static final MemorySegment WHY_HELPERS_SILENT = Downcall.find("why_helpers_silent");
+  static final MemorySegment WHY_STUCK_GROUPS_LENGTH = Downcall.find("why_stuck_groups_length");
+  static final MemorySegment WHY_STUCK_GROUPS = Downcall.find("why_stuck_groups");
+  static final MemorySegment WHY_FREE = Downcall.find("why_free");
+  static final MemorySegment EVENT_BYTES = Downcall.find("event_bytes");
+  static final MemorySegment EVENT_FREE = Downcall.find("event_free");
+  static final MemorySegment CLUSTER_EVENTS = Downcall.find("cluster_events");
+  static final MemorySegment EVENTS_FEED_CALLBACK = Downcall.find("events_feed_callback");
+  static final MemorySegment EVENTS_CLOSE = Downcall.find("events_close");
+  static final MemorySegment EVENTS_FREE = Downcall.find("events_free");
+  static final MemorySegment FLAT_CACHE_OPEN = Downcall.find("flat_cache_open");
+  static final MemorySegment FLAT_CACHE_SEND = Downcall.find("flat_cache_send");
+  static final MemorySegment FLAT_CACHE_FLUSH_ASYNC = Downcall.find("flat_cache_flush_async");
+  static final MemorySegment FLAT_CACHE_READABLE_ASYNC = Downcall.find("flat_cache_readable_async");
+  static final MemorySegment FLAT_CACHE_TAKE = Downcall.find("flat_cache_take");
+  static final MemorySegment FLAT_CACHE_KEY = Downcall.find("flat_cache_key");
+  static final MemorySegment FLAT_CACHE_FREE = Downcall.find("flat_cache_free");
+  static final MemorySegment FLAT_DRIVER_PREPARE = Downcall.find("flat_driver_prepare");
+  static final MemorySegment FLAT_DRIVER_NEXT = Downcall.find("flat_driver_next");
+  static final MemorySegment FLAT_DRIVER_FREE = Downcall.find("flat_driver_free");
+  static final MemorySegment FLAT_COMMAND_WORDS = Downcall.find("flat_command_words");
+  static final MemorySegment FLAT_COMMAND_SUCCEED = Downcall.find("flat_command_succeed");
+  static final MemorySegment FLAT_COMMAND_FAIL = Downcall.find("flat_command_fail");
+  static final MemorySegment FLAT_BORROW_EVENTS = Downcall.find("flat_borrow_events");
+  static final MemorySegment FLAT_LOAN_FREE = Downcall.find("flat_loan_free");
+  static final MemorySegment FLAT_LOG_OF_CLUSTER = Downcall.find("flat_log_of_cluster");
+  static final MemorySegment FLAT_LOG_NEXT_OF_CLUSTER = Downcall.find("flat_log_next_of_cluster");
+  static final MemorySegment FLAT_LOG_FREE = Downcall.find("flat_log_free");
+  static final MemorySegment FLAT_READ_NODE = Downcall.find("flat_read_node");
+  static final MemorySegment FLAT_READ_NODES = Downcall.find("flat_read_nodes");
+  static final MemorySegment FLAT_TABLE_REVISION = Downcall.find("flat_table_revision");
+  static final MemorySegment FLAT_GROUP_DIGEST = Downcall.find("flat_group_digest");
+  static final MemorySegment FLAT_NODE_WITH_ID = Downcall.find("flat_node_with_id");
+  static final MemorySegment FLAT_NODE_ID = Downcall.find("flat_node_id");
+  static final MemorySegment FLAT_LEADER_ID = Downcall.find("flat_leader_id");
+  static final MemorySegment FLAT_OWNER_ID = Downcall.find("flat_owner_id");
+  static final MemorySegment FLAT_GROUP_OWNER_ID = Downcall.find("flat_group_owner_id");
+  static final MemorySegment FLAT_SERVE_BEGIN = Downcall.find("flat_serve_begin");
+  static final MemorySegment FLAT_SERVE_RESPOND = Downcall.find("flat_serve_respond");
+  static final MemorySegment FLAT_SERVE_PART = Downcall.find("flat_serve_part");
+  static final MemorySegment FLAT_SERVE_IS_CANCELLED = Downcall.find("flat_serve_is_cancelled");
+  static final MemorySegment FLAT_SERVE_DECLINE = Downcall.find("flat_serve_decline");
+  static final MemorySegment FLAT_SERVE_FAIL = Downcall.find("flat_serve_fail");
+  static final MemorySegment FLAT_SERVE_REJECT = Downcall.find("flat_serve_reject");
+  static final MemorySegment FLAT_SERVE_LAGGED = Downcall.find("flat_serve_lagged");
+  static final MemorySegment FLAT_SERVE_CANCEL = Downcall.find("flat_serve_cancel");
+  static final MemorySegment FLAT_SERVE_END = Downcall.find("flat_serve_end");
+  static final MemorySegment FLAT_SHARED_CONFIG = Downcall.find("flat_shared_config");
+  static final MemorySegment FLAT_SHARED_CHECK = Downcall.find("flat_shared_check");
+  static final MemorySegment FLAT_READABLE_ASYNC = Downcall.find("flat_readable_async");
+  static final MemorySegment FLAT_CHECK_DELIVERY = Downcall.find("flat_check_delivery");
+  static final MemorySegment FLAT_LEAVE_UNCONFIRMED = Downcall.find("flat_leave_unconfirmed");
+  static final MemorySegment FLAT_IS_NODE_RUNNING = Downcall.find("flat_is_node_running");
+  static final MemorySegment FLAT_RUN_STOP = Downcall.find("flat_run_stop");
+  static final MemorySegment FLAT_RUN_NOTE_STOP = Downcall.find("flat_run_note_stop");
+  static final MemorySegment FLAT_RUN_NOTE_IDLE = Downcall.find("flat_run_note_idle");
+  static final MemorySegment CLUSTER_JOB_IS_LEADER = Downcall.find("cluster_job_is_leader");
+  static final MemorySegment CLUSTER_JOB_LEASE = Downcall.find("cluster_job_lease");
+  static final MemorySegment CLUSTER_RUN_TASK_WITH_LEASE = Downcall.find("cluster_run_task_with_lease");
+  static final MemorySegment CLUSTER_RUN_AS_LEADER = Downcall.find("cluster_run_as_leader");
+  static final MemorySegment RUN_CANCEL = Downcall.find("run_cancel");
+  static final MemorySegment RUN_TOKEN = Downcall.find("run_token");
+  static final MemorySegment RUN_ATTEMPT = Downcall.find("run_attempt");
+  static final MemorySegment RUN_IS_HELD = Downcall.find("run_is_held");
+  static final MemorySegment RUN_PROGRESS = Downcall.find("run_progress");
+  static final MemorySegment RUN_FREE = Downcall.find("run_free");
+  static final MemorySegment TASKS_LENGTH = Downcall.find("tasks_length");
+  static final MemorySegment TASKS_NAME = Downcall.find("tasks_name");
+  static final MemorySegment TASKS_LAST_SUCCESS_MILLIS = Downcall.find("tasks_last_success_millis");
+  static final MemorySegment TASKS_LAST_FAILURE_MILLIS = Downcall.find("tasks_last_failure_millis");
+  static final MemorySegment TASKS_LAST_MISSED_MILLIS = Downcall.find("tasks_last_missed_millis");
+  static final MemorySegment TASKS_MISSED = Downcall.find("tasks_missed");
+  static final MemorySegment TASKS_RUN_ATTEMPT = Downcall.find("tasks_run_attempt");
+  static final MemorySegment TASKS_RUN_OUTCOME = Downcall.find("tasks_run_outcome");
+  static final MemorySegment TASKS_RUN_MEMBER = Downcall.find("tasks_run_member");
+  static final MemorySegment TASKS_RUN_HOST = Downcall.find("tasks_run_host");
+  static final MemorySegment TASKS_RUN_SCHEDULED_MILLIS = Downcall.find("tasks_run_scheduled_millis");
+  static final MemorySegment TASKS_RUN_STARTED_MILLIS = Downcall.find("tasks_run_started_millis");
+  static final MemorySegment TASKS_RUN_DURATION_MILLIS = Downcall.find("tasks_run_duration_millis");
+  static final MemorySegment TASKS_FREE = Downcall.find("tasks_free");
+  static final MemorySegment CLUSTER_MAP = Downcall.find("cluster_map");
+  static final MemorySegment MAP_PEEK = Downcall.find("map_peek");
+  static final MemorySegment MAP_ENTRIES = Downcall.find("map_entries");
+  static final MemorySegment MAP_FREE = Downcall.find("map_free");
+  static final MemorySegment CALL_FINISH_ENTRY = Downcall.find("call_finish_entry");
+  static final MemorySegment CALL_FINISH_ENTRIES = Downcall.find("call_finish_entries");
+  static final MemorySegment CALL_FINISH_VERSION = Downcall.find("call_finish_version");
+  static final MemorySegment CALL_FINISH_COUNTER = Downcall.find("call_finish_counter");
+  static final MemorySegment CALL_FINISH_CHANGES = Downcall.find("call_finish_changes");
+  static final MemorySegment ENTRY_KEY = Downcall.find("entry_key");
+  static final MemorySegment ENTRY_VALUE = Downcall.find("entry_value");
+  static final MemorySegment ENTRY_VERSION = Downcall.find("entry_version");
+  static final MemorySegment ENTRY_TTL_MILLIS = Downcall.find("entry_ttl_millis");
+  static final MemorySegment ENTRY_FREE = Downcall.find("entry_free");
+  static final MemorySegment ENTRIES_LENGTH = Downcall.find("entries_length");
+  static final MemorySegment ENTRIES_GET = Downcall.find("entries_get");
+  static final MemorySegment ENTRIES_FREE = Downcall.find("entries_free");
+  static final MemorySegment CHANGES_LENGTH = Downcall.find("changes_length");
+  static final MemorySegment CHANGES_KIND = Downcall.find("changes_kind");
+  static final MemorySegment CHANGES_ENTRY = Downcall.find("changes_entry");
+  static final MemorySegment CHANGES_CURSOR = Downcall.find("changes_cursor");
+  static final MemorySegment CHANGES_FREE = Downcall.find("changes_free");
+  static final MemorySegment CLUSTER_MAPS = Downcall.find("cluster_maps");
+  static final MemorySegment MAPS_LENGTH = Downcall.find("maps_length");
+  static final MemorySegment MAPS_NAME = Downcall.find("maps_name");
+  static final MemorySegment MAPS_ENTRIES = Downcall.find("maps_entries");
+  static final MemorySegment MAPS_BYTES = Downcall.find("maps_bytes");
+  static final MemorySegment MAPS_MAX_BYTES = Downcall.find("maps_max_bytes");
+  static final MemorySegment MAPS_COPIES_LENGTH = Downcall.find("maps_copies_length");
+  static final MemorySegment MAPS_COPY = Downcall.find("maps_copy");
+  static final MemorySegment MAPS_HAS_COPY = Downcall.find("maps_has_copy");
+  static final MemorySegment MAPS_RESETS = Downcall.find("maps_resets");
+  static final MemorySegment MAPS_PROBLEM = Downcall.find("maps_problem");
+  static final MemorySegment MAPS_FREE = Downcall.find("maps_free");
+  static final MemorySegment CALL_POLL = Downcall.find("call_poll");
+  static final MemorySegment CALL_NOTIFY = Downcall.find("call_notify");
+  static final MemorySegment CALL_FINISH = Downcall.find("call_finish");
+  static final MemorySegment CALL_FINISH_BOOL = Downcall.find("call_finish_bool");
+  static final MemorySegment CALL_FINISH_DOUBLE = Downcall.find("call_finish_double");
+  static final MemorySegment CALL_FINISH_RECEIPT = Downcall.find("call_finish_receipt");
+  static final MemorySegment CALL_FINISH_EVENT = Downcall.find("call_finish_event");
+  static final MemorySegment CALL_FINISH_JOINED = Downcall.find("call_finish_joined");
+  static final MemorySegment CALL_FINISH_KEY_REPORT = Downcall.find("call_finish_key_report");
+  static final MemorySegment CALL_FINISH_PRESENCE = Downcall.find("call_finish_presence");
+  static final MemorySegment CALL_FINISH_TASKS = Downcall.find("call_finish_tasks");
+  static final MemorySegment CALL_FINISH_RUN = Downcall.find("call_finish_run");
+  static final MemorySegment CALL_FINISH_LEASE = Downcall.find("call_finish_lease");
+  static final MemorySegment CALL_FREE = Downcall.find("call_free");
+  static final MemorySegment COMPLETIONS_NEW = Downcall.find("completions_new");
+  static final MemorySegment COMPLETIONS_NEXT = Downcall.find("completions_next");
+  static final MemorySegment COMPLETIONS_FREE = Downcall.find("completions_free");
+  static final MemorySegment CLUSTER_CLAIM_ASYNC = Downcall.find("cluster_claim_async");
+  static final MemorySegment CLUSTER_READY_ASYNC = Downcall.find("cluster_ready_async");
+  static final MemorySegment CLUSTER_SETTLED_ASYNC = Downcall.find("cluster_settled_async");
+  static final MemorySegment FLAT_SERVE_ROOM_ASYNC = Downcall.find("flat_serve_room_async");
+  static final MemorySegment FLAT_RUN_WATCH_ASYNC = Downcall.find("flat_run_watch_async");
+  static final MemorySegment GROUP_READY_ASYNC = Downcall.find("group_ready_async");
+  static final MemorySegment GROUP_SETTLED_ASYNC = Downcall.find("group_settled_async");
+  static final MemorySegment GROUP_PUBLISH_ASYNC = Downcall.find("group_publish_async");
+  static final MemorySegment GROUP_PUBLISH_WITHIN_ASYNC = Downcall.find("group_publish_within_async");
+  static final MemorySegment GROUP_PUBLISH_TO_ASYNC = Downcall.find("group_publish_to_async");
+  static final MemorySegment GROUP_PUBLISH_TO_WITHIN_ASYNC = Downcall.find("group_publish_to_within_async");
+  static final MemorySegment GROUP_SEND_ASYNC = Downcall.find("group_send_async");
+  static final MemorySegment GROUP_SEND_WITHIN_ASYNC = Downcall.find("group_send_within_async");
+  static final MemorySegment GROUP_REQUEST_ASYNC = Downcall.find("group_request_async");
+  static final MemorySegment CLUSTER_JOB_LEADERSHIP_ASYNC = Downcall.find("cluster_job_leadership_async");
+  static final MemorySegment CLUSTER_JOB_LEADERSHIP_LOST_ASYNC = Downcall.find("cluster_job_leadership_lost_async");
+  static final MemorySegment CLUSTER_JOIN_ASYNC = Downcall.find("cluster_join_async");
+  static final MemorySegment CLUSTER_KEYRING_REPORT_ASYNC = Downcall.find("cluster_keyring_report_async");
+  static final MemorySegment CLUSTER_KEYRING_ROTATE_ASYNC = Downcall.find("cluster_keyring_rotate_async");
+  static final MemorySegment CLUSTER_RESIGN_ASYNC = Downcall.find("cluster_resign_async");
+  static final MemorySegment CLUSTER_TRANSFER_LEADERSHIP_ASYNC = Downcall.find("cluster_transfer_leadership_async");
+  static final MemorySegment CLUSTER_LOCK_ASYNC = Downcall.find("cluster_lock_async");
+  static final MemorySegment CLUSTER_TRY_LOCK_WITH_LEASE_ASYNC = Downcall.find("cluster_try_lock_with_lease_async");
+  static final MemorySegment RUN_UNLOCK_ASYNC = Downcall.find("run_unlock_async");
+  static final MemorySegment RUN_EXTEND_ASYNC = Downcall.find("run_extend_async");
+  static final MemorySegment MAP_READY_ASYNC = Downcall.find("map_ready_async");
+  static final MemorySegment MAP_GET_ASYNC = Downcall.find("map_get_async");
+  static final MemorySegment MAP_SET_ASYNC = Downcall.find("map_set_async");
+  static final MemorySegment MAP_DELETE_ASYNC = Downcall.find("map_delete_async");
+  static final MemorySegment MAP_ADD_ASYNC = Downcall.find("map_add_async");
+  static final MemorySegment MAP_TOUCH_ASYNC = Downcall.find("map_touch_async");
+  static final MemorySegment MAP_SCAN_ASYNC = Downcall.find("map_scan_async");
+  static final MemorySegment MAP_CHANGES_ASYNC = Downcall.find("map_changes_async");
+  static final MemorySegment CLUSTER_PING_NODE_ASYNC = Downcall.find("cluster_ping_node_async");
+  static final MemorySegment CLUSTER_SEND_ASYNC = Downcall.find("cluster_send_async");
+  static final MemorySegment GROUP_ANNOUNCE_ASYNC = Downcall.find("group_announce_async");
+  static final MemorySegment GROUP_PRESENCE_ASYNC = Downcall.find("group_presence_async");
+  static final MemorySegment CLUSTER_BROADCAST_WITH_RECEIPT_ASYNC = Downcall.find("cluster_broadcast_with_receipt_async");
+  static final MemorySegment RUN_NEXT_ASYNC = Downcall.find("run_next_async");
+  static final MemorySegment RUN_END_ASYNC = Downcall.find("run_end_async");
+  static final MemorySegment GROUP_SUBSCRIBE_ASYNC = Downcall.find("group_subscribe_async");
+  static final MemorySegment GROUP_PUBLISH_SUBJECT_ASYNC = Downcall.find("group_publish_subject_async");
+  static final MemorySegment GROUP_PUBLISH_SUBJECT_WITHIN_ASYNC = Downcall.find("group_publish_subject_within_async");
+  static final MemorySegment GROUP_REQUEST_SUBJECT_ASYNC = Downcall.find("group_request_subject_async");
+  static final MemorySegment CLUSTER_TASKS_ASYNC = Downcall.find("cluster_tasks_async");
+  static final MemorySegment CLUSTER_LEADERSHIP_ASYNC = Downcall.find("cluster_leadership_async");
+  static final MemorySegment CLUSTER_LEADERSHIP_LOST_ASYNC = Downcall.find("cluster_leadership_lost_async");
+  static final MemorySegment CLUSTER_LEADERSHIP_END_ASYNC = Downcall.find("cluster_leadership_end_async");
+  static final MemorySegment CLUSTER_STATS = Downcall.find("cluster_stats");
+  static final MemorySegment STATS_LENGTH = Downcall.find("stats_length");
+  static final MemorySegment STATS_NAME = Downcall.find("stats_name");
+  static final MemorySegment STATS_VALUE = Downcall.find("stats_value");
+  static final MemorySegment STATS_FREE = Downcall.find("stats_free");
+  static final MemorySegment SET_LOG_LEVEL = Downcall.find("set_log_level");
+  static final MemorySegment LOG_LEVEL = Downcall.find("log_level");
+  static final MemorySegment FLUSH_LOG = Downcall.find("flush_log");
+
   private C() {}
 
   static String version() {
-    var result = Jni.version(null);
+    var result = Downcall.call(VERSION, 0, 0, 0, 0, 0, 0, 0, 0, 0);
     return Native.readText(result);
   }
 
   static void setLanguage(String language) {
-    var stored = new long[1];
-    var result = Jni.setLanguage(Native.text("language", language), stored);
-    Native.check((int) result, stored[0]);
+    try (var frame = new Frame(1)) {
+      var result = Downcall.call(
+          SET_LANGUAGE,
+          frame.text("language", language),
+          frame.slot(0),
+          0,
+          0,
+          0,
+          0,
+          0,
+          0,
+          0);
+      Native.check((int) result, frame.getLong(0));
+    }
   }
 
   static long nowMillis() {
-    var result = Jni.nowMillis(null);
+    var result = Downcall.call(NOW_MILLIS, 0, 0, 0, 0, 0, 0, 0, 0, 0);
     return result;
   }
 
   static String localIp() {
-    var stored = new long[2];
-    var result = Jni.localIp(stored);
-    Native.check((int) result, stored[1]);
-    return Native.takeText(stored[0]);
+    try (var frame = new Frame(2)) {
+      var result = Downcall.call(LOCAL_IP, frame.slot(0), frame.slot(1), 0, 0, 0, 0, 0, 0, 0);
+      Native.check((int) result, frame.getLong(1));
+      return Native.takeText(frame.getLong(0));
+    }
   }
 
   static void stringFree(long text) {
-    Jni.stringFree(text, null);
+    Downcall.call(STRING_FREE, text, 0, 0, 0, 0, 0, 0, 0, 0);
   }
 
   static String errorMessage(long error) {
-    var result = Jni.errorMessage(error, null);
+    var result = Downcall.call(ERROR_MESSAGE, error, 0, 0, 0, 0, 0, 0, 0, 0);
     return Native.readText(result);
   }
 
   static void errorFree(long error) {
-    Jni.errorFree(error, null);
+    Downcall.call(ERROR_FREE, error, 0, 0, 0, 0, 0, 0, 0, 0);
   }
 
   static long configNew() {
-    var result = Jni.configNew(null);
+    var result = Downcall.call(CONFIG_NEW, 0, 0, 0, 0, 0, 0, 0, 0, 0);
     return result;
   }
 
   static void configSet(long config, String key, String value) {
-    var stored = new long[1];
-    var result = Jni.configSet(
-        config,
-        Native.text("key", key),
-        Native.text("value", value),
-        stored);
-    Native.check((int) result, stored[0]);
+    try (var frame = new Frame(1)) {
+      var result = Downcall.call(
+          CONFIG_SET,
+          config,
+          frame.text("key", key),
+          frame.text("value", value),
+          frame.slot(0),
+          0,
+          0,
+          0,
+          0,
+          0);
+      Native.check((int) result, frame.getLong(0));
+    }
   }
 
   static void configSetMeta(long config, byte[] bytes) {
-    var stored = new long[1];
-    var result = Jni.configSetMeta(config, Objects.requireNonNull(bytes, "bytes"), stored);
-    Native.check((int) result, stored[0]);
+    try (var frame = new Frame(1)) {
+      var result = Downcall.call(
+          CONFIG_SET_META,
+          config,
+          frame.bytes("bytes", bytes),
+          bytes.length,
+          frame.slot(0),
+          0,
+          0,
+          0,
+          0,
+          0);
+      Native.check((int) result, frame.getLong(0));
+    }
   }
 
   static void configIgnoreEnvironment(long config) {
-    var stored = new long[1];
-    var result = Jni.configIgnoreEnvironment(config, stored);
-    Native.check((int) result, stored[0]);
+    try (var frame = new Frame(1)) {
+      var result = Downcall.call(CONFIG_IGNORE_ENVIRONMENT, config, frame.slot(0), 0, 0, 0, 0, 0, 0, 0);
+      Native.check((int) result, frame.getLong(0));
+    }
   }
 
   static void configFree(long config) {
-    Jni.configFree(config, null);
+    Downcall.call(CONFIG_FREE, config, 0, 0, 0, 0, 0, 0, 0, 0);
   }
 
   static long clusterPrepare(long config) {
-    var stored = new long[2];
-    var result = Jni.clusterPrepare(config, stored);
-    Native.check((int) result, stored[1]);
-    return stored[0];
+    try (var frame = new Frame(2)) {
+      var result = Downcall.call(CLUSTER_PREPARE, config, frame.slot(0), frame.slot(1), 0, 0, 0, 0, 0, 0);
+      Native.check((int) result, frame.getLong(1));
+      return frame.getLong(0);
+    }
   }
 
   static void clusterStartPrepared(Handle cluster) {
     var raw = cluster.acquire();
     try {
-      var stored = new long[1];
-      var result = Jni.clusterStartPrepared(raw, stored);
-      Native.check((int) result, stored[0]);
+      try (var frame = new Frame(1)) {
+        var result = Downcall.call(CLUSTER_START_PREPARED, raw, frame.slot(0), 0, 0, 0, 0, 0, 0, 0);
+        Native.check((int) result, frame.getLong(0));
+      }
     } finally {
       cluster.release();
     }
@@ -98,9 +449,10 @@ final class C {
   static void clusterLeave(Handle cluster, long timeoutMillis) {
     var raw = cluster.acquire();
     try {
-      var stored = new long[1];
-      var result = Jni.clusterLeave(raw, timeoutMillis, stored);
-      Native.check((int) result, stored[0]);
+      try (var frame = new Frame(1)) {
+        var result = Downcall.call(CLUSTER_LEAVE, raw, timeoutMillis, frame.slot(0), 0, 0, 0, 0, 0, 0);
+        Native.check((int) result, frame.getLong(0));
+      }
     } finally {
       cluster.release();
     }
@@ -109,9 +461,10 @@ final class C {
   static void clusterClose(Handle cluster) {
     var raw = cluster.acquire();
     try {
-      var stored = new long[1];
-      var result = Jni.clusterClose(raw, stored);
-      Native.check((int) result, stored[0]);
+      try (var frame = new Frame(1)) {
+        var result = Downcall.call(CLUSTER_CLOSE, raw, frame.slot(0), 0, 0, 0, 0, 0, 0, 0);
+        Native.check((int) result, frame.getLong(0));
+      }
     } finally {
       cluster.release();
     }
@@ -120,58 +473,99 @@ final class C {
   static boolean clusterIsClosed(Handle cluster) {
     var raw = cluster.acquire();
     try {
-      var result = Jni.clusterIsClosed(raw, null);
-      return result != 0;
+      var result = Downcall.call(CLUSTER_IS_CLOSED, raw, 0, 0, 0, 0, 0, 0, 0, 0);
+      return (byte) result != 0;
     } finally {
       cluster.release();
     }
   }
 
   static void clusterFree(long cluster) {
-    Jni.clusterFree(cluster, null);
+    Downcall.call(CLUSTER_FREE, cluster, 0, 0, 0, 0, 0, 0, 0, 0);
   }
 
   static long joinedMembersLength(long joined) {
-    var result = Jni.joinedMembersLength(joined, null);
+    var result = Downcall.call(JOINED_MEMBERS_LENGTH, joined, 0, 0, 0, 0, 0, 0, 0, 0);
     return result;
   }
 
   static long joinedMembers(long joined, long index) {
-    var result = Jni.joinedMembers(joined, Arguments.notNegative("index", index), null);
+    var result = Downcall.call(
+        JOINED_MEMBERS,
+        joined,
+        Arguments.notNegative("index", index),
+        0,
+        0,
+        0,
+        0,
+        0,
+        0,
+        0);
     return result;
   }
 
   static long joinedFailuresLength(long joined) {
-    var result = Jni.joinedFailuresLength(joined, null);
+    var result = Downcall.call(JOINED_FAILURES_LENGTH, joined, 0, 0, 0, 0, 0, 0, 0, 0);
     return result;
   }
 
   static String joinedFailureAddress(long joined, long index) {
-    var result = Jni.joinedFailureAddress(joined, Arguments.notNegative("index", index), null);
+    var result = Downcall.call(
+        JOINED_FAILURE_ADDRESS,
+        joined,
+        Arguments.notNegative("index", index),
+        0,
+        0,
+        0,
+        0,
+        0,
+        0,
+        0);
     return Native.readText(result);
   }
 
   static int joinedFailureReason(long joined, long index) {
-    var result = Jni.joinedFailureReason(joined, Arguments.notNegative("index", index), null);
+    var result = Downcall.call(
+        JOINED_FAILURE_REASON,
+        joined,
+        Arguments.notNegative("index", index),
+        0,
+        0,
+        0,
+        0,
+        0,
+        0,
+        0);
     return (int) result;
   }
 
   static String joinedFailureMessage(long joined, long index) {
-    var result = Jni.joinedFailureMessage(joined, Arguments.notNegative("index", index), null);
+    var result = Downcall.call(
+        JOINED_FAILURE_MESSAGE,
+        joined,
+        Arguments.notNegative("index", index),
+        0,
+        0,
+        0,
+        0,
+        0,
+        0,
+        0);
     return Native.readText(result);
   }
 
   static void joinedFree(long joined) {
-    Jni.joinedFree(joined, null);
+    Downcall.call(JOINED_FREE, joined, 0, 0, 0, 0, 0, 0, 0, 0);
   }
 
   static long clusterLeader(Handle cluster) {
     var raw = cluster.acquire();
     try {
-      var stored = new long[2];
-      var result = Jni.clusterLeader(raw, stored);
-      Native.check((int) result, stored[1]);
-      return stored[0];
+      try (var frame = new Frame(2)) {
+        var result = Downcall.call(CLUSTER_LEADER, raw, frame.slot(0), frame.slot(1), 0, 0, 0, 0, 0, 0);
+        Native.check((int) result, frame.getLong(1));
+        return frame.getLong(0);
+      }
     } finally {
       cluster.release();
     }
@@ -180,8 +574,8 @@ final class C {
   static boolean clusterIsLeader(Handle cluster) {
     var raw = cluster.acquire();
     try {
-      var result = Jni.clusterIsLeader(raw, null);
-      return result != 0;
+      var result = Downcall.call(CLUSTER_IS_LEADER, raw, 0, 0, 0, 0, 0, 0, 0, 0);
+      return (byte) result != 0;
     } finally {
       cluster.release();
     }
@@ -192,10 +586,25 @@ final class C {
   static ClusterLeaseResult clusterLease(Handle cluster) {
     var raw = cluster.acquire();
     try {
-      var stored = new long[5];
-      var result = Jni.clusterLease(raw, stored);
-      Native.check((int) result, stored[4]);
-      return new ClusterLeaseResult(stored[0] != 0, stored[1], stored[2], (int) stored[3]);
+      try (var frame = new Frame(5)) {
+        var result = Downcall.call(
+            CLUSTER_LEASE,
+            raw,
+            frame.slot(0),
+            frame.slot(1),
+            frame.slot(2),
+            frame.slot(3),
+            frame.slot(4),
+            0,
+            0,
+            0);
+        Native.check((int) result, frame.getLong(4));
+        return new ClusterLeaseResult(
+            frame.getBoolean(0),
+            frame.getLong(1),
+            frame.getLong(2),
+            frame.getInt(3));
+      }
     } finally {
       cluster.release();
     }
@@ -204,10 +613,11 @@ final class C {
   static long clusterValidity(Handle cluster) {
     var raw = cluster.acquire();
     try {
-      var stored = new long[2];
-      var result = Jni.clusterValidity(raw, stored);
-      Native.check((int) result, stored[1]);
-      return stored[0];
+      try (var frame = new Frame(2)) {
+        var result = Downcall.call(CLUSTER_VALIDITY, raw, frame.slot(0), frame.slot(1), 0, 0, 0, 0, 0, 0);
+        Native.check((int) result, frame.getLong(1));
+        return frame.getLong(0);
+      }
     } finally {
       cluster.release();
     }
@@ -216,59 +626,80 @@ final class C {
   static boolean clusterIsValid(Handle cluster) {
     var raw = cluster.acquire();
     try {
-      var result = Jni.clusterIsValid(raw, null);
-      return result != 0;
+      var result = Downcall.call(CLUSTER_IS_VALID, raw, 0, 0, 0, 0, 0, 0, 0, 0);
+      return (byte) result != 0;
     } finally {
       cluster.release();
     }
   }
 
   static int validityState(long validity) {
-    var result = Jni.validityState(validity, null);
+    var result = Downcall.call(VALIDITY_STATE, validity, 0, 0, 0, 0, 0, 0, 0, 0);
     return (int) result;
   }
 
   static int validityBasis(long validity) {
-    var result = Jni.validityBasis(validity, null);
+    var result = Downcall.call(VALIDITY_BASIS, validity, 0, 0, 0, 0, 0, 0, 0, 0);
     return (int) result;
   }
 
   static int validityNeeded(long validity) {
-    var result = Jni.validityNeeded(validity, null);
+    var result = Downcall.call(VALIDITY_NEEDED, validity, 0, 0, 0, 0, 0, 0, 0, 0);
     return (int) result;
   }
 
   static long validitySeenLength(long validity) {
-    var result = Jni.validitySeenLength(validity, null);
+    var result = Downcall.call(VALIDITY_SEEN_LENGTH, validity, 0, 0, 0, 0, 0, 0, 0, 0);
     return result;
   }
 
   static String validitySeen(long validity, long index) {
-    var result = Jni.validitySeen(validity, Arguments.notNegative("index", index), null);
+    var result = Downcall.call(
+        VALIDITY_SEEN,
+        validity,
+        Arguments.notNegative("index", index),
+        0,
+        0,
+        0,
+        0,
+        0,
+        0,
+        0);
     return Native.readText(result);
   }
 
   static long validityMissingLength(long validity) {
-    var result = Jni.validityMissingLength(validity, null);
+    var result = Downcall.call(VALIDITY_MISSING_LENGTH, validity, 0, 0, 0, 0, 0, 0, 0, 0);
     return result;
   }
 
   static String validityMissing(long validity, long index) {
-    var result = Jni.validityMissing(validity, Arguments.notNegative("index", index), null);
+    var result = Downcall.call(
+        VALIDITY_MISSING,
+        validity,
+        Arguments.notNegative("index", index),
+        0,
+        0,
+        0,
+        0,
+        0,
+        0,
+        0);
     return Native.readText(result);
   }
 
   static void validityFree(long validity) {
-    Jni.validityFree(validity, null);
+    Downcall.call(VALIDITY_FREE, validity, 0, 0, 0, 0, 0, 0, 0, 0);
   }
 
   static long clusterLocalNode(Handle cluster) {
     var raw = cluster.acquire();
     try {
-      var stored = new long[2];
-      var result = Jni.clusterLocalNode(raw, stored);
-      Native.check((int) result, stored[1]);
-      return stored[0];
+      try (var frame = new Frame(2)) {
+        var result = Downcall.call(CLUSTER_LOCAL_NODE, raw, frame.slot(0), frame.slot(1), 0, 0, 0, 0, 0, 0);
+        Native.check((int) result, frame.getLong(1));
+        return frame.getLong(0);
+      }
     } finally {
       cluster.release();
     }
@@ -277,10 +708,11 @@ final class C {
   static long clusterAllNodes(Handle cluster) {
     var raw = cluster.acquire();
     try {
-      var stored = new long[2];
-      var result = Jni.clusterAllNodes(raw, stored);
-      Native.check((int) result, stored[1]);
-      return stored[0];
+      try (var frame = new Frame(2)) {
+        var result = Downcall.call(CLUSTER_ALL_NODES, raw, frame.slot(0), frame.slot(1), 0, 0, 0, 0, 0, 0);
+        Native.check((int) result, frame.getLong(1));
+        return frame.getLong(0);
+      }
     } finally {
       cluster.release();
     }
@@ -289,10 +721,21 @@ final class C {
   static long clusterHealthyNodes(Handle cluster) {
     var raw = cluster.acquire();
     try {
-      var stored = new long[2];
-      var result = Jni.clusterHealthyNodes(raw, stored);
-      Native.check((int) result, stored[1]);
-      return stored[0];
+      try (var frame = new Frame(2)) {
+        var result = Downcall.call(
+            CLUSTER_HEALTHY_NODES,
+            raw,
+            frame.slot(0),
+            frame.slot(1),
+            0,
+            0,
+            0,
+            0,
+            0,
+            0);
+        Native.check((int) result, frame.getLong(1));
+        return frame.getLong(0);
+      }
     } finally {
       cluster.release();
     }
@@ -301,10 +744,21 @@ final class C {
   static long clusterNode(Handle cluster, String nameOrAddress) {
     var raw = cluster.acquire();
     try {
-      var stored = new long[2];
-      var result = Jni.clusterNode(raw, Native.text("nameOrAddress", nameOrAddress), stored);
-      Native.check((int) result, stored[1]);
-      return stored[0];
+      try (var frame = new Frame(2)) {
+        var result = Downcall.call(
+            CLUSTER_NODE,
+            raw,
+            frame.text("nameOrAddress", nameOrAddress),
+            frame.slot(0),
+            frame.slot(1),
+            0,
+            0,
+            0,
+            0,
+            0);
+        Native.check((int) result, frame.getLong(1));
+        return frame.getLong(0);
+      }
     } finally {
       cluster.release();
     }
@@ -313,10 +767,21 @@ final class C {
   static long clusterAddNode(Handle cluster, String address) {
     var raw = cluster.acquire();
     try {
-      var stored = new long[2];
-      var result = Jni.clusterAddNode(raw, Native.text("address", address), stored);
-      Native.check((int) result, stored[1]);
-      return stored[0];
+      try (var frame = new Frame(2)) {
+        var result = Downcall.call(
+            CLUSTER_ADD_NODE,
+            raw,
+            frame.text("address", address),
+            frame.slot(0),
+            frame.slot(1),
+            0,
+            0,
+            0,
+            0,
+            0);
+        Native.check((int) result, frame.getLong(1));
+        return frame.getLong(0);
+      }
     } finally {
       cluster.release();
     }
@@ -325,10 +790,21 @@ final class C {
   static long clusterRemoveNode(Handle cluster, String node) {
     var raw = cluster.acquire();
     try {
-      var stored = new long[2];
-      var result = Jni.clusterRemoveNode(raw, Native.text("node", node), stored);
-      Native.check((int) result, stored[1]);
-      return stored[0];
+      try (var frame = new Frame(2)) {
+        var result = Downcall.call(
+            CLUSTER_REMOVE_NODE,
+            raw,
+            frame.text("node", node),
+            frame.slot(0),
+            frame.slot(1),
+            0,
+            0,
+            0,
+            0,
+            0);
+        Native.check((int) result, frame.getLong(1));
+        return frame.getLong(0);
+      }
     } finally {
       cluster.release();
     }
@@ -337,10 +813,21 @@ final class C {
   static long clusterForget(Handle cluster, String node) {
     var raw = cluster.acquire();
     try {
-      var stored = new long[2];
-      var result = Jni.clusterForget(raw, Native.text("node", node), stored);
-      Native.check((int) result, stored[1]);
-      return stored[0];
+      try (var frame = new Frame(2)) {
+        var result = Downcall.call(
+            CLUSTER_FORGET,
+            raw,
+            frame.text("node", node),
+            frame.slot(0),
+            frame.slot(1),
+            0,
+            0,
+            0,
+            0,
+            0);
+        Native.check((int) result, frame.getLong(1));
+        return frame.getLong(0);
+      }
     } finally {
       cluster.release();
     }
@@ -354,15 +841,20 @@ final class C {
       int datacenter) {
     var raw = cluster.acquire();
     try {
-      var stored = new long[1];
-      var result = Jni.clusterUpdateNodeStatus(
-          raw,
-          Native.text("node", node),
-          status,
-          rank,
-          datacenter,
-          stored);
-      Native.check((int) result, stored[0]);
+      try (var frame = new Frame(1)) {
+        var result = Downcall.call(
+            CLUSTER_UPDATE_NODE_STATUS,
+            raw,
+            frame.text("node", node),
+            status,
+            rank,
+            datacenter,
+            frame.slot(0),
+            0,
+            0,
+            0);
+        Native.check((int) result, frame.getLong(0));
+      }
     } finally {
       cluster.release();
     }
@@ -371,9 +863,20 @@ final class C {
   static void clusterTouchNode(Handle cluster, String node) {
     var raw = cluster.acquire();
     try {
-      var stored = new long[1];
-      var result = Jni.clusterTouchNode(raw, Native.text("node", node), stored);
-      Native.check((int) result, stored[0]);
+      try (var frame = new Frame(1)) {
+        var result = Downcall.call(
+            CLUSTER_TOUCH_NODE,
+            raw,
+            frame.text("node", node),
+            frame.slot(0),
+            0,
+            0,
+            0,
+            0,
+            0,
+            0);
+        Native.check((int) result, frame.getLong(0));
+      }
     } finally {
       cluster.release();
     }
@@ -382,10 +885,21 @@ final class C {
   static long clusterWhy(Handle cluster, String node) {
     var raw = cluster.acquire();
     try {
-      var stored = new long[2];
-      var result = Jni.clusterWhy(raw, Native.text("node", node), stored);
-      Native.check((int) result, stored[1]);
-      return stored[0];
+      try (var frame = new Frame(2)) {
+        var result = Downcall.call(
+            CLUSTER_WHY,
+            raw,
+            frame.text("node", node),
+            frame.slot(0),
+            frame.slot(1),
+            0,
+            0,
+            0,
+            0,
+            0);
+        Native.check((int) result, frame.getLong(1));
+        return frame.getLong(0);
+      }
     } finally {
       cluster.release();
     }
@@ -394,10 +908,21 @@ final class C {
   static String clusterBroadcast(Handle cluster, byte[] bytes) {
     var raw = cluster.acquire();
     try {
-      var stored = new long[2];
-      var result = Jni.clusterBroadcast(raw, Objects.requireNonNull(bytes, "bytes"), stored);
-      Native.check((int) result, stored[1]);
-      return Native.takeText(stored[0]);
+      try (var frame = new Frame(2)) {
+        var result = Downcall.call(
+            CLUSTER_BROADCAST,
+            raw,
+            frame.bytes("bytes", bytes),
+            bytes.length,
+            frame.slot(0),
+            frame.slot(1),
+            0,
+            0,
+            0,
+            0);
+        Native.check((int) result, frame.getLong(1));
+        return Native.takeText(frame.getLong(0));
+      }
     } finally {
       cluster.release();
     }
@@ -406,13 +931,22 @@ final class C {
   static void clusterSetTags(Handle cluster, List<String> names, List<String> values) {
     var raw = cluster.acquire();
     try {
-      var stored = new long[1];
-      var result = Jni.clusterSetTags(
-          raw,
-          Native.texts("names", names),
-          Native.texts("values", values),
-          stored);
-      Native.check((int) result, stored[0]);
+      try (var frame = new Frame(1)) {
+        var namesCopy = frame.texts("names", names);
+        var valuesCopy = frame.texts("values", values);
+        var result = Downcall.call(
+            CLUSTER_SET_TAGS,
+            raw,
+            namesCopy.address(),
+            valuesCopy.address(),
+            valuesCopy.count(),
+            frame.slot(0),
+            0,
+            0,
+            0,
+            0);
+        Native.check((int) result, frame.getLong(0));
+      }
     } finally {
       cluster.release();
     }
@@ -421,13 +955,20 @@ final class C {
   static void clusterSetTag(Handle cluster, String name, String value) {
     var raw = cluster.acquire();
     try {
-      var stored = new long[1];
-      var result = Jni.clusterSetTag(
-          raw,
-          Native.text("name", name),
-          Native.text("value", value),
-          stored);
-      Native.check((int) result, stored[0]);
+      try (var frame = new Frame(1)) {
+        var result = Downcall.call(
+            CLUSTER_SET_TAG,
+            raw,
+            frame.text("name", name),
+            frame.text("value", value),
+            frame.slot(0),
+            0,
+            0,
+            0,
+            0,
+            0);
+        Native.check((int) result, frame.getLong(0));
+      }
     } finally {
       cluster.release();
     }
@@ -436,9 +977,20 @@ final class C {
   static void clusterRemoveTag(Handle cluster, String name) {
     var raw = cluster.acquire();
     try {
-      var stored = new long[1];
-      var result = Jni.clusterRemoveTag(raw, Native.text("name", name), stored);
-      Native.check((int) result, stored[0]);
+      try (var frame = new Frame(1)) {
+        var result = Downcall.call(
+            CLUSTER_REMOVE_TAG,
+            raw,
+            frame.text("name", name),
+            frame.slot(0),
+            0,
+            0,
+            0,
+            0,
+            0,
+            0);
+        Native.check((int) result, frame.getLong(0));
+      }
     } finally {
       cluster.release();
     }
@@ -447,9 +999,20 @@ final class C {
   static void clusterSetMeta(Handle cluster, byte[] bytes) {
     var raw = cluster.acquire();
     try {
-      var stored = new long[1];
-      var result = Jni.clusterSetMeta(raw, Objects.requireNonNull(bytes, "bytes"), stored);
-      Native.check((int) result, stored[0]);
+      try (var frame = new Frame(1)) {
+        var result = Downcall.call(
+            CLUSTER_SET_META,
+            raw,
+            frame.bytes("bytes", bytes),
+            bytes.length,
+            frame.slot(0),
+            0,
+            0,
+            0,
+            0,
+            0);
+        Native.check((int) result, frame.getLong(0));
+      }
     } finally {
       cluster.release();
     }
@@ -458,15 +1021,23 @@ final class C {
   static long clusterOwner(Handle cluster, byte[] key, List<String> names, List<String> values) {
     var raw = cluster.acquire();
     try {
-      var stored = new long[2];
-      var result = Jni.clusterOwner(
-          raw,
-          Objects.requireNonNull(key, "key"),
-          Native.texts("names", names),
-          Native.texts("values", values),
-          stored);
-      Native.check((int) result, stored[1]);
-      return stored[0];
+      try (var frame = new Frame(2)) {
+        var namesCopy = frame.texts("names", names);
+        var valuesCopy = frame.texts("values", values);
+        var result = Downcall.call(
+            CLUSTER_OWNER,
+            raw,
+            frame.bytes("key", key),
+            key.length,
+            namesCopy.address(),
+            valuesCopy.address(),
+            valuesCopy.count(),
+            frame.slot(0),
+            frame.slot(1),
+            0);
+        Native.check((int) result, frame.getLong(1));
+        return frame.getLong(0);
+      }
     } finally {
       cluster.release();
     }
@@ -480,57 +1051,95 @@ final class C {
       List<String> values) {
     var raw = cluster.acquire();
     try {
-      var stored = new long[2];
-      var result = Jni.clusterOwners(
-          raw,
-          Objects.requireNonNull(key, "key"),
-          Arguments.notNegative("most", most),
-          Native.texts("names", names),
-          Native.texts("values", values),
-          stored);
-      Native.check((int) result, stored[1]);
-      return stored[0];
+      try (var frame = new Frame(2)) {
+        var namesCopy = frame.texts("names", names);
+        var valuesCopy = frame.texts("values", values);
+        var result = Downcall.call(
+            CLUSTER_OWNERS,
+            raw,
+            frame.bytes("key", key),
+            key.length,
+            Arguments.notNegative("most", most),
+            namesCopy.address(),
+            valuesCopy.address(),
+            valuesCopy.count(),
+            frame.slot(0),
+            frame.slot(1));
+        Native.check((int) result, frame.getLong(1));
+        return frame.getLong(0);
+      }
     } finally {
       cluster.release();
     }
   }
 
   static String receiptLabel(long receipt) {
-    var result = Jni.receiptLabel(receipt, null);
+    var result = Downcall.call(RECEIPT_LABEL, receipt, 0, 0, 0, 0, 0, 0, 0, 0);
     return Native.readText(result);
   }
 
   static long receiptConfirmedLength(long receipt) {
-    var result = Jni.receiptConfirmedLength(receipt, null);
+    var result = Downcall.call(RECEIPT_CONFIRMED_LENGTH, receipt, 0, 0, 0, 0, 0, 0, 0, 0);
     return result;
   }
 
   static long receiptConfirmed(long receipt, long index) {
-    var result = Jni.receiptConfirmed(receipt, Arguments.notNegative("index", index), null);
+    var result = Downcall.call(
+        RECEIPT_CONFIRMED,
+        receipt,
+        Arguments.notNegative("index", index),
+        0,
+        0,
+        0,
+        0,
+        0,
+        0,
+        0);
     return result;
   }
 
   static long receiptMissingLength(long receipt) {
-    var result = Jni.receiptMissingLength(receipt, null);
+    var result = Downcall.call(RECEIPT_MISSING_LENGTH, receipt, 0, 0, 0, 0, 0, 0, 0, 0);
     return result;
   }
 
   static long receiptMissing(long receipt, long index) {
-    var result = Jni.receiptMissing(receipt, Arguments.notNegative("index", index), null);
+    var result = Downcall.call(
+        RECEIPT_MISSING,
+        receipt,
+        Arguments.notNegative("index", index),
+        0,
+        0,
+        0,
+        0,
+        0,
+        0,
+        0);
     return result;
   }
 
   static void receiptFree(long receipt) {
-    Jni.receiptFree(receipt, null);
+    Downcall.call(RECEIPT_FREE, receipt, 0, 0, 0, 0, 0, 0, 0, 0);
   }
 
   static String clusterGet(Handle cluster, String key) {
     var raw = cluster.acquire();
     try {
-      var stored = new long[2];
-      var result = Jni.clusterGet(raw, Native.text("key", key), stored);
-      Native.check((int) result, stored[1]);
-      return Native.takeText(stored[0]);
+      try (var frame = new Frame(2)) {
+        var result = Downcall.call(
+            CLUSTER_GET,
+            raw,
+            frame.text("key", key),
+            frame.slot(0),
+            frame.slot(1),
+            0,
+            0,
+            0,
+            0,
+            0);
+        Native.check((int) result, frame.getLong(1));
+        return Native.takeText(frame.getLong(0));
+      }
     } finally {
       cluster.release();
     }
@@ -539,13 +1148,20 @@ final class C {
   static void clusterSet(Handle cluster, String key, String value) {
     var raw = cluster.acquire();
     try {
-      var stored = new long[1];
-      var result = Jni.clusterSet(
-          raw,
-          Native.text("key", key),
-          Native.text("value", value),
-          stored);
-      Native.check((int) result, stored[0]);
+      try (var frame = new Frame(1)) {
+        var result = Downcall.call(
+            CLUSTER_SET,
+            raw,
+            frame.text("key", key),
+            frame.text("value", value),
+            frame.slot(0),
+            0,
+            0,
+            0,
+            0,
+            0);
+        Native.check((int) result, frame.getLong(0));
+      }
     } finally {
       cluster.release();
     }
@@ -560,15 +1176,21 @@ final class C {
       int weight) {
     var raw = cluster.acquire();
     try {
-      var stored = new long[3];
-      var result = Jni.clusterGroupWithWeight(
-          raw,
-          Native.text("name", name),
-          sharesState ? 1 : 0,
-          weight,
-          stored);
-      Native.check((int) result, stored[2]);
-      return new ClusterGroupWithWeightResult(stored[0], stored[1]);
+      try (var frame = new Frame(3)) {
+        var result = Downcall.call(
+            CLUSTER_GROUP_WITH_WEIGHT,
+            raw,
+            frame.text("name", name),
+            sharesState ? 1 : 0,
+            weight & 0xff,
+            frame.slot(0),
+            frame.slot(1),
+            frame.slot(2),
+            0,
+            0);
+        Native.check((int) result, frame.getLong(2));
+        return new ClusterGroupWithWeightResult(frame.getLong(0), frame.getLong(1));
+      }
     } finally {
       cluster.release();
     }
@@ -579,10 +1201,21 @@ final class C {
   static ClusterGroupForSendingResult clusterGroupForSending(Handle cluster, String name) {
     var raw = cluster.acquire();
     try {
-      var stored = new long[3];
-      var result = Jni.clusterGroupForSending(raw, Native.text("name", name), stored);
-      Native.check((int) result, stored[2]);
-      return new ClusterGroupForSendingResult(stored[0], stored[1]);
+      try (var frame = new Frame(3)) {
+        var result = Downcall.call(
+            CLUSTER_GROUP_FOR_SENDING,
+            raw,
+            frame.text("name", name),
+            frame.slot(0),
+            frame.slot(1),
+            frame.slot(2),
+            0,
+            0,
+            0,
+            0);
+        Native.check((int) result, frame.getLong(2));
+        return new ClusterGroupForSendingResult(frame.getLong(0), frame.getLong(1));
+      }
     } finally {
       cluster.release();
     }
@@ -591,10 +1224,11 @@ final class C {
   static long groupMembers(Handle group) {
     var raw = group.acquire();
     try {
-      var stored = new long[2];
-      var result = Jni.groupMembers(raw, stored);
-      Native.check((int) result, stored[1]);
-      return stored[0];
+      try (var frame = new Frame(2)) {
+        var result = Downcall.call(GROUP_MEMBERS, raw, frame.slot(0), frame.slot(1), 0, 0, 0, 0, 0, 0);
+        Native.check((int) result, frame.getLong(1));
+        return frame.getLong(0);
+      }
     } finally {
       group.release();
     }
@@ -603,10 +1237,21 @@ final class C {
   static long groupOwner(Handle group, byte[] key) {
     var raw = group.acquire();
     try {
-      var stored = new long[2];
-      var result = Jni.groupOwner(raw, Objects.requireNonNull(key, "key"), stored);
-      Native.check((int) result, stored[1]);
-      return stored[0];
+      try (var frame = new Frame(2)) {
+        var result = Downcall.call(
+            GROUP_OWNER,
+            raw,
+            frame.bytes("key", key),
+            key.length,
+            frame.slot(0),
+            frame.slot(1),
+            0,
+            0,
+            0,
+            0);
+        Native.check((int) result, frame.getLong(1));
+        return frame.getLong(0);
+      }
     } finally {
       group.release();
     }
@@ -615,9 +1260,20 @@ final class C {
   static void groupPost(Handle group, byte[] bytes) {
     var raw = group.acquire();
     try {
-      var stored = new long[1];
-      var result = Jni.groupPost(raw, Objects.requireNonNull(bytes, "bytes"), stored);
-      Native.check((int) result, stored[0]);
+      try (var frame = new Frame(1)) {
+        var result = Downcall.call(
+            GROUP_POST,
+            raw,
+            frame.bytes("bytes", bytes),
+            bytes.length,
+            frame.slot(0),
+            0,
+            0,
+            0,
+            0,
+            0);
+        Native.check((int) result, frame.getLong(0));
+      }
     } finally {
       group.release();
     }
@@ -626,13 +1282,21 @@ final class C {
   static void groupPostTo(Handle group, List<String> members, byte[] bytes) {
     var raw = group.acquire();
     try {
-      var stored = new long[1];
-      var result = Jni.groupPostTo(
-          raw,
-          Native.texts("members", members),
-          Objects.requireNonNull(bytes, "bytes"),
-          stored);
-      Native.check((int) result, stored[0]);
+      try (var frame = new Frame(1)) {
+        var membersCopy = frame.texts("members", members);
+        var result = Downcall.call(
+            GROUP_POST_TO,
+            raw,
+            membersCopy.address(),
+            membersCopy.count(),
+            frame.bytes("bytes", bytes),
+            bytes.length,
+            frame.slot(0),
+            0,
+            0,
+            0);
+        Native.check((int) result, frame.getLong(0));
+      }
     } finally {
       group.release();
     }
@@ -641,15 +1305,21 @@ final class C {
   static long groupStream(Handle group, String node, byte[] bytes, long timeoutMillis) {
     var raw = group.acquire();
     try {
-      var stored = new long[2];
-      var result = Jni.groupStream(
-          raw,
-          Native.text("node", node),
-          Objects.requireNonNull(bytes, "bytes"),
-          timeoutMillis,
-          stored);
-      Native.check((int) result, stored[1]);
-      return stored[0];
+      try (var frame = new Frame(2)) {
+        var result = Downcall.call(
+            GROUP_STREAM,
+            raw,
+            frame.text("node", node),
+            frame.bytes("bytes", bytes),
+            bytes.length,
+            timeoutMillis,
+            frame.slot(0),
+            frame.slot(1),
+            0,
+            0);
+        Native.check((int) result, frame.getLong(1));
+        return frame.getLong(0);
+      }
     } finally {
       group.release();
     }
@@ -658,10 +1328,21 @@ final class C {
   static long groupAsk(Handle group, byte[] bytes, long timeoutMillis) {
     var raw = group.acquire();
     try {
-      var stored = new long[2];
-      var result = Jni.groupAsk(raw, Objects.requireNonNull(bytes, "bytes"), timeoutMillis, stored);
-      Native.check((int) result, stored[1]);
-      return stored[0];
+      try (var frame = new Frame(2)) {
+        var result = Downcall.call(
+            GROUP_ASK,
+            raw,
+            frame.bytes("bytes", bytes),
+            bytes.length,
+            timeoutMillis,
+            frame.slot(0),
+            frame.slot(1),
+            0,
+            0,
+            0);
+        Native.check((int) result, frame.getLong(1));
+        return frame.getLong(0);
+      }
     } finally {
       group.release();
     }
@@ -670,9 +1351,20 @@ final class C {
   static void groupReply(Handle group, long id, byte[] bytes) {
     var raw = group.acquire();
     try {
-      var stored = new long[1];
-      var result = Jni.groupReply(raw, id, Objects.requireNonNull(bytes, "bytes"), stored);
-      Native.check((int) result, stored[0]);
+      try (var frame = new Frame(1)) {
+        var result = Downcall.call(
+            GROUP_REPLY,
+            raw,
+            id,
+            frame.bytes("bytes", bytes),
+            bytes.length,
+            frame.slot(0),
+            0,
+            0,
+            0,
+            0);
+        Native.check((int) result, frame.getLong(0));
+      }
     } finally {
       group.release();
     }
@@ -681,9 +1373,20 @@ final class C {
   static void groupRefuse(Handle group, long id, String reason) {
     var raw = group.acquire();
     try {
-      var stored = new long[1];
-      var result = Jni.groupRefuse(raw, id, Native.text("reason", reason), stored);
-      Native.check((int) result, stored[0]);
+      try (var frame = new Frame(1)) {
+        var result = Downcall.call(
+            GROUP_REFUSE,
+            raw,
+            id,
+            frame.text("reason", reason),
+            frame.slot(0),
+            0,
+            0,
+            0,
+            0,
+            0);
+        Native.check((int) result, frame.getLong(0));
+      }
     } finally {
       group.release();
     }
@@ -692,7 +1395,7 @@ final class C {
   static void groupCountFailure(Handle group) {
     var raw = group.acquire();
     try {
-      Jni.groupCountFailure(raw, null);
+      Downcall.call(GROUP_COUNT_FAILURE, raw, 0, 0, 0, 0, 0, 0, 0, 0);
     } finally {
       group.release();
     }
@@ -701,15 +1404,21 @@ final class C {
   static long groupOwners(Handle group, byte[] key, long most, boolean nearestFirst) {
     var raw = group.acquire();
     try {
-      var stored = new long[2];
-      var result = Jni.groupOwners(
-          raw,
-          Objects.requireNonNull(key, "key"),
-          Arguments.notNegative("most", most),
-          nearestFirst ? 1 : 0,
-          stored);
-      Native.check((int) result, stored[1]);
-      return stored[0];
+      try (var frame = new Frame(2)) {
+        var result = Downcall.call(
+            GROUP_OWNERS,
+            raw,
+            frame.bytes("key", key),
+            key.length,
+            Arguments.notNegative("most", most),
+            nearestFirst ? 1 : 0,
+            frame.slot(0),
+            frame.slot(1),
+            0,
+            0);
+        Native.check((int) result, frame.getLong(1));
+        return frame.getLong(0);
+      }
     } finally {
       group.release();
     }
@@ -718,9 +1427,10 @@ final class C {
   static void groupSetWeight(Handle group, int weight) {
     var raw = group.acquire();
     try {
-      var stored = new long[1];
-      var result = Jni.groupSetWeight(raw, weight, stored);
-      Native.check((int) result, stored[0]);
+      try (var frame = new Frame(1)) {
+        var result = Downcall.call(GROUP_SET_WEIGHT, raw, weight & 0xff, frame.slot(0), 0, 0, 0, 0, 0, 0);
+        Native.check((int) result, frame.getLong(0));
+      }
     } finally {
       group.release();
     }
@@ -729,9 +1439,21 @@ final class C {
   static void groupShare(Handle group, List<String> keys, int weight) {
     var raw = group.acquire();
     try {
-      var stored = new long[1];
-      var result = Jni.groupShare(raw, Native.texts("keys", keys), weight, stored);
-      Native.check((int) result, stored[0]);
+      try (var frame = new Frame(1)) {
+        var keysCopy = frame.texts("keys", keys);
+        var result = Downcall.call(
+            GROUP_SHARE,
+            raw,
+            keysCopy.address(),
+            keysCopy.count(),
+            weight & 0xff,
+            frame.slot(0),
+            0,
+            0,
+            0,
+            0);
+        Native.check((int) result, frame.getLong(0));
+      }
     } finally {
       group.release();
     }
@@ -740,9 +1462,21 @@ final class C {
   static void groupShareExclusively(Handle group, List<String> keys, int weight) {
     var raw = group.acquire();
     try {
-      var stored = new long[1];
-      var result = Jni.groupShareExclusively(raw, Native.texts("keys", keys), weight, stored);
-      Native.check((int) result, stored[0]);
+      try (var frame = new Frame(1)) {
+        var keysCopy = frame.texts("keys", keys);
+        var result = Downcall.call(
+            GROUP_SHARE_EXCLUSIVELY,
+            raw,
+            keysCopy.address(),
+            keysCopy.count(),
+            weight & 0xff,
+            frame.slot(0),
+            0,
+            0,
+            0,
+            0);
+        Native.check((int) result, frame.getLong(0));
+      }
     } finally {
       group.release();
     }
@@ -751,10 +1485,21 @@ final class C {
   static long groupToken(Handle group, String key) {
     var raw = group.acquire();
     try {
-      var stored = new long[2];
-      var result = Jni.groupToken(raw, Native.text("key", key), stored);
-      Native.check((int) result, stored[1]);
-      return stored[0];
+      try (var frame = new Frame(2)) {
+        var result = Downcall.call(
+            GROUP_TOKEN,
+            raw,
+            frame.text("key", key),
+            frame.slot(0),
+            frame.slot(1),
+            0,
+            0,
+            0,
+            0,
+            0);
+        Native.check((int) result, frame.getLong(1));
+        return frame.getLong(0);
+      }
     } finally {
       group.release();
     }
@@ -763,10 +1508,21 @@ final class C {
   static long groupFence(Handle group, String key) {
     var raw = group.acquire();
     try {
-      var stored = new long[2];
-      var result = Jni.groupFence(raw, Native.text("key", key), stored);
-      Native.check((int) result, stored[1]);
-      return stored[0];
+      try (var frame = new Frame(2)) {
+        var result = Downcall.call(
+            GROUP_FENCE,
+            raw,
+            frame.text("key", key),
+            frame.slot(0),
+            frame.slot(1),
+            0,
+            0,
+            0,
+            0,
+            0);
+        Native.check((int) result, frame.getLong(1));
+        return frame.getLong(0);
+      }
     } finally {
       group.release();
     }
@@ -775,30 +1531,42 @@ final class C {
   static void groupLeave(Handle group) {
     var raw = group.acquire();
     try {
-      Jni.groupLeave(raw, null);
+      Downcall.call(GROUP_LEAVE, raw, 0, 0, 0, 0, 0, 0, 0, 0);
     } finally {
       group.release();
     }
   }
 
   static void groupFree(long group) {
-    Jni.groupFree(group, null);
+    Downcall.call(GROUP_FREE, group, 0, 0, 0, 0, 0, 0, 0, 0);
   }
 
   static String generateKey() {
-    var stored = new long[2];
-    var result = Jni.generateKey(stored);
-    Native.check((int) result, stored[1]);
-    return Native.takeText(stored[0]);
+    try (var frame = new Frame(2)) {
+      var result = Downcall.call(GENERATE_KEY, frame.slot(0), frame.slot(1), 0, 0, 0, 0, 0, 0, 0);
+      Native.check((int) result, frame.getLong(1));
+      return Native.takeText(frame.getLong(0));
+    }
   }
 
   static long clusterKeyringList(Handle cluster) {
     var raw = cluster.acquire();
     try {
-      var stored = new long[2];
-      var result = Jni.clusterKeyringList(raw, stored);
-      Native.check((int) result, stored[1]);
-      return stored[0];
+      try (var frame = new Frame(2)) {
+        var result = Downcall.call(
+            CLUSTER_KEYRING_LIST,
+            raw,
+            frame.slot(0),
+            frame.slot(1),
+            0,
+            0,
+            0,
+            0,
+            0,
+            0);
+        Native.check((int) result, frame.getLong(1));
+        return frame.getLong(0);
+      }
     } finally {
       cluster.release();
     }
@@ -807,10 +1575,21 @@ final class C {
   static String clusterKeyringInstall(Handle cluster, String key) {
     var raw = cluster.acquire();
     try {
-      var stored = new long[2];
-      var result = Jni.clusterKeyringInstall(raw, Native.text("key", key), stored);
-      Native.check((int) result, stored[1]);
-      return Native.takeText(stored[0]);
+      try (var frame = new Frame(2)) {
+        var result = Downcall.call(
+            CLUSTER_KEYRING_INSTALL,
+            raw,
+            frame.text("key", key),
+            frame.slot(0),
+            frame.slot(1),
+            0,
+            0,
+            0,
+            0,
+            0);
+        Native.check((int) result, frame.getLong(1));
+        return Native.takeText(frame.getLong(0));
+      }
     } finally {
       cluster.release();
     }
@@ -819,9 +1598,20 @@ final class C {
   static void clusterKeyringUse(Handle cluster, String keyId) {
     var raw = cluster.acquire();
     try {
-      var stored = new long[1];
-      var result = Jni.clusterKeyringUse(raw, Native.text("keyId", keyId), stored);
-      Native.check((int) result, stored[0]);
+      try (var frame = new Frame(1)) {
+        var result = Downcall.call(
+            CLUSTER_KEYRING_USE,
+            raw,
+            frame.text("keyId", keyId),
+            frame.slot(0),
+            0,
+            0,
+            0,
+            0,
+            0,
+            0);
+        Native.check((int) result, frame.getLong(0));
+      }
     } finally {
       cluster.release();
     }
@@ -830,9 +1620,20 @@ final class C {
   static void clusterKeyringRetire(Handle cluster, String keyId) {
     var raw = cluster.acquire();
     try {
-      var stored = new long[1];
-      var result = Jni.clusterKeyringRetire(raw, Native.text("keyId", keyId), stored);
-      Native.check((int) result, stored[0]);
+      try (var frame = new Frame(1)) {
+        var result = Downcall.call(
+            CLUSTER_KEYRING_RETIRE,
+            raw,
+            frame.text("keyId", keyId),
+            frame.slot(0),
+            0,
+            0,
+            0,
+            0,
+            0,
+            0);
+        Native.check((int) result, frame.getLong(0));
+      }
     } finally {
       cluster.release();
     }
@@ -841,68 +1642,136 @@ final class C {
   static long clusterKeyringReload(Handle cluster) {
     var raw = cluster.acquire();
     try {
-      var stored = new long[2];
-      var result = Jni.clusterKeyringReload(raw, stored);
-      Native.check((int) result, stored[1]);
-      return stored[0];
+      try (var frame = new Frame(2)) {
+        var result = Downcall.call(
+            CLUSTER_KEYRING_RELOAD,
+            raw,
+            frame.slot(0),
+            frame.slot(1),
+            0,
+            0,
+            0,
+            0,
+            0,
+            0);
+        Native.check((int) result, frame.getLong(1));
+        return frame.getLong(0);
+      }
     } finally {
       cluster.release();
     }
   }
 
   static long keysLength(long keys) {
-    var result = Jni.keysLength(keys, null);
+    var result = Downcall.call(KEYS_LENGTH, keys, 0, 0, 0, 0, 0, 0, 0, 0);
     return result;
   }
 
   static String keysId(long keys, long index) {
-    var result = Jni.keysId(keys, Arguments.notNegative("index", index), null);
+    var result = Downcall.call(
+        KEYS_ID,
+        keys,
+        Arguments.notNegative("index", index),
+        0,
+        0,
+        0,
+        0,
+        0,
+        0,
+        0);
     return Native.readText(result);
   }
 
   static boolean keysSeals(long keys, long index) {
-    var result = Jni.keysSeals(keys, Arguments.notNegative("index", index), null);
-    return result != 0;
+    var result = Downcall.call(
+        KEYS_SEALS,
+        keys,
+        Arguments.notNegative("index", index),
+        0,
+        0,
+        0,
+        0,
+        0,
+        0,
+        0);
+    return (byte) result != 0;
   }
 
   static void keysFree(long keys) {
-    Jni.keysFree(keys, null);
+    Downcall.call(KEYS_FREE, keys, 0, 0, 0, 0, 0, 0, 0, 0);
   }
 
   static long keyReportLength(long report) {
-    var result = Jni.keyReportLength(report, null);
+    var result = Downcall.call(KEY_REPORT_LENGTH, report, 0, 0, 0, 0, 0, 0, 0, 0);
     return result;
   }
 
   static String keyReportName(long report, long index) {
-    var result = Jni.keyReportName(report, Arguments.notNegative("index", index), null);
+    var result = Downcall.call(
+        KEY_REPORT_NAME,
+        report,
+        Arguments.notNegative("index", index),
+        0,
+        0,
+        0,
+        0,
+        0,
+        0,
+        0);
     return Native.readText(result);
   }
 
   static boolean keyReportAnswered(long report, long index) {
-    var result = Jni.keyReportAnswered(report, Arguments.notNegative("index", index), null);
-    return result != 0;
+    var result = Downcall.call(
+        KEY_REPORT_ANSWERED,
+        report,
+        Arguments.notNegative("index", index),
+        0,
+        0,
+        0,
+        0,
+        0,
+        0,
+        0);
+    return (byte) result != 0;
   }
 
   static long keyReportKeys(long report, long index) {
-    var result = Jni.keyReportKeys(report, Arguments.notNegative("index", index), null);
+    var result = Downcall.call(
+        KEY_REPORT_KEYS,
+        report,
+        Arguments.notNegative("index", index),
+        0,
+        0,
+        0,
+        0,
+        0,
+        0,
+        0);
     return result;
   }
 
   static void keyReportFree(long report) {
-    Jni.keyReportFree(report, null);
+    Downcall.call(KEY_REPORT_FREE, report, 0, 0, 0, 0, 0, 0, 0, 0);
   }
 
   static void groupWithdraw(Handle group, String subject, String key) {
     var raw = group.acquire();
     try {
-      var stored = new long[1];
-      var result = Jni.groupWithdraw(
-          raw,
-          Native.text("subject", subject),
-          Native.text("key", key),
-          stored);
-      Native.check((int) result, stored[0]);
+      try (var frame = new Frame(1)) {
+        var result = Downcall.call(
+            GROUP_WITHDRAW,
+            raw,
+            frame.text("subject", subject),
+            frame.text("key", key),
+            frame.slot(0),
+            0,
+            0,
+            0,
+            0,
+            0);
+        Native.check((int) result, frame.getLong(0));
+      }
     } finally {
       group.release();
     }
@@ -911,9 +1780,20 @@ final class C {
   static void groupWatchPresence(Handle group, String subject) {
     var raw = group.acquire();
     try {
-      var stored = new long[1];
-      var result = Jni.groupWatchPresence(raw, Native.text("subject", subject), stored);
-      Native.check((int) result, stored[0]);
+      try (var frame = new Frame(1)) {
+        var result = Downcall.call(
+            GROUP_WATCH_PRESENCE,
+            raw,
+            frame.text("subject", subject),
+            frame.slot(0),
+            0,
+            0,
+            0,
+            0,
+            0,
+            0);
+        Native.check((int) result, frame.getLong(0));
+      }
     } finally {
       group.release();
     }
@@ -922,50 +1802,113 @@ final class C {
   static void groupUnwatchPresence(Handle group, String subject) {
     var raw = group.acquire();
     try {
-      var stored = new long[1];
-      var result = Jni.groupUnwatchPresence(raw, Native.text("subject", subject), stored);
-      Native.check((int) result, stored[0]);
+      try (var frame = new Frame(1)) {
+        var result = Downcall.call(
+            GROUP_UNWATCH_PRESENCE,
+            raw,
+            frame.text("subject", subject),
+            frame.slot(0),
+            0,
+            0,
+            0,
+            0,
+            0,
+            0);
+        Native.check((int) result, frame.getLong(0));
+      }
     } finally {
       group.release();
     }
   }
 
   static long presenceLength(long presence) {
-    var result = Jni.presenceLength(presence, null);
+    var result = Downcall.call(PRESENCE_LENGTH, presence, 0, 0, 0, 0, 0, 0, 0, 0);
     return result;
   }
 
   static long presenceNode(long presence, long index) {
-    var result = Jni.presenceNode(presence, Arguments.notNegative("index", index), null);
+    var result = Downcall.call(
+        PRESENCE_NODE,
+        presence,
+        Arguments.notNegative("index", index),
+        0,
+        0,
+        0,
+        0,
+        0,
+        0,
+        0);
     return result;
   }
 
   static String presenceSubject(long presence, long index) {
-    var result = Jni.presenceSubject(presence, Arguments.notNegative("index", index), null);
+    var result = Downcall.call(
+        PRESENCE_SUBJECT,
+        presence,
+        Arguments.notNegative("index", index),
+        0,
+        0,
+        0,
+        0,
+        0,
+        0,
+        0);
     return Native.readText(result);
   }
 
   static String presenceKey(long presence, long index) {
-    var result = Jni.presenceKey(presence, Arguments.notNegative("index", index), null);
+    var result = Downcall.call(
+        PRESENCE_KEY,
+        presence,
+        Arguments.notNegative("index", index),
+        0,
+        0,
+        0,
+        0,
+        0,
+        0,
+        0);
     return Native.readText(result);
   }
 
   static byte[] presenceValue(long presence, long index) {
-    var stored = new long[1];
-    var result = Jni.presenceValue(presence, Arguments.notNegative("index", index), stored);
-    return Jni.readBytes(result, stored[0]);
+    try (var frame = new Frame(1)) {
+      var result = Downcall.call(
+          PRESENCE_VALUE,
+          presence,
+          Arguments.notNegative("index", index),
+          frame.slot(0),
+          0,
+          0,
+          0,
+          0,
+          0,
+          0);
+      return Native.readBytes(result, frame.getLong(0));
+    }
   }
 
   static void presenceFree(long presence) {
-    Jni.presenceFree(presence, null);
+    Downcall.call(PRESENCE_FREE, presence, 0, 0, 0, 0, 0, 0, 0, 0);
   }
 
   static void groupUnsubscribe(Handle group, String subject) {
     var raw = group.acquire();
     try {
-      var stored = new long[1];
-      var result = Jni.groupUnsubscribe(raw, Native.text("subject", subject), stored);
-      Native.check((int) result, stored[0]);
+      try (var frame = new Frame(1)) {
+        var result = Downcall.call(
+            GROUP_UNSUBSCRIBE,
+            raw,
+            frame.text("subject", subject),
+            frame.slot(0),
+            0,
+            0,
+            0,
+            0,
+            0,
+            0);
+        Native.check((int) result, frame.getLong(0));
+      }
     } finally {
       group.release();
     }
@@ -974,147 +1917,221 @@ final class C {
   static void groupPostSubject(Handle group, String subject, byte[] bytes) {
     var raw = group.acquire();
     try {
-      var stored = new long[1];
-      var result = Jni.groupPostSubject(
-          raw,
-          Native.text("subject", subject),
-          Objects.requireNonNull(bytes, "bytes"),
-          stored);
-      Native.check((int) result, stored[0]);
+      try (var frame = new Frame(1)) {
+        var result = Downcall.call(
+            GROUP_POST_SUBJECT,
+            raw,
+            frame.text("subject", subject),
+            frame.bytes("bytes", bytes),
+            bytes.length,
+            frame.slot(0),
+            0,
+            0,
+            0,
+            0);
+        Native.check((int) result, frame.getLong(0));
+      }
     } finally {
       group.release();
     }
   }
 
   static void nodeFree(long node) {
-    Jni.nodeFree(node, null);
+    Downcall.call(NODE_FREE, node, 0, 0, 0, 0, 0, 0, 0, 0);
   }
 
   static void nodesFree(long nodes) {
-    Jni.nodesFree(nodes, null);
+    Downcall.call(NODES_FREE, nodes, 0, 0, 0, 0, 0, 0, 0, 0);
   }
 
   static long whyNode(long why) {
-    var result = Jni.whyNode(why, null);
+    var result = Downcall.call(WHY_NODE, why, 0, 0, 0, 0, 0, 0, 0, 0);
     return result;
   }
 
   static long whySinceMillis(long why) {
-    var result = Jni.whySinceMillis(why, null);
+    var result = Downcall.call(WHY_SINCE_MILLIS, why, 0, 0, 0, 0, 0, 0, 0, 0);
     return result;
   }
 
   static String whySource(long why) {
-    var result = Jni.whySource(why, null);
+    var result = Downcall.call(WHY_SOURCE, why, 0, 0, 0, 0, 0, 0, 0, 0);
     return Native.readText(result);
   }
 
   static long whyWitnessesLength(long why) {
-    var result = Jni.whyWitnessesLength(why, null);
+    var result = Downcall.call(WHY_WITNESSES_LENGTH, why, 0, 0, 0, 0, 0, 0, 0, 0);
     return result;
   }
 
   static String whyWitness(long why, long index) {
-    var result = Jni.whyWitness(why, Arguments.notNegative("index", index), null);
+    var result = Downcall.call(
+        WHY_WITNESS,
+        why,
+        Arguments.notNegative("index", index),
+        0,
+        0,
+        0,
+        0,
+        0,
+        0,
+        0);
     return Native.readText(result);
   }
 
   static boolean whyOwnPingFailed(long why) {
-    var result = Jni.whyOwnPingFailed(why, null);
-    return result != 0;
+    var result = Downcall.call(WHY_OWN_PING_FAILED, why, 0, 0, 0, 0, 0, 0, 0, 0);
+    return (byte) result != 0;
   }
 
   static int whyOwnHealth(long why) {
-    var result = Jni.whyOwnHealth(why, null);
+    var result = Downcall.call(WHY_OWN_HEALTH, why, 0, 0, 0, 0, 0, 0, 0, 0);
     return (int) result;
   }
 
   static String whyAccuser(long why) {
-    var result = Jni.whyAccuser(why, null);
+    var result = Downcall.call(WHY_ACCUSER, why, 0, 0, 0, 0, 0, 0, 0, 0);
     return Native.readText(result);
   }
 
   static long whySuspectedMillis(long why) {
-    var result = Jni.whySuspectedMillis(why, null);
+    var result = Downcall.call(WHY_SUSPECTED_MILLIS, why, 0, 0, 0, 0, 0, 0, 0, 0);
     return result;
   }
 
   static long whyHeardMillis(long why) {
-    var result = Jni.whyHeardMillis(why, null);
+    var result = Downcall.call(WHY_HEARD_MILLIS, why, 0, 0, 0, 0, 0, 0, 0, 0);
     return result;
   }
 
   static int whyWitnessHint(long why, long index) {
-    var result = Jni.whyWitnessHint(why, Arguments.notNegative("index", index), null);
+    var result = Downcall.call(
+        WHY_WITNESS_HINT,
+        why,
+        Arguments.notNegative("index", index),
+        0,
+        0,
+        0,
+        0,
+        0,
+        0,
+        0);
     return (int) result;
   }
 
   static long whyWitnessMillis(long why, long index) {
-    var result = Jni.whyWitnessMillis(why, Arguments.notNegative("index", index), null);
+    var result = Downcall.call(
+        WHY_WITNESS_MILLIS,
+        why,
+        Arguments.notNegative("index", index),
+        0,
+        0,
+        0,
+        0,
+        0,
+        0,
+        0);
     return result;
   }
 
   static int whyOwnHint(long why) {
-    var result = Jni.whyOwnHint(why, null);
+    var result = Downcall.call(WHY_OWN_HINT, why, 0, 0, 0, 0, 0, 0, 0, 0);
     return (int) result;
   }
 
   static long whyHelpersFailedLength(long why) {
-    var result = Jni.whyHelpersFailedLength(why, null);
+    var result = Downcall.call(WHY_HELPERS_FAILED_LENGTH, why, 0, 0, 0, 0, 0, 0, 0, 0);
     return result;
   }
 
   static String whyHelpersFailed(long why, long index) {
-    var result = Jni.whyHelpersFailed(why, Arguments.notNegative("index", index), null);
+    var result = Downcall.call(
+        WHY_HELPERS_FAILED,
+        why,
+        Arguments.notNegative("index", index),
+        0,
+        0,
+        0,
+        0,
+        0,
+        0,
+        0);
     return Native.readText(result);
   }
 
   static long whyHelpersSilentLength(long why) {
-    var result = Jni.whyHelpersSilentLength(why, null);
+    var result = Downcall.call(WHY_HELPERS_SILENT_LENGTH, why, 0, 0, 0, 0, 0, 0, 0, 0);
     return result;
   }
 
   static String whyHelpersSilent(long why, long index) {
-    var result = Jni.whyHelpersSilent(why, Arguments.notNegative("index", index), null);
+    var result = Downcall.call(
+        WHY_HELPERS_SILENT,
+        why,
+        Arguments.notNegative("index", index),
+        0,
+        0,
+        0,
+        0,
+        0,
+        0,
+        0);
     return Native.readText(result);
   }
 
   static long whyStuckGroupsLength(long why) {
-    var result = Jni.whyStuckGroupsLength(why, null);
+    var result = Downcall.call(WHY_STUCK_GROUPS_LENGTH, why, 0, 0, 0, 0, 0, 0, 0, 0);
     return result;
   }
 
   static String whyStuckGroups(long why, long index) {
-    var result = Jni.whyStuckGroups(why, Arguments.notNegative("index", index), null);
+    var result = Downcall.call(
+        WHY_STUCK_GROUPS,
+        why,
+        Arguments.notNegative("index", index),
+        0,
+        0,
+        0,
+        0,
+        0,
+        0,
+        0);
     return Native.readText(result);
   }
 
   static void whyFree(long why) {
-    Jni.whyFree(why, null);
+    Downcall.call(WHY_FREE, why, 0, 0, 0, 0, 0, 0, 0, 0);
   }
 
   static byte[] eventBytes(long event) {
-    var stored = new long[1];
-    var result = Jni.eventBytes(event, stored);
-    return Jni.readBytes(result, stored[0]);
+    try (var frame = new Frame(1)) {
+      var result = Downcall.call(EVENT_BYTES, event, frame.slot(0), 0, 0, 0, 0, 0, 0, 0);
+      return Native.readBytes(result, frame.getLong(0));
+    }
   }
 
   static void eventFree(long event) {
-    Jni.eventFree(event, null);
+    Downcall.call(EVENT_FREE, event, 0, 0, 0, 0, 0, 0, 0, 0);
   }
 
   static long clusterEvents(Handle cluster, int kinds, long capacity, boolean initial) {
     var raw = cluster.acquire();
     try {
-      var stored = new long[2];
-      var result = Jni.clusterEvents(
-          raw,
-          kinds,
-          Arguments.notNegative("capacity", capacity),
-          initial ? 1 : 0,
-          stored);
-      Native.check((int) result, stored[1]);
-      return stored[0];
+      try (var frame = new Frame(2)) {
+        var result = Downcall.call(
+            CLUSTER_EVENTS,
+            raw,
+            kinds,
+            Arguments.notNegative("capacity", capacity),
+            initial ? 1 : 0,
+            frame.slot(0),
+            frame.slot(1),
+            0,
+            0,
+            0);
+        Native.check((int) result, frame.getLong(1));
+        return frame.getLong(0);
+      }
     } finally {
       cluster.release();
     }
@@ -1123,7 +2140,7 @@ final class C {
   static void eventsFeedCallback(Handle events) {
     var raw = events.acquire();
     try {
-      Jni.eventsFeedCallback(raw, null);
+      Downcall.call(EVENTS_FEED_CALLBACK, raw, 0, 0, 0, 0, 0, 0, 0, 0);
     } finally {
       events.release();
     }
@@ -1132,23 +2149,34 @@ final class C {
   static void eventsClose(Handle events) {
     var raw = events.acquire();
     try {
-      Jni.eventsClose(raw, null);
+      Downcall.call(EVENTS_CLOSE, raw, 0, 0, 0, 0, 0, 0, 0, 0);
     } finally {
       events.release();
     }
   }
 
   static void eventsFree(long events) {
-    Jni.eventsFree(events, null);
+    Downcall.call(EVENTS_FREE, events, 0, 0, 0, 0, 0, 0, 0, 0);
   }
 
   static long flatCacheOpen(Handle cluster, String name) {
     var raw = cluster.acquire();
     try {
-      var stored = new long[2];
-      var result = Jni.flatCacheOpen(raw, Native.text("name", name), stored);
-      Native.check((int) result, stored[1]);
-      return stored[0];
+      try (var frame = new Frame(2)) {
+        var result = Downcall.call(
+            FLAT_CACHE_OPEN,
+            raw,
+            frame.text("name", name),
+            frame.slot(0),
+            frame.slot(1),
+            0,
+            0,
+            0,
+            0,
+            0);
+        Native.check((int) result, frame.getLong(1));
+        return frame.getLong(0);
+      }
     } finally {
       cluster.release();
     }
@@ -1157,13 +2185,20 @@ final class C {
   static void flatCacheSend(Handle cache, boolean hasKey, byte[] key) {
     var raw = cache.acquire();
     try {
-      var stored = new long[1];
-      var result = Jni.flatCacheSend(
-          raw,
-          hasKey ? 1 : 0,
-          Objects.requireNonNull(key, "key"),
-          stored);
-      Native.check((int) result, stored[0]);
+      try (var frame = new Frame(1)) {
+        var result = Downcall.call(
+            FLAT_CACHE_SEND,
+            raw,
+            hasKey ? 1 : 0,
+            frame.bytes("key", key),
+            key.length,
+            frame.slot(0),
+            0,
+            0,
+            0,
+            0);
+        Native.check((int) result, frame.getLong(0));
+      }
     } finally {
       cache.release();
     }
@@ -1172,10 +2207,21 @@ final class C {
   static long flatCacheFlushAsync(Handle cache) {
     var raw = cache.acquire();
     try {
-      var stored = new long[2];
-      var result = Jni.flatCacheFlushAsync(raw, stored);
-      Native.check((int) result, stored[1]);
-      return stored[0];
+      try (var frame = new Frame(2)) {
+        var result = Downcall.call(
+            FLAT_CACHE_FLUSH_ASYNC,
+            raw,
+            frame.slot(0),
+            frame.slot(1),
+            0,
+            0,
+            0,
+            0,
+            0,
+            0);
+        Native.check((int) result, frame.getLong(1));
+        return frame.getLong(0);
+      }
     } finally {
       cache.release();
     }
@@ -1184,10 +2230,21 @@ final class C {
   static long flatCacheReadableAsync(Handle cache) {
     var raw = cache.acquire();
     try {
-      var stored = new long[2];
-      var result = Jni.flatCacheReadableAsync(raw, stored);
-      Native.check((int) result, stored[1]);
-      return stored[0];
+      try (var frame = new Frame(2)) {
+        var result = Downcall.call(
+            FLAT_CACHE_READABLE_ASYNC,
+            raw,
+            frame.slot(0),
+            frame.slot(1),
+            0,
+            0,
+            0,
+            0,
+            0,
+            0);
+        Native.check((int) result, frame.getLong(1));
+        return frame.getLong(0);
+      }
     } finally {
       cache.release();
     }
@@ -1198,10 +2255,21 @@ final class C {
   static FlatCacheTakeResult flatCacheTake(Handle cache) {
     var raw = cache.acquire();
     try {
-      var stored = new long[3];
-      var result = Jni.flatCacheTake(raw, stored);
-      Native.check((int) result, stored[2]);
-      return new FlatCacheTakeResult(stored[0] != 0, stored[1] != 0);
+      try (var frame = new Frame(3)) {
+        var result = Downcall.call(
+            FLAT_CACHE_TAKE,
+            raw,
+            frame.slot(0),
+            frame.slot(1),
+            frame.slot(2),
+            0,
+            0,
+            0,
+            0,
+            0);
+        Native.check((int) result, frame.getLong(2));
+        return new FlatCacheTakeResult(frame.getBoolean(0), frame.getBoolean(1));
+      }
     } finally {
       cache.release();
     }
@@ -1210,90 +2278,135 @@ final class C {
   static byte[] flatCacheKey(Handle cache) {
     var raw = cache.acquire();
     try {
-      var stored = new long[1];
-      var result = Jni.flatCacheKey(raw, stored);
-      return Jni.readBytes(result, stored[0]);
+      try (var frame = new Frame(1)) {
+        var result = Downcall.call(FLAT_CACHE_KEY, raw, frame.slot(0), 0, 0, 0, 0, 0, 0, 0);
+        return Native.readBytes(result, frame.getLong(0));
+      }
     } finally {
       cache.release();
     }
   }
 
   static void flatCacheFree(long cache) {
-    Jni.flatCacheFree(cache, null);
+    Downcall.call(FLAT_CACHE_FREE, cache, 0, 0, 0, 0, 0, 0, 0, 0);
   }
 
   record FlatDriverPrepareResult(long cluster, long driver) {}
 
   static FlatDriverPrepareResult flatDriverPrepare(long config, boolean isBorrowing) {
-    var stored = new long[3];
-    var result = Jni.flatDriverPrepare(config, isBorrowing ? 1 : 0, stored);
-    Native.check((int) result, stored[2]);
-    return new FlatDriverPrepareResult(stored[0], stored[1]);
+    try (var frame = new Frame(3)) {
+      var result = Downcall.call(
+          FLAT_DRIVER_PREPARE,
+          config,
+          isBorrowing ? 1 : 0,
+          frame.slot(0),
+          frame.slot(1),
+          frame.slot(2),
+          0,
+          0,
+          0,
+          0);
+      Native.check((int) result, frame.getLong(2));
+      return new FlatDriverPrepareResult(frame.getLong(0), frame.getLong(1));
+    }
   }
 
   static long flatDriverNext(long driver) {
-    var result = Jni.flatDriverNext(driver, null);
+    var result = Downcall.call(FLAT_DRIVER_NEXT, driver, 0, 0, 0, 0, 0, 0, 0, 0);
     return result;
   }
 
   static void flatDriverFree(long driver) {
-    Jni.flatDriverFree(driver, null);
+    Downcall.call(FLAT_DRIVER_FREE, driver, 0, 0, 0, 0, 0, 0, 0, 0);
   }
 
   static byte[] flatCommandWords(long command) {
-    var stored = new long[1];
-    var result = Jni.flatCommandWords(command, stored);
-    return Jni.readBytes(result, stored[0]);
+    try (var frame = new Frame(1)) {
+      var result = Downcall.call(FLAT_COMMAND_WORDS, command, frame.slot(0), 0, 0, 0, 0, 0, 0, 0);
+      return Native.readBytes(result, frame.getLong(0));
+    }
   }
 
   static void flatCommandSucceed(long command, long columns, List<String> values) {
-    var stored = new long[1];
-    var result = Jni.flatCommandSucceed(
-        command,
-        Arguments.notNegative("columns", columns),
-        Native.texts("values", values),
-        stored);
-    Native.check((int) result, stored[0]);
+    try (var frame = new Frame(1)) {
+      var valuesCopy = frame.texts("values", values);
+      var result = Downcall.call(
+          FLAT_COMMAND_SUCCEED,
+          command,
+          Arguments.notNegative("columns", columns),
+          valuesCopy.address(),
+          valuesCopy.count(),
+          frame.slot(0),
+          0,
+          0,
+          0,
+          0);
+      Native.check((int) result, frame.getLong(0));
+    }
   }
 
   static void flatCommandFail(long command, String state, String message) {
-    var stored = new long[1];
-    var result = Jni.flatCommandFail(
-        command,
-        Native.text("state", state),
-        Native.text("message", message),
-        stored);
-    Native.check((int) result, stored[0]);
+    try (var frame = new Frame(1)) {
+      var result = Downcall.call(
+          FLAT_COMMAND_FAIL,
+          command,
+          frame.text("state", state),
+          frame.text("message", message),
+          frame.slot(0),
+          0,
+          0,
+          0,
+          0,
+          0);
+      Native.check((int) result, frame.getLong(0));
+    }
   }
 
   static long flatBorrowEvents(Handle events, long timeoutMillis, long most, ByteBuffer buffer) {
     var raw = events.acquire();
     try {
-      var stored = new long[2];
-      var result = Jni.flatBorrowEvents(
-          raw,
-          timeoutMillis,
-          Arguments.notNegative("most", most),
-          buffer,
-          stored);
-      Native.check((int) result, stored[1]);
-      return stored[0];
+      try (var frame = new Frame(2)) {
+        var result = Downcall.call(
+            FLAT_BORROW_EVENTS,
+            raw,
+            timeoutMillis,
+            Arguments.notNegative("most", most),
+            Native.address(buffer),
+            buffer.capacity(),
+            frame.slot(0),
+            frame.slot(1),
+            0,
+            0);
+        Native.check((int) result, frame.getLong(1));
+        return frame.getLong(0);
+      }
     } finally {
       events.release();
     }
   }
 
   static void flatLoanFree(long loan) {
-    Jni.flatLoanFree(loan, null);
+    Downcall.call(FLAT_LOAN_FREE, loan, 0, 0, 0, 0, 0, 0, 0, 0);
   }
 
   static long flatLogOfCluster(Handle cluster) {
     var raw = cluster.acquire();
     try {
-      var stored = new long[2];
-      var result = Jni.flatLogOfCluster(raw, stored);
-      Native.check((int) result, stored[1]);
-      return stored[0];
+      try (var frame = new Frame(2)) {
+        var result = Downcall.call(
+            FLAT_LOG_OF_CLUSTER,
+            raw,
+            frame.slot(0),
+            frame.slot(1),
+            0,
+            0,
+            0,
+            0,
+            0,
+            0);
+        Native.check((int) result, frame.getLong(1));
+        return frame.getLong(0);
+      }
     } finally {
       cluster.release();
     }
@@ -1307,34 +2420,65 @@ final class C {
       String line) {}
 
   static FlatLogNextOfClusterResult flatLogNextOfCluster(long log) {
-    var stored = new long[4];
-    var result = Jni.flatLogNextOfCluster(log, stored);
-    return new FlatLogNextOfClusterResult(
-        result != 0,
-        (int) stored[0],
-        Native.takeText(stored[1]),
-        Native.takeText(stored[2]),
-        Native.takeText(stored[3]));
+    try (var frame = new Frame(4)) {
+      var result = Downcall.call(
+          FLAT_LOG_NEXT_OF_CLUSTER,
+          log,
+          frame.slot(0),
+          frame.slot(1),
+          frame.slot(2),
+          frame.slot(3),
+          0,
+          0,
+          0,
+          0);
+      return new FlatLogNextOfClusterResult(
+          (byte) result != 0,
+          frame.getInt(0),
+          Native.takeText(frame.getLong(1)),
+          Native.takeText(frame.getLong(2)),
+          Native.takeText(frame.getLong(3)));
+    }
   }
 
   static void flatLogFree(long log) {
-    Jni.flatLogFree(log, null);
+    Downcall.call(FLAT_LOG_FREE, log, 0, 0, 0, 0, 0, 0, 0, 0);
   }
 
   static long flatReadNode(long node, ByteBuffer buffer) {
-    var result = Jni.flatReadNode(node, buffer, null);
+    var result = Downcall.call(
+        FLAT_READ_NODE,
+        node,
+        Native.address(buffer),
+        buffer.capacity(),
+        0,
+        0,
+        0,
+        0,
+        0,
+        0);
     return result;
   }
 
   static long flatReadNodes(long nodes, ByteBuffer buffer) {
-    var result = Jni.flatReadNodes(nodes, buffer, null);
+    var result = Downcall.call(
+        FLAT_READ_NODES,
+        nodes,
+        Native.address(buffer),
+        buffer.capacity(),
+        0,
+        0,
+        0,
+        0,
+        0,
+        0);
     return result;
   }
 
   static long flatTableRevision(Handle cluster) {
     var raw = cluster.acquire();
     try {
-      var result = Jni.flatTableRevision(raw, null);
+      var result = Downcall.call(FLAT_TABLE_REVISION, raw, 0, 0, 0, 0, 0, 0, 0, 0);
       return result;
     } finally {
       cluster.release();
@@ -1344,7 +2488,7 @@ final class C {
   static long flatGroupDigest(Handle group) {
     var raw = group.acquire();
     try {
-      var result = Jni.flatGroupDigest(raw, null);
+      var result = Downcall.call(FLAT_GROUP_DIGEST, raw, 0, 0, 0, 0, 0, 0, 0, 0);
       return result;
     } finally {
       group.release();
@@ -1354,10 +2498,11 @@ final class C {
   static long flatNodeWithId(Handle cluster, long id) {
     var raw = cluster.acquire();
     try {
-      var stored = new long[2];
-      var result = Jni.flatNodeWithId(raw, id, stored);
-      Native.check((int) result, stored[1]);
-      return stored[0];
+      try (var frame = new Frame(2)) {
+        var result = Downcall.call(FLAT_NODE_WITH_ID, raw, id, frame.slot(0), frame.slot(1), 0, 0, 0, 0, 0);
+        Native.check((int) result, frame.getLong(1));
+        return frame.getLong(0);
+      }
     } finally {
       cluster.release();
     }
@@ -1368,10 +2513,21 @@ final class C {
   static FlatNodeIdResult flatNodeId(Handle cluster, String nameOrAddress) {
     var raw = cluster.acquire();
     try {
-      var stored = new long[3];
-      var result = Jni.flatNodeId(raw, Native.text("nameOrAddress", nameOrAddress), stored);
-      Native.check((int) result, stored[2]);
-      return new FlatNodeIdResult(stored[0], stored[1]);
+      try (var frame = new Frame(3)) {
+        var result = Downcall.call(
+            FLAT_NODE_ID,
+            raw,
+            frame.text("nameOrAddress", nameOrAddress),
+            frame.slot(0),
+            frame.slot(1),
+            frame.slot(2),
+            0,
+            0,
+            0,
+            0);
+        Native.check((int) result, frame.getLong(2));
+        return new FlatNodeIdResult(frame.getLong(0), frame.getLong(1));
+      }
     } finally {
       cluster.release();
     }
@@ -1382,10 +2538,21 @@ final class C {
   static FlatLeaderIdResult flatLeaderId(Handle cluster) {
     var raw = cluster.acquire();
     try {
-      var stored = new long[3];
-      var result = Jni.flatLeaderId(raw, stored);
-      Native.check((int) result, stored[2]);
-      return new FlatLeaderIdResult(stored[0], stored[1]);
+      try (var frame = new Frame(3)) {
+        var result = Downcall.call(
+            FLAT_LEADER_ID,
+            raw,
+            frame.slot(0),
+            frame.slot(1),
+            frame.slot(2),
+            0,
+            0,
+            0,
+            0,
+            0);
+        Native.check((int) result, frame.getLong(2));
+        return new FlatLeaderIdResult(frame.getLong(0), frame.getLong(1));
+      }
     } finally {
       cluster.release();
     }
@@ -1400,15 +2567,23 @@ final class C {
       List<String> values) {
     var raw = cluster.acquire();
     try {
-      var stored = new long[3];
-      var result = Jni.flatOwnerId(
-          raw,
-          Objects.requireNonNull(key, "key"),
-          Native.texts("names", names),
-          Native.texts("values", values),
-          stored);
-      Native.check((int) result, stored[2]);
-      return new FlatOwnerIdResult(stored[0], stored[1]);
+      try (var frame = new Frame(3)) {
+        var namesCopy = frame.texts("names", names);
+        var valuesCopy = frame.texts("values", values);
+        var result = Downcall.call(
+            FLAT_OWNER_ID,
+            raw,
+            frame.bytes("key", key),
+            key.length,
+            namesCopy.address(),
+            valuesCopy.address(),
+            valuesCopy.count(),
+            frame.slot(0),
+            frame.slot(1),
+            frame.slot(2));
+        Native.check((int) result, frame.getLong(2));
+        return new FlatOwnerIdResult(frame.getLong(0), frame.getLong(1));
+      }
     } finally {
       cluster.release();
     }
@@ -1419,10 +2594,21 @@ final class C {
   static FlatGroupOwnerIdResult flatGroupOwnerId(Handle group, byte[] key) {
     var raw = group.acquire();
     try {
-      var stored = new long[3];
-      var result = Jni.flatGroupOwnerId(raw, Objects.requireNonNull(key, "key"), stored);
-      Native.check((int) result, stored[2]);
-      return new FlatGroupOwnerIdResult(stored[0], stored[1]);
+      try (var frame = new Frame(3)) {
+        var result = Downcall.call(
+            FLAT_GROUP_OWNER_ID,
+            raw,
+            frame.bytes("key", key),
+            key.length,
+            frame.slot(0),
+            frame.slot(1),
+            frame.slot(2),
+            0,
+            0,
+            0);
+        Native.check((int) result, frame.getLong(2));
+        return new FlatGroupOwnerIdResult(frame.getLong(0), frame.getLong(1));
+      }
     } finally {
       group.release();
     }
@@ -1431,10 +2617,21 @@ final class C {
   static long flatServeBegin(Handle group, long requests, long bytes) {
     var raw = group.acquire();
     try {
-      var stored = new long[2];
-      var result = Jni.flatServeBegin(raw, requests, bytes, stored);
-      Native.check((int) result, stored[1]);
-      return stored[0];
+      try (var frame = new Frame(2)) {
+        var result = Downcall.call(
+            FLAT_SERVE_BEGIN,
+            raw,
+            requests,
+            bytes,
+            frame.slot(0),
+            frame.slot(1),
+            0,
+            0,
+            0,
+            0);
+        Native.check((int) result, frame.getLong(1));
+        return frame.getLong(0);
+      }
     } finally {
       group.release();
     }
@@ -1443,9 +2640,20 @@ final class C {
   static void flatServeRespond(Handle group, long id, byte[] bytes) {
     var raw = group.acquire();
     try {
-      var stored = new long[1];
-      var result = Jni.flatServeRespond(raw, id, Objects.requireNonNull(bytes, "bytes"), stored);
-      Native.check((int) result, stored[0]);
+      try (var frame = new Frame(1)) {
+        var result = Downcall.call(
+            FLAT_SERVE_RESPOND,
+            raw,
+            id,
+            frame.bytes("bytes", bytes),
+            bytes.length,
+            frame.slot(0),
+            0,
+            0,
+            0,
+            0);
+        Native.check((int) result, frame.getLong(0));
+      }
     } finally {
       group.release();
     }
@@ -1454,10 +2662,21 @@ final class C {
   static boolean flatServePart(Handle group, long id, byte[] bytes) {
     var raw = group.acquire();
     try {
-      var stored = new long[2];
-      var result = Jni.flatServePart(raw, id, Objects.requireNonNull(bytes, "bytes"), stored);
-      Native.check((int) result, stored[1]);
-      return stored[0] != 0;
+      try (var frame = new Frame(2)) {
+        var result = Downcall.call(
+            FLAT_SERVE_PART,
+            raw,
+            id,
+            frame.bytes("bytes", bytes),
+            bytes.length,
+            frame.slot(0),
+            frame.slot(1),
+            0,
+            0,
+            0);
+        Native.check((int) result, frame.getLong(1));
+        return frame.getBoolean(0);
+      }
     } finally {
       group.release();
     }
@@ -1466,10 +2685,21 @@ final class C {
   static boolean flatServeIsCancelled(Handle group, long id) {
     var raw = group.acquire();
     try {
-      var stored = new long[2];
-      var result = Jni.flatServeIsCancelled(raw, id, stored);
-      Native.check((int) result, stored[1]);
-      return stored[0] != 0;
+      try (var frame = new Frame(2)) {
+        var result = Downcall.call(
+            FLAT_SERVE_IS_CANCELLED,
+            raw,
+            id,
+            frame.slot(0),
+            frame.slot(1),
+            0,
+            0,
+            0,
+            0,
+            0);
+        Native.check((int) result, frame.getLong(1));
+        return frame.getBoolean(0);
+      }
     } finally {
       group.release();
     }
@@ -1478,9 +2708,20 @@ final class C {
   static void flatServeDecline(Handle group, long id, String reason) {
     var raw = group.acquire();
     try {
-      var stored = new long[1];
-      var result = Jni.flatServeDecline(raw, id, Native.text("reason", reason), stored);
-      Native.check((int) result, stored[0]);
+      try (var frame = new Frame(1)) {
+        var result = Downcall.call(
+            FLAT_SERVE_DECLINE,
+            raw,
+            id,
+            frame.text("reason", reason),
+            frame.slot(0),
+            0,
+            0,
+            0,
+            0,
+            0);
+        Native.check((int) result, frame.getLong(0));
+      }
     } finally {
       group.release();
     }
@@ -1489,16 +2730,21 @@ final class C {
   static String flatServeFail(Handle group, String kind, String origin, long id, String reason) {
     var raw = group.acquire();
     try {
-      var stored = new long[2];
-      var result = Jni.flatServeFail(
-          raw,
-          Native.text("kind", kind),
-          Native.text("origin", origin),
-          id,
-          Native.text("reason", reason),
-          stored);
-      Native.check((int) result, stored[1]);
-      return Native.takeText(stored[0]);
+      try (var frame = new Frame(2)) {
+        var result = Downcall.call(
+            FLAT_SERVE_FAIL,
+            raw,
+            frame.text("kind", kind),
+            frame.text("origin", origin),
+            id,
+            frame.text("reason", reason),
+            frame.slot(0),
+            frame.slot(1),
+            0,
+            0);
+        Native.check((int) result, frame.getLong(1));
+        return Native.takeText(frame.getLong(0));
+      }
     } finally {
       group.release();
     }
@@ -1507,9 +2753,10 @@ final class C {
   static void flatServeReject(Handle group, long id) {
     var raw = group.acquire();
     try {
-      var stored = new long[1];
-      var result = Jni.flatServeReject(raw, id, stored);
-      Native.check((int) result, stored[0]);
+      try (var frame = new Frame(1)) {
+        var result = Downcall.call(FLAT_SERVE_REJECT, raw, id, frame.slot(0), 0, 0, 0, 0, 0, 0);
+        Native.check((int) result, frame.getLong(0));
+      }
     } finally {
       group.release();
     }
@@ -1518,9 +2765,10 @@ final class C {
   static void flatServeLagged(Handle group, long missed) {
     var raw = group.acquire();
     try {
-      var stored = new long[1];
-      var result = Jni.flatServeLagged(raw, missed, stored);
-      Native.check((int) result, stored[0]);
+      try (var frame = new Frame(1)) {
+        var result = Downcall.call(FLAT_SERVE_LAGGED, raw, missed, frame.slot(0), 0, 0, 0, 0, 0, 0);
+        Native.check((int) result, frame.getLong(0));
+      }
     } finally {
       group.release();
     }
@@ -1529,9 +2777,10 @@ final class C {
   static void flatServeCancel(Handle group) {
     var raw = group.acquire();
     try {
-      var stored = new long[1];
-      var result = Jni.flatServeCancel(raw, stored);
-      Native.check((int) result, stored[0]);
+      try (var frame = new Frame(1)) {
+        var result = Downcall.call(FLAT_SERVE_CANCEL, raw, frame.slot(0), 0, 0, 0, 0, 0, 0, 0);
+        Native.check((int) result, frame.getLong(0));
+      }
     } finally {
       group.release();
     }
@@ -1540,26 +2789,29 @@ final class C {
   static void flatServeEnd(Handle group, boolean hasFailed) {
     var raw = group.acquire();
     try {
-      var stored = new long[1];
-      var result = Jni.flatServeEnd(raw, hasFailed ? 1 : 0, stored);
-      Native.check((int) result, stored[0]);
+      try (var frame = new Frame(1)) {
+        var result = Downcall.call(FLAT_SERVE_END, raw, hasFailed ? 1 : 0, frame.slot(0), 0, 0, 0, 0, 0, 0);
+        Native.check((int) result, frame.getLong(0));
+      }
     } finally {
       group.release();
     }
   }
 
   static void flatSharedConfig(long config) {
-    var stored = new long[1];
-    var result = Jni.flatSharedConfig(config, stored);
-    Native.check((int) result, stored[0]);
+    try (var frame = new Frame(1)) {
+      var result = Downcall.call(FLAT_SHARED_CONFIG, config, frame.slot(0), 0, 0, 0, 0, 0, 0, 0);
+      Native.check((int) result, frame.getLong(0));
+    }
   }
 
   static void flatSharedCheck(Handle cluster, long config) {
     var raw = cluster.acquire();
     try {
-      var stored = new long[1];
-      var result = Jni.flatSharedCheck(raw, config, stored);
-      Native.check((int) result, stored[0]);
+      try (var frame = new Frame(1)) {
+        var result = Downcall.call(FLAT_SHARED_CHECK, raw, config, frame.slot(0), 0, 0, 0, 0, 0, 0);
+        Native.check((int) result, frame.getLong(0));
+      }
     } finally {
       cluster.release();
     }
@@ -1568,10 +2820,21 @@ final class C {
   static long flatReadableAsync(Handle events) {
     var raw = events.acquire();
     try {
-      var stored = new long[2];
-      var result = Jni.flatReadableAsync(raw, stored);
-      Native.check((int) result, stored[1]);
-      return stored[0];
+      try (var frame = new Frame(2)) {
+        var result = Downcall.call(
+            FLAT_READABLE_ASYNC,
+            raw,
+            frame.slot(0),
+            frame.slot(1),
+            0,
+            0,
+            0,
+            0,
+            0,
+            0);
+        Native.check((int) result, frame.getLong(1));
+        return frame.getLong(0);
+      }
     } finally {
       events.release();
     }
@@ -1580,9 +2843,10 @@ final class C {
   static void flatCheckDelivery(Handle cluster) {
     var raw = cluster.acquire();
     try {
-      var stored = new long[1];
-      var result = Jni.flatCheckDelivery(raw, stored);
-      Native.check((int) result, stored[0]);
+      try (var frame = new Frame(1)) {
+        var result = Downcall.call(FLAT_CHECK_DELIVERY, raw, frame.slot(0), 0, 0, 0, 0, 0, 0, 0);
+        Native.check((int) result, frame.getLong(0));
+      }
     } finally {
       cluster.release();
     }
@@ -1591,7 +2855,7 @@ final class C {
   static void flatLeaveUnconfirmed(Handle group, boolean hasStopped) {
     var raw = group.acquire();
     try {
-      Jni.flatLeaveUnconfirmed(raw, hasStopped ? 1 : 0, null);
+      Downcall.call(FLAT_LEAVE_UNCONFIRMED, raw, hasStopped ? 1 : 0, 0, 0, 0, 0, 0, 0, 0);
     } finally {
       group.release();
     }
@@ -1600,8 +2864,8 @@ final class C {
   static boolean flatIsNodeRunning(Handle cluster) {
     var raw = cluster.acquire();
     try {
-      var result = Jni.flatIsNodeRunning(raw, null);
-      return result != 0;
+      var result = Downcall.call(FLAT_IS_NODE_RUNNING, raw, 0, 0, 0, 0, 0, 0, 0, 0);
+      return (byte) result != 0;
     } finally {
       cluster.release();
     }
@@ -1610,7 +2874,7 @@ final class C {
   static void flatRunStop(Handle run) {
     var raw = run.acquire();
     try {
-      Jni.flatRunStop(raw, null);
+      Downcall.call(FLAT_RUN_STOP, raw, 0, 0, 0, 0, 0, 0, 0, 0);
     } finally {
       run.release();
     }
@@ -1619,7 +2883,7 @@ final class C {
   static void flatRunNoteStop(Handle run) {
     var raw = run.acquire();
     try {
-      Jni.flatRunNoteStop(raw, null);
+      Downcall.call(FLAT_RUN_NOTE_STOP, raw, 0, 0, 0, 0, 0, 0, 0, 0);
     } finally {
       run.release();
     }
@@ -1628,7 +2892,7 @@ final class C {
   static void flatRunNoteIdle(Handle run) {
     var raw = run.acquire();
     try {
-      Jni.flatRunNoteIdle(raw, null);
+      Downcall.call(FLAT_RUN_NOTE_IDLE, raw, 0, 0, 0, 0, 0, 0, 0, 0);
     } finally {
       run.release();
     }
@@ -1637,8 +2901,10 @@ final class C {
   static boolean clusterJobIsLeader(Handle cluster, String job) {
     var raw = cluster.acquire();
     try {
-      var result = Jni.clusterJobIsLeader(raw, Native.text("job", job), null);
-      return result != 0;
+      try (var frame = new Frame(0)) {
+        var result = Downcall.call(CLUSTER_JOB_IS_LEADER, raw, frame.text("job", job), 0, 0, 0, 0, 0, 0, 0);
+        return (byte) result != 0;
+      }
     } finally {
       cluster.release();
     }
@@ -1649,10 +2915,25 @@ final class C {
   static ClusterJobLeaseResult clusterJobLease(Handle cluster, String job) {
     var raw = cluster.acquire();
     try {
-      var stored = new long[5];
-      var result = Jni.clusterJobLease(raw, Native.text("job", job), stored);
-      Native.check((int) result, stored[4]);
-      return new ClusterJobLeaseResult(stored[0] != 0, stored[1], stored[2], (int) stored[3]);
+      try (var frame = new Frame(5)) {
+        var result = Downcall.call(
+            CLUSTER_JOB_LEASE,
+            raw,
+            frame.text("job", job),
+            frame.slot(0),
+            frame.slot(1),
+            frame.slot(2),
+            frame.slot(3),
+            frame.slot(4),
+            0,
+            0);
+        Native.check((int) result, frame.getLong(4));
+        return new ClusterJobLeaseResult(
+            frame.getBoolean(0),
+            frame.getLong(1),
+            frame.getLong(2),
+            frame.getInt(3));
+      }
     } finally {
       cluster.release();
     }
@@ -1668,18 +2949,21 @@ final class C {
       long leaseMillis) {
     var raw = cluster.acquire();
     try {
-      var stored = new long[2];
-      var result = Jni.clusterRunTaskWithLease(
-          raw,
-          Native.text("name", name),
-          scheduledMillis,
-          graceMillis,
-          retries,
-          Native.text("overlap", overlap),
-          leaseMillis,
-          stored);
-      Native.check((int) result, stored[1]);
-      return stored[0];
+      try (var frame = new Frame(2)) {
+        var result = Downcall.call(
+            CLUSTER_RUN_TASK_WITH_LEASE,
+            raw,
+            frame.text("name", name),
+            scheduledMillis,
+            graceMillis,
+            retries,
+            frame.text("overlap", overlap),
+            leaseMillis,
+            frame.slot(0),
+            frame.slot(1));
+        Native.check((int) result, frame.getLong(1));
+        return frame.getLong(0);
+      }
     } finally {
       cluster.release();
     }
@@ -1688,14 +2972,21 @@ final class C {
   static long clusterRunAsLeader(Handle cluster, String job, long progressTimeoutMillis) {
     var raw = cluster.acquire();
     try {
-      var stored = new long[2];
-      var result = Jni.clusterRunAsLeader(
-          raw,
-          Native.text("job", job),
-          progressTimeoutMillis,
-          stored);
-      Native.check((int) result, stored[1]);
-      return stored[0];
+      try (var frame = new Frame(2)) {
+        var result = Downcall.call(
+            CLUSTER_RUN_AS_LEADER,
+            raw,
+            frame.text("job", job),
+            progressTimeoutMillis,
+            frame.slot(0),
+            frame.slot(1),
+            0,
+            0,
+            0,
+            0);
+        Native.check((int) result, frame.getLong(1));
+        return frame.getLong(0);
+      }
     } finally {
       cluster.release();
     }
@@ -1704,7 +2995,7 @@ final class C {
   static void runCancel(Handle run) {
     var raw = run.acquire();
     try {
-      Jni.runCancel(raw, null);
+      Downcall.call(RUN_CANCEL, raw, 0, 0, 0, 0, 0, 0, 0, 0);
     } finally {
       run.release();
     }
@@ -1713,7 +3004,7 @@ final class C {
   static long runToken(Handle run) {
     var raw = run.acquire();
     try {
-      var result = Jni.runToken(raw, null);
+      var result = Downcall.call(RUN_TOKEN, raw, 0, 0, 0, 0, 0, 0, 0, 0);
       return result;
     } finally {
       run.release();
@@ -1723,7 +3014,7 @@ final class C {
   static int runAttempt(Handle run) {
     var raw = run.acquire();
     try {
-      var result = Jni.runAttempt(raw, null);
+      var result = Downcall.call(RUN_ATTEMPT, raw, 0, 0, 0, 0, 0, 0, 0, 0);
       return (int) result;
     } finally {
       run.release();
@@ -1733,8 +3024,8 @@ final class C {
   static boolean runIsHeld(Handle run) {
     var raw = run.acquire();
     try {
-      var result = Jni.runIsHeld(raw, null);
-      return result != 0;
+      var result = Downcall.call(RUN_IS_HELD, raw, 0, 0, 0, 0, 0, 0, 0, 0);
+      return (byte) result != 0;
     } finally {
       run.release();
     }
@@ -1743,83 +3034,203 @@ final class C {
   static void runProgress(Handle run) {
     var raw = run.acquire();
     try {
-      Jni.runProgress(raw, null);
+      Downcall.call(RUN_PROGRESS, raw, 0, 0, 0, 0, 0, 0, 0, 0);
     } finally {
       run.release();
     }
   }
 
   static void runFree(long run) {
-    Jni.runFree(run, null);
+    Downcall.call(RUN_FREE, run, 0, 0, 0, 0, 0, 0, 0, 0);
   }
 
   static long tasksLength(long tasks) {
-    var result = Jni.tasksLength(tasks, null);
+    var result = Downcall.call(TASKS_LENGTH, tasks, 0, 0, 0, 0, 0, 0, 0, 0);
     return result;
   }
 
   static String tasksName(long tasks, long index) {
-    var result = Jni.tasksName(tasks, Arguments.notNegative("index", index), null);
+    var result = Downcall.call(
+        TASKS_NAME,
+        tasks,
+        Arguments.notNegative("index", index),
+        0,
+        0,
+        0,
+        0,
+        0,
+        0,
+        0);
     return Native.readText(result);
   }
 
   static long tasksLastSuccessMillis(long tasks, long index) {
-    var result = Jni.tasksLastSuccessMillis(tasks, Arguments.notNegative("index", index), null);
+    var result = Downcall.call(
+        TASKS_LAST_SUCCESS_MILLIS,
+        tasks,
+        Arguments.notNegative("index", index),
+        0,
+        0,
+        0,
+        0,
+        0,
+        0,
+        0);
     return result;
   }
 
   static long tasksLastFailureMillis(long tasks, long index) {
-    var result = Jni.tasksLastFailureMillis(tasks, Arguments.notNegative("index", index), null);
+    var result = Downcall.call(
+        TASKS_LAST_FAILURE_MILLIS,
+        tasks,
+        Arguments.notNegative("index", index),
+        0,
+        0,
+        0,
+        0,
+        0,
+        0,
+        0);
     return result;
   }
 
   static long tasksLastMissedMillis(long tasks, long index) {
-    var result = Jni.tasksLastMissedMillis(tasks, Arguments.notNegative("index", index), null);
+    var result = Downcall.call(
+        TASKS_LAST_MISSED_MILLIS,
+        tasks,
+        Arguments.notNegative("index", index),
+        0,
+        0,
+        0,
+        0,
+        0,
+        0,
+        0);
     return result;
   }
 
   static int tasksMissed(long tasks, long index) {
-    var result = Jni.tasksMissed(tasks, Arguments.notNegative("index", index), null);
+    var result = Downcall.call(
+        TASKS_MISSED,
+        tasks,
+        Arguments.notNegative("index", index),
+        0,
+        0,
+        0,
+        0,
+        0,
+        0,
+        0);
     return (int) result;
   }
 
   static int tasksRunAttempt(long tasks, long index) {
-    var result = Jni.tasksRunAttempt(tasks, Arguments.notNegative("index", index), null);
+    var result = Downcall.call(
+        TASKS_RUN_ATTEMPT,
+        tasks,
+        Arguments.notNegative("index", index),
+        0,
+        0,
+        0,
+        0,
+        0,
+        0,
+        0);
     return (int) result;
   }
 
   static String tasksRunOutcome(long tasks, long index) {
-    var result = Jni.tasksRunOutcome(tasks, Arguments.notNegative("index", index), null);
+    var result = Downcall.call(
+        TASKS_RUN_OUTCOME,
+        tasks,
+        Arguments.notNegative("index", index),
+        0,
+        0,
+        0,
+        0,
+        0,
+        0,
+        0);
     return Native.readText(result);
   }
 
   static String tasksRunMember(long tasks, long index) {
-    var result = Jni.tasksRunMember(tasks, Arguments.notNegative("index", index), null);
+    var result = Downcall.call(
+        TASKS_RUN_MEMBER,
+        tasks,
+        Arguments.notNegative("index", index),
+        0,
+        0,
+        0,
+        0,
+        0,
+        0,
+        0);
     return Native.readText(result);
   }
 
   static String tasksRunHost(long tasks, long index) {
-    var result = Jni.tasksRunHost(tasks, Arguments.notNegative("index", index), null);
+    var result = Downcall.call(
+        TASKS_RUN_HOST,
+        tasks,
+        Arguments.notNegative("index", index),
+        0,
+        0,
+        0,
+        0,
+        0,
+        0,
+        0);
     return Native.readText(result);
   }
 
   static long tasksRunScheduledMillis(long tasks, long index) {
-    var result = Jni.tasksRunScheduledMillis(tasks, Arguments.notNegative("index", index), null);
+    var result = Downcall.call(
+        TASKS_RUN_SCHEDULED_MILLIS,
+        tasks,
+        Arguments.notNegative("index", index),
+        0,
+        0,
+        0,
+        0,
+        0,
+        0,
+        0);
     return result;
   }
 
   static long tasksRunStartedMillis(long tasks, long index) {
-    var result = Jni.tasksRunStartedMillis(tasks, Arguments.notNegative("index", index), null);
+    var result = Downcall.call(
+        TASKS_RUN_STARTED_MILLIS,
+        tasks,
+        Arguments.notNegative("index", index),
+        0,
+        0,
+        0,
+        0,
+        0,
+        0,
+        0);
     return result;
   }
 
   static long tasksRunDurationMillis(long tasks, long index) {
-    var result = Jni.tasksRunDurationMillis(tasks, Arguments.notNegative("index", index), null);
+    var result = Downcall.call(
+        TASKS_RUN_DURATION_MILLIS,
+        tasks,
+        Arguments.notNegative("index", index),
+        0,
+        0,
+        0,
+        0,
+        0,
+        0,
+        0);
     return result;
   }
 
   static void tasksFree(long tasks) {
-    Jni.tasksFree(tasks, null);
+    Downcall.call(TASKS_FREE, tasks, 0, 0, 0, 0, 0, 0, 0, 0);
   }
 
   static long clusterMap(
@@ -1832,18 +3243,21 @@ final class C {
       long timeoutMillis) {
     var raw = cluster.acquire();
     try {
-      var stored = new long[2];
-      var result = Jni.clusterMap(
-          raw,
-          Native.text("name", name),
-          maxBytes,
-          evict ? 1 : 0,
-          copy ? 1 : 0,
-          leaseMillis,
-          timeoutMillis,
-          stored);
-      Native.check((int) result, stored[1]);
-      return stored[0];
+      try (var frame = new Frame(2)) {
+        var result = Downcall.call(
+            CLUSTER_MAP,
+            raw,
+            frame.text("name", name),
+            maxBytes,
+            evict ? 1 : 0,
+            copy ? 1 : 0,
+            leaseMillis,
+            timeoutMillis,
+            frame.slot(0),
+            frame.slot(1));
+        Native.check((int) result, frame.getLong(1));
+        return frame.getLong(0);
+      }
     } finally {
       cluster.release();
     }
@@ -1852,10 +3266,21 @@ final class C {
   static long mapPeek(Handle map, String key) {
     var raw = map.acquire();
     try {
-      var stored = new long[2];
-      var result = Jni.mapPeek(raw, Native.text("key", key), stored);
-      Native.check((int) result, stored[1]);
-      return stored[0];
+      try (var frame = new Frame(2)) {
+        var result = Downcall.call(
+            MAP_PEEK,
+            raw,
+            frame.text("key", key),
+            frame.slot(0),
+            frame.slot(1),
+            0,
+            0,
+            0,
+            0,
+            0);
+        Native.check((int) result, frame.getLong(1));
+        return frame.getLong(0);
+      }
     } finally {
       map.release();
     }
@@ -1864,297 +3289,537 @@ final class C {
   static long mapEntries(Handle map, String prefix) {
     var raw = map.acquire();
     try {
-      var stored = new long[2];
-      var result = Jni.mapEntries(raw, Native.text("prefix", prefix), stored);
-      Native.check((int) result, stored[1]);
-      return stored[0];
+      try (var frame = new Frame(2)) {
+        var result = Downcall.call(
+            MAP_ENTRIES,
+            raw,
+            frame.text("prefix", prefix),
+            frame.slot(0),
+            frame.slot(1),
+            0,
+            0,
+            0,
+            0,
+            0);
+        Native.check((int) result, frame.getLong(1));
+        return frame.getLong(0);
+      }
     } finally {
       map.release();
     }
   }
 
   static void mapFree(long map) {
-    Jni.mapFree(map, null);
+    Downcall.call(MAP_FREE, map, 0, 0, 0, 0, 0, 0, 0, 0);
   }
 
   static long callFinishEntry(long call) {
-    var stored = new long[2];
-    var result = Jni.callFinishEntry(call, stored);
-    Native.check((int) result, stored[1]);
-    return stored[0];
+    try (var frame = new Frame(2)) {
+      var result = Downcall.call(CALL_FINISH_ENTRY, call, frame.slot(0), frame.slot(1), 0, 0, 0, 0, 0, 0);
+      Native.check((int) result, frame.getLong(1));
+      return frame.getLong(0);
+    }
   }
 
   static long callFinishEntries(long call) {
-    var stored = new long[2];
-    var result = Jni.callFinishEntries(call, stored);
-    Native.check((int) result, stored[1]);
-    return stored[0];
+    try (var frame = new Frame(2)) {
+      var result = Downcall.call(
+          CALL_FINISH_ENTRIES,
+          call,
+          frame.slot(0),
+          frame.slot(1),
+          0,
+          0,
+          0,
+          0,
+          0,
+          0);
+      Native.check((int) result, frame.getLong(1));
+      return frame.getLong(0);
+    }
   }
 
   static long callFinishVersion(long call) {
-    var stored = new long[2];
-    var result = Jni.callFinishVersion(call, stored);
-    Native.check((int) result, stored[1]);
-    return stored[0];
+    try (var frame = new Frame(2)) {
+      var result = Downcall.call(
+          CALL_FINISH_VERSION,
+          call,
+          frame.slot(0),
+          frame.slot(1),
+          0,
+          0,
+          0,
+          0,
+          0,
+          0);
+      Native.check((int) result, frame.getLong(1));
+      return frame.getLong(0);
+    }
   }
 
   record CallFinishCounterResult(long sum, long version, long remainingMillis) {}
 
   static CallFinishCounterResult callFinishCounter(long call) {
-    var stored = new long[4];
-    var result = Jni.callFinishCounter(call, stored);
-    Native.check((int) result, stored[3]);
-    return new CallFinishCounterResult(stored[0], stored[1], stored[2]);
+    try (var frame = new Frame(4)) {
+      var result = Downcall.call(
+          CALL_FINISH_COUNTER,
+          call,
+          frame.slot(0),
+          frame.slot(1),
+          frame.slot(2),
+          frame.slot(3),
+          0,
+          0,
+          0,
+          0);
+      Native.check((int) result, frame.getLong(3));
+      return new CallFinishCounterResult(frame.getLong(0), frame.getLong(1), frame.getLong(2));
+    }
   }
 
   static long callFinishChanges(long call) {
-    var stored = new long[2];
-    var result = Jni.callFinishChanges(call, stored);
-    Native.check((int) result, stored[1]);
-    return stored[0];
+    try (var frame = new Frame(2)) {
+      var result = Downcall.call(
+          CALL_FINISH_CHANGES,
+          call,
+          frame.slot(0),
+          frame.slot(1),
+          0,
+          0,
+          0,
+          0,
+          0,
+          0);
+      Native.check((int) result, frame.getLong(1));
+      return frame.getLong(0);
+    }
   }
 
   static String entryKey(long entry) {
-    var result = Jni.entryKey(entry, null);
+    var result = Downcall.call(ENTRY_KEY, entry, 0, 0, 0, 0, 0, 0, 0, 0);
     return Native.readText(result);
   }
 
   static byte[] entryValue(long entry) {
-    var stored = new long[1];
-    var result = Jni.entryValue(entry, stored);
-    return Jni.readBytes(result, stored[0]);
+    try (var frame = new Frame(1)) {
+      var result = Downcall.call(ENTRY_VALUE, entry, frame.slot(0), 0, 0, 0, 0, 0, 0, 0);
+      return Native.readBytes(result, frame.getLong(0));
+    }
   }
 
   static long entryVersion(long entry) {
-    var result = Jni.entryVersion(entry, null);
+    var result = Downcall.call(ENTRY_VERSION, entry, 0, 0, 0, 0, 0, 0, 0, 0);
     return result;
   }
 
   static long entryTtlMillis(long entry) {
-    var result = Jni.entryTtlMillis(entry, null);
+    var result = Downcall.call(ENTRY_TTL_MILLIS, entry, 0, 0, 0, 0, 0, 0, 0, 0);
     return result;
   }
 
   static void entryFree(long entry) {
-    Jni.entryFree(entry, null);
+    Downcall.call(ENTRY_FREE, entry, 0, 0, 0, 0, 0, 0, 0, 0);
   }
 
   static long entriesLength(long entries) {
-    var result = Jni.entriesLength(entries, null);
+    var result = Downcall.call(ENTRIES_LENGTH, entries, 0, 0, 0, 0, 0, 0, 0, 0);
     return result;
   }
 
   static long entriesGet(long entries, long index) {
-    var result = Jni.entriesGet(entries, Arguments.notNegative("index", index), null);
+    var result = Downcall.call(
+        ENTRIES_GET,
+        entries,
+        Arguments.notNegative("index", index),
+        0,
+        0,
+        0,
+        0,
+        0,
+        0,
+        0);
     return result;
   }
 
   static void entriesFree(long entries) {
-    Jni.entriesFree(entries, null);
+    Downcall.call(ENTRIES_FREE, entries, 0, 0, 0, 0, 0, 0, 0, 0);
   }
 
   static long changesLength(long changes) {
-    var result = Jni.changesLength(changes, null);
+    var result = Downcall.call(CHANGES_LENGTH, changes, 0, 0, 0, 0, 0, 0, 0, 0);
     return result;
   }
 
   static int changesKind(long changes, long index) {
-    var result = Jni.changesKind(changes, Arguments.notNegative("index", index), null);
+    var result = Downcall.call(
+        CHANGES_KIND,
+        changes,
+        Arguments.notNegative("index", index),
+        0,
+        0,
+        0,
+        0,
+        0,
+        0,
+        0);
     return (int) result;
   }
 
   static long changesEntry(long changes, long index) {
-    var result = Jni.changesEntry(changes, Arguments.notNegative("index", index), null);
+    var result = Downcall.call(
+        CHANGES_ENTRY,
+        changes,
+        Arguments.notNegative("index", index),
+        0,
+        0,
+        0,
+        0,
+        0,
+        0,
+        0);
     return result;
   }
 
   static byte[] changesCursor(long changes) {
-    var stored = new long[1];
-    var result = Jni.changesCursor(changes, stored);
-    return Jni.readBytes(result, stored[0]);
+    try (var frame = new Frame(1)) {
+      var result = Downcall.call(CHANGES_CURSOR, changes, frame.slot(0), 0, 0, 0, 0, 0, 0, 0);
+      return Native.readBytes(result, frame.getLong(0));
+    }
   }
 
   static void changesFree(long changes) {
-    Jni.changesFree(changes, null);
+    Downcall.call(CHANGES_FREE, changes, 0, 0, 0, 0, 0, 0, 0, 0);
   }
 
   static long clusterMaps(Handle cluster) {
     var raw = cluster.acquire();
     try {
-      var stored = new long[2];
-      var result = Jni.clusterMaps(raw, stored);
-      Native.check((int) result, stored[1]);
-      return stored[0];
+      try (var frame = new Frame(2)) {
+        var result = Downcall.call(CLUSTER_MAPS, raw, frame.slot(0), frame.slot(1), 0, 0, 0, 0, 0, 0);
+        Native.check((int) result, frame.getLong(1));
+        return frame.getLong(0);
+      }
     } finally {
       cluster.release();
     }
   }
 
   static long mapsLength(long maps) {
-    var result = Jni.mapsLength(maps, null);
+    var result = Downcall.call(MAPS_LENGTH, maps, 0, 0, 0, 0, 0, 0, 0, 0);
     return result;
   }
 
   static String mapsName(long maps, long index) {
-    var result = Jni.mapsName(maps, Arguments.notNegative("index", index), null);
+    var result = Downcall.call(
+        MAPS_NAME,
+        maps,
+        Arguments.notNegative("index", index),
+        0,
+        0,
+        0,
+        0,
+        0,
+        0,
+        0);
     return Native.readText(result);
   }
 
   static long mapsEntries(long maps, long index) {
-    var result = Jni.mapsEntries(maps, Arguments.notNegative("index", index), null);
+    var result = Downcall.call(
+        MAPS_ENTRIES,
+        maps,
+        Arguments.notNegative("index", index),
+        0,
+        0,
+        0,
+        0,
+        0,
+        0,
+        0);
     return result;
   }
 
   static long mapsBytes(long maps, long index) {
-    var result = Jni.mapsBytes(maps, Arguments.notNegative("index", index), null);
+    var result = Downcall.call(
+        MAPS_BYTES,
+        maps,
+        Arguments.notNegative("index", index),
+        0,
+        0,
+        0,
+        0,
+        0,
+        0,
+        0);
     return result;
   }
 
   static long mapsMaxBytes(long maps, long index) {
-    var result = Jni.mapsMaxBytes(maps, Arguments.notNegative("index", index), null);
+    var result = Downcall.call(
+        MAPS_MAX_BYTES,
+        maps,
+        Arguments.notNegative("index", index),
+        0,
+        0,
+        0,
+        0,
+        0,
+        0,
+        0);
     return result;
   }
 
   static long mapsCopiesLength(long maps, long index) {
-    var result = Jni.mapsCopiesLength(maps, Arguments.notNegative("index", index), null);
+    var result = Downcall.call(
+        MAPS_COPIES_LENGTH,
+        maps,
+        Arguments.notNegative("index", index),
+        0,
+        0,
+        0,
+        0,
+        0,
+        0,
+        0);
     return result;
   }
 
   static String mapsCopy(long maps, long index, long copy) {
-    var result = Jni.mapsCopy(
+    var result = Downcall.call(
+        MAPS_COPY,
         maps,
         Arguments.notNegative("index", index),
         Arguments.notNegative("copy", copy),
-        null);
+        0,
+        0,
+        0,
+        0,
+        0,
+        0);
     return Native.readText(result);
   }
 
   static boolean mapsHasCopy(long maps, long index) {
-    var result = Jni.mapsHasCopy(maps, Arguments.notNegative("index", index), null);
-    return result != 0;
+    var result = Downcall.call(
+        MAPS_HAS_COPY,
+        maps,
+        Arguments.notNegative("index", index),
+        0,
+        0,
+        0,
+        0,
+        0,
+        0,
+        0);
+    return (byte) result != 0;
   }
 
   static long mapsResets(long maps, long index) {
-    var result = Jni.mapsResets(maps, Arguments.notNegative("index", index), null);
+    var result = Downcall.call(
+        MAPS_RESETS,
+        maps,
+        Arguments.notNegative("index", index),
+        0,
+        0,
+        0,
+        0,
+        0,
+        0,
+        0);
     return result;
   }
 
   static String mapsProblem(long maps, long index) {
-    var result = Jni.mapsProblem(maps, Arguments.notNegative("index", index), null);
+    var result = Downcall.call(
+        MAPS_PROBLEM,
+        maps,
+        Arguments.notNegative("index", index),
+        0,
+        0,
+        0,
+        0,
+        0,
+        0,
+        0);
     return Native.readText(result);
   }
 
   static void mapsFree(long maps) {
-    Jni.mapsFree(maps, null);
+    Downcall.call(MAPS_FREE, maps, 0, 0, 0, 0, 0, 0, 0, 0);
   }
 
   static boolean callPoll(long call, long timeoutMillis) {
-    var result = Jni.callPoll(call, timeoutMillis, null);
-    return result != 0;
+    var result = Downcall.call(CALL_POLL, call, timeoutMillis, 0, 0, 0, 0, 0, 0, 0);
+    return (byte) result != 0;
   }
 
   static void callNotify(long call, long completions, long tag) {
-    var stored = new long[1];
-    var result = Jni.callNotify(call, completions, tag, stored);
-    Native.check((int) result, stored[0]);
+    try (var frame = new Frame(1)) {
+      var result = Downcall.call(CALL_NOTIFY, call, completions, tag, frame.slot(0), 0, 0, 0, 0, 0);
+      Native.check((int) result, frame.getLong(0));
+    }
   }
 
   static void callFinish(long call) {
-    var stored = new long[1];
-    var result = Jni.callFinish(call, stored);
-    Native.check((int) result, stored[0]);
+    try (var frame = new Frame(1)) {
+      var result = Downcall.call(CALL_FINISH, call, frame.slot(0), 0, 0, 0, 0, 0, 0, 0);
+      Native.check((int) result, frame.getLong(0));
+    }
   }
 
   static boolean callFinishBool(long call) {
-    var stored = new long[2];
-    var result = Jni.callFinishBool(call, stored);
-    Native.check((int) result, stored[1]);
-    return stored[0] != 0;
+    try (var frame = new Frame(2)) {
+      var result = Downcall.call(CALL_FINISH_BOOL, call, frame.slot(0), frame.slot(1), 0, 0, 0, 0, 0, 0);
+      Native.check((int) result, frame.getLong(1));
+      return frame.getBoolean(0);
+    }
   }
 
   static double callFinishDouble(long call) {
-    var stored = new long[2];
-    var result = Jni.callFinishDouble(call, stored);
-    Native.check((int) result, stored[1]);
-    return Double.longBitsToDouble(stored[0]);
+    try (var frame = new Frame(2)) {
+      var result = Downcall.call(
+          CALL_FINISH_DOUBLE,
+          call,
+          frame.slot(0),
+          frame.slot(1),
+          0,
+          0,
+          0,
+          0,
+          0,
+          0);
+      Native.check((int) result, frame.getLong(1));
+      return frame.getDouble(0);
+    }
   }
 
   static long callFinishReceipt(long call) {
-    var stored = new long[2];
-    var result = Jni.callFinishReceipt(call, stored);
-    Native.check((int) result, stored[1]);
-    return stored[0];
+    try (var frame = new Frame(2)) {
+      var result = Downcall.call(
+          CALL_FINISH_RECEIPT,
+          call,
+          frame.slot(0),
+          frame.slot(1),
+          0,
+          0,
+          0,
+          0,
+          0,
+          0);
+      Native.check((int) result, frame.getLong(1));
+      return frame.getLong(0);
+    }
   }
 
   static long callFinishEvent(long call) {
-    var stored = new long[2];
-    var result = Jni.callFinishEvent(call, stored);
-    Native.check((int) result, stored[1]);
-    return stored[0];
+    try (var frame = new Frame(2)) {
+      var result = Downcall.call(CALL_FINISH_EVENT, call, frame.slot(0), frame.slot(1), 0, 0, 0, 0, 0, 0);
+      Native.check((int) result, frame.getLong(1));
+      return frame.getLong(0);
+    }
   }
 
   static long callFinishJoined(long call) {
-    var stored = new long[2];
-    var result = Jni.callFinishJoined(call, stored);
-    Native.check((int) result, stored[1]);
-    return stored[0];
+    try (var frame = new Frame(2)) {
+      var result = Downcall.call(
+          CALL_FINISH_JOINED,
+          call,
+          frame.slot(0),
+          frame.slot(1),
+          0,
+          0,
+          0,
+          0,
+          0,
+          0);
+      Native.check((int) result, frame.getLong(1));
+      return frame.getLong(0);
+    }
   }
 
   static long callFinishKeyReport(long call) {
-    var stored = new long[2];
-    var result = Jni.callFinishKeyReport(call, stored);
-    Native.check((int) result, stored[1]);
-    return stored[0];
+    try (var frame = new Frame(2)) {
+      var result = Downcall.call(
+          CALL_FINISH_KEY_REPORT,
+          call,
+          frame.slot(0),
+          frame.slot(1),
+          0,
+          0,
+          0,
+          0,
+          0,
+          0);
+      Native.check((int) result, frame.getLong(1));
+      return frame.getLong(0);
+    }
   }
 
   static long callFinishPresence(long call) {
-    var stored = new long[2];
-    var result = Jni.callFinishPresence(call, stored);
-    Native.check((int) result, stored[1]);
-    return stored[0];
+    try (var frame = new Frame(2)) {
+      var result = Downcall.call(
+          CALL_FINISH_PRESENCE,
+          call,
+          frame.slot(0),
+          frame.slot(1),
+          0,
+          0,
+          0,
+          0,
+          0,
+          0);
+      Native.check((int) result, frame.getLong(1));
+      return frame.getLong(0);
+    }
   }
 
   static long callFinishTasks(long call) {
-    var stored = new long[2];
-    var result = Jni.callFinishTasks(call, stored);
-    Native.check((int) result, stored[1]);
-    return stored[0];
+    try (var frame = new Frame(2)) {
+      var result = Downcall.call(CALL_FINISH_TASKS, call, frame.slot(0), frame.slot(1), 0, 0, 0, 0, 0, 0);
+      Native.check((int) result, frame.getLong(1));
+      return frame.getLong(0);
+    }
   }
 
   static long callFinishRun(long call) {
-    var stored = new long[2];
-    var result = Jni.callFinishRun(call, stored);
-    Native.check((int) result, stored[1]);
-    return stored[0];
+    try (var frame = new Frame(2)) {
+      var result = Downcall.call(CALL_FINISH_RUN, call, frame.slot(0), frame.slot(1), 0, 0, 0, 0, 0, 0);
+      Native.check((int) result, frame.getLong(1));
+      return frame.getLong(0);
+    }
   }
 
   record CallFinishLeaseResult(long term, long remainingMillis, int quality) {}
 
   static CallFinishLeaseResult callFinishLease(long call) {
-    var stored = new long[4];
-    var result = Jni.callFinishLease(call, stored);
-    Native.check((int) result, stored[3]);
-    return new CallFinishLeaseResult(stored[0], stored[1], (int) stored[2]);
+    try (var frame = new Frame(4)) {
+      var result = Downcall.call(
+          CALL_FINISH_LEASE,
+          call,
+          frame.slot(0),
+          frame.slot(1),
+          frame.slot(2),
+          frame.slot(3),
+          0,
+          0,
+          0,
+          0);
+      Native.check((int) result, frame.getLong(3));
+      return new CallFinishLeaseResult(frame.getLong(0), frame.getLong(1), frame.getInt(2));
+    }
   }
 
   static void callFree(long call) {
-    Jni.callFree(call, null);
+    Downcall.call(CALL_FREE, call, 0, 0, 0, 0, 0, 0, 0, 0);
   }
 
   static long completionsNew() {
-    var result = Jni.completionsNew(null);
+    var result = Downcall.call(COMPLETIONS_NEW, 0, 0, 0, 0, 0, 0, 0, 0, 0);
     return result;
   }
 
-  static long completionsNext(long completions, long timeoutMillis) {
-    var stored = new long[2];
-    var result = Jni.completionsNext(completions, timeoutMillis, stored);
-    Native.check((int) result, stored[1]);
-    return stored[0];
-  }
-
   static void completionsFree(long completions) {
-    Jni.completionsFree(completions, null);
+    Downcall.call(COMPLETIONS_FREE, completions, 0, 0, 0, 0, 0, 0, 0, 0);
   }
 
   static long clusterClaimAsync(
@@ -2164,36 +3829,44 @@ final class C {
       long timeoutMillis) {
     var raw = cluster.acquire();
     try {
-      var stored = new long[2];
-      var result = Jni.clusterClaimAsync(
-          raw,
-          Native.text("name", name),
-          rememberMillis,
-          timeoutMillis,
-          stored);
-      Native.check((int) result, stored[1]);
-      return stored[0];
+      try (var frame = new Frame(2)) {
+        var result = Downcall.call(
+            CLUSTER_CLAIM_ASYNC,
+            raw,
+            frame.text("name", name),
+            rememberMillis,
+            timeoutMillis,
+            frame.slot(0),
+            frame.slot(1),
+            0,
+            0,
+            0);
+        Native.check((int) result, frame.getLong(1));
+        return frame.getLong(0);
+      }
     } finally {
       cluster.release();
     }
   }
 
-  static long clusterReadyAsync(
-      Handle cluster,
-      long minMembers,
-      boolean valid,
-      long timeoutMillis) {
+  static long clusterReadyAsync(Handle cluster, long minMembers, boolean valid, long timeoutMillis) {
     var raw = cluster.acquire();
     try {
-      var stored = new long[2];
-      var result = Jni.clusterReadyAsync(
-          raw,
-          Arguments.notNegative("minMembers", minMembers),
-          valid ? 1 : 0,
-          timeoutMillis,
-          stored);
-      Native.check((int) result, stored[1]);
-      return stored[0];
+      try (var frame = new Frame(2)) {
+        var result = Downcall.call(
+            CLUSTER_READY_ASYNC,
+            raw,
+            Arguments.notNegative("minMembers", minMembers),
+            valid ? 1 : 0,
+            timeoutMillis,
+            frame.slot(0),
+            frame.slot(1),
+            0,
+            0,
+            0);
+        Native.check((int) result, frame.getLong(1));
+        return frame.getLong(0);
+      }
     } finally {
       cluster.release();
     }
@@ -2202,10 +3875,21 @@ final class C {
   static long clusterSettledAsync(Handle cluster, long timeoutMillis) {
     var raw = cluster.acquire();
     try {
-      var stored = new long[2];
-      var result = Jni.clusterSettledAsync(raw, timeoutMillis, stored);
-      Native.check((int) result, stored[1]);
-      return stored[0];
+      try (var frame = new Frame(2)) {
+        var result = Downcall.call(
+            CLUSTER_SETTLED_ASYNC,
+            raw,
+            timeoutMillis,
+            frame.slot(0),
+            frame.slot(1),
+            0,
+            0,
+            0,
+            0,
+            0);
+        Native.check((int) result, frame.getLong(1));
+        return frame.getLong(0);
+      }
     } finally {
       cluster.release();
     }
@@ -2214,10 +3898,21 @@ final class C {
   static long flatServeRoomAsync(Handle group, long id) {
     var raw = group.acquire();
     try {
-      var stored = new long[2];
-      var result = Jni.flatServeRoomAsync(raw, id, stored);
-      Native.check((int) result, stored[1]);
-      return stored[0];
+      try (var frame = new Frame(2)) {
+        var result = Downcall.call(
+            FLAT_SERVE_ROOM_ASYNC,
+            raw,
+            id,
+            frame.slot(0),
+            frame.slot(1),
+            0,
+            0,
+            0,
+            0,
+            0);
+        Native.check((int) result, frame.getLong(1));
+        return frame.getLong(0);
+      }
     } finally {
       group.release();
     }
@@ -2226,10 +3921,21 @@ final class C {
   static long flatRunWatchAsync(Handle run) {
     var raw = run.acquire();
     try {
-      var stored = new long[2];
-      var result = Jni.flatRunWatchAsync(raw, stored);
-      Native.check((int) result, stored[1]);
-      return stored[0];
+      try (var frame = new Frame(2)) {
+        var result = Downcall.call(
+            FLAT_RUN_WATCH_ASYNC,
+            raw,
+            frame.slot(0),
+            frame.slot(1),
+            0,
+            0,
+            0,
+            0,
+            0,
+            0);
+        Native.check((int) result, frame.getLong(1));
+        return frame.getLong(0);
+      }
     } finally {
       run.release();
     }
@@ -2238,14 +3944,21 @@ final class C {
   static long groupReadyAsync(Handle group, long minMembers, long timeoutMillis) {
     var raw = group.acquire();
     try {
-      var stored = new long[2];
-      var result = Jni.groupReadyAsync(
-          raw,
-          Arguments.notNegative("minMembers", minMembers),
-          timeoutMillis,
-          stored);
-      Native.check((int) result, stored[1]);
-      return stored[0];
+      try (var frame = new Frame(2)) {
+        var result = Downcall.call(
+            GROUP_READY_ASYNC,
+            raw,
+            Arguments.notNegative("minMembers", minMembers),
+            timeoutMillis,
+            frame.slot(0),
+            frame.slot(1),
+            0,
+            0,
+            0,
+            0);
+        Native.check((int) result, frame.getLong(1));
+        return frame.getLong(0);
+      }
     } finally {
       group.release();
     }
@@ -2254,10 +3967,21 @@ final class C {
   static long groupSettledAsync(Handle group, long timeoutMillis) {
     var raw = group.acquire();
     try {
-      var stored = new long[2];
-      var result = Jni.groupSettledAsync(raw, timeoutMillis, stored);
-      Native.check((int) result, stored[1]);
-      return stored[0];
+      try (var frame = new Frame(2)) {
+        var result = Downcall.call(
+            GROUP_SETTLED_ASYNC,
+            raw,
+            timeoutMillis,
+            frame.slot(0),
+            frame.slot(1),
+            0,
+            0,
+            0,
+            0,
+            0);
+        Native.check((int) result, frame.getLong(1));
+        return frame.getLong(0);
+      }
     } finally {
       group.release();
     }
@@ -2266,10 +3990,21 @@ final class C {
   static long groupPublishAsync(Handle group, byte[] bytes) {
     var raw = group.acquire();
     try {
-      var stored = new long[2];
-      var result = Jni.groupPublishAsync(raw, Objects.requireNonNull(bytes, "bytes"), stored);
-      Native.check((int) result, stored[1]);
-      return stored[0];
+      try (var frame = new Frame(2)) {
+        var result = Downcall.call(
+            GROUP_PUBLISH_ASYNC,
+            raw,
+            frame.bytes("bytes", bytes),
+            bytes.length,
+            frame.slot(0),
+            frame.slot(1),
+            0,
+            0,
+            0,
+            0);
+        Native.check((int) result, frame.getLong(1));
+        return frame.getLong(0);
+      }
     } finally {
       group.release();
     }
@@ -2278,14 +4013,21 @@ final class C {
   static long groupPublishWithinAsync(Handle group, byte[] bytes, long timeoutMillis) {
     var raw = group.acquire();
     try {
-      var stored = new long[2];
-      var result = Jni.groupPublishWithinAsync(
-          raw,
-          Objects.requireNonNull(bytes, "bytes"),
-          timeoutMillis,
-          stored);
-      Native.check((int) result, stored[1]);
-      return stored[0];
+      try (var frame = new Frame(2)) {
+        var result = Downcall.call(
+            GROUP_PUBLISH_WITHIN_ASYNC,
+            raw,
+            frame.bytes("bytes", bytes),
+            bytes.length,
+            timeoutMillis,
+            frame.slot(0),
+            frame.slot(1),
+            0,
+            0,
+            0);
+        Native.check((int) result, frame.getLong(1));
+        return frame.getLong(0);
+      }
     } finally {
       group.release();
     }
@@ -2294,14 +4036,22 @@ final class C {
   static long groupPublishToAsync(Handle group, List<String> members, byte[] bytes) {
     var raw = group.acquire();
     try {
-      var stored = new long[2];
-      var result = Jni.groupPublishToAsync(
-          raw,
-          Native.texts("members", members),
-          Objects.requireNonNull(bytes, "bytes"),
-          stored);
-      Native.check((int) result, stored[1]);
-      return stored[0];
+      try (var frame = new Frame(2)) {
+        var membersCopy = frame.texts("members", members);
+        var result = Downcall.call(
+            GROUP_PUBLISH_TO_ASYNC,
+            raw,
+            membersCopy.address(),
+            membersCopy.count(),
+            frame.bytes("bytes", bytes),
+            bytes.length,
+            frame.slot(0),
+            frame.slot(1),
+            0,
+            0);
+        Native.check((int) result, frame.getLong(1));
+        return frame.getLong(0);
+      }
     } finally {
       group.release();
     }
@@ -2314,15 +4064,22 @@ final class C {
       long timeoutMillis) {
     var raw = group.acquire();
     try {
-      var stored = new long[2];
-      var result = Jni.groupPublishToWithinAsync(
-          raw,
-          Native.texts("members", members),
-          Objects.requireNonNull(bytes, "bytes"),
-          timeoutMillis,
-          stored);
-      Native.check((int) result, stored[1]);
-      return stored[0];
+      try (var frame = new Frame(2)) {
+        var membersCopy = frame.texts("members", members);
+        var result = Downcall.call(
+            GROUP_PUBLISH_TO_WITHIN_ASYNC,
+            raw,
+            membersCopy.address(),
+            membersCopy.count(),
+            frame.bytes("bytes", bytes),
+            bytes.length,
+            timeoutMillis,
+            frame.slot(0),
+            frame.slot(1),
+            0);
+        Native.check((int) result, frame.getLong(1));
+        return frame.getLong(0);
+      }
     } finally {
       group.release();
     }
@@ -2331,14 +4088,21 @@ final class C {
   static long groupSendAsync(Handle group, String node, byte[] bytes) {
     var raw = group.acquire();
     try {
-      var stored = new long[2];
-      var result = Jni.groupSendAsync(
-          raw,
-          Native.text("node", node),
-          Objects.requireNonNull(bytes, "bytes"),
-          stored);
-      Native.check((int) result, stored[1]);
-      return stored[0];
+      try (var frame = new Frame(2)) {
+        var result = Downcall.call(
+            GROUP_SEND_ASYNC,
+            raw,
+            frame.text("node", node),
+            frame.bytes("bytes", bytes),
+            bytes.length,
+            frame.slot(0),
+            frame.slot(1),
+            0,
+            0,
+            0);
+        Native.check((int) result, frame.getLong(1));
+        return frame.getLong(0);
+      }
     } finally {
       group.release();
     }
@@ -2347,15 +4111,21 @@ final class C {
   static long groupSendWithinAsync(Handle group, String node, byte[] bytes, long timeoutMillis) {
     var raw = group.acquire();
     try {
-      var stored = new long[2];
-      var result = Jni.groupSendWithinAsync(
-          raw,
-          Native.text("node", node),
-          Objects.requireNonNull(bytes, "bytes"),
-          timeoutMillis,
-          stored);
-      Native.check((int) result, stored[1]);
-      return stored[0];
+      try (var frame = new Frame(2)) {
+        var result = Downcall.call(
+            GROUP_SEND_WITHIN_ASYNC,
+            raw,
+            frame.text("node", node),
+            frame.bytes("bytes", bytes),
+            bytes.length,
+            timeoutMillis,
+            frame.slot(0),
+            frame.slot(1),
+            0,
+            0);
+        Native.check((int) result, frame.getLong(1));
+        return frame.getLong(0);
+      }
     } finally {
       group.release();
     }
@@ -2364,15 +4134,21 @@ final class C {
   static long groupRequestAsync(Handle group, String node, byte[] bytes, long timeoutMillis) {
     var raw = group.acquire();
     try {
-      var stored = new long[2];
-      var result = Jni.groupRequestAsync(
-          raw,
-          Native.text("node", node),
-          Objects.requireNonNull(bytes, "bytes"),
-          timeoutMillis,
-          stored);
-      Native.check((int) result, stored[1]);
-      return stored[0];
+      try (var frame = new Frame(2)) {
+        var result = Downcall.call(
+            GROUP_REQUEST_ASYNC,
+            raw,
+            frame.text("node", node),
+            frame.bytes("bytes", bytes),
+            bytes.length,
+            timeoutMillis,
+            frame.slot(0),
+            frame.slot(1),
+            0,
+            0);
+        Native.check((int) result, frame.getLong(1));
+        return frame.getLong(0);
+      }
     } finally {
       group.release();
     }
@@ -2381,10 +4157,21 @@ final class C {
   static long clusterJobLeadershipAsync(Handle cluster, String job, long afterTerm) {
     var raw = cluster.acquire();
     try {
-      var stored = new long[2];
-      var result = Jni.clusterJobLeadershipAsync(raw, Native.text("job", job), afterTerm, stored);
-      Native.check((int) result, stored[1]);
-      return stored[0];
+      try (var frame = new Frame(2)) {
+        var result = Downcall.call(
+            CLUSTER_JOB_LEADERSHIP_ASYNC,
+            raw,
+            frame.text("job", job),
+            afterTerm,
+            frame.slot(0),
+            frame.slot(1),
+            0,
+            0,
+            0,
+            0);
+        Native.check((int) result, frame.getLong(1));
+        return frame.getLong(0);
+      }
     } finally {
       cluster.release();
     }
@@ -2393,10 +4180,21 @@ final class C {
   static long clusterJobLeadershipLostAsync(Handle cluster, String job, long term) {
     var raw = cluster.acquire();
     try {
-      var stored = new long[2];
-      var result = Jni.clusterJobLeadershipLostAsync(raw, Native.text("job", job), term, stored);
-      Native.check((int) result, stored[1]);
-      return stored[0];
+      try (var frame = new Frame(2)) {
+        var result = Downcall.call(
+            CLUSTER_JOB_LEADERSHIP_LOST_ASYNC,
+            raw,
+            frame.text("job", job),
+            term,
+            frame.slot(0),
+            frame.slot(1),
+            0,
+            0,
+            0,
+            0);
+        Native.check((int) result, frame.getLong(1));
+        return frame.getLong(0);
+      }
     } finally {
       cluster.release();
     }
@@ -2405,14 +4203,22 @@ final class C {
   static long clusterJoinAsync(Handle cluster, List<String> addresses, long timeoutMillis) {
     var raw = cluster.acquire();
     try {
-      var stored = new long[2];
-      var result = Jni.clusterJoinAsync(
-          raw,
-          Native.texts("addresses", addresses),
-          timeoutMillis,
-          stored);
-      Native.check((int) result, stored[1]);
-      return stored[0];
+      try (var frame = new Frame(2)) {
+        var addressesCopy = frame.texts("addresses", addresses);
+        var result = Downcall.call(
+            CLUSTER_JOIN_ASYNC,
+            raw,
+            addressesCopy.address(),
+            addressesCopy.count(),
+            timeoutMillis,
+            frame.slot(0),
+            frame.slot(1),
+            0,
+            0,
+            0);
+        Native.check((int) result, frame.getLong(1));
+        return frame.getLong(0);
+      }
     } finally {
       cluster.release();
     }
@@ -2421,10 +4227,21 @@ final class C {
   static long clusterKeyringReportAsync(Handle cluster, long timeoutMillis) {
     var raw = cluster.acquire();
     try {
-      var stored = new long[2];
-      var result = Jni.clusterKeyringReportAsync(raw, timeoutMillis, stored);
-      Native.check((int) result, stored[1]);
-      return stored[0];
+      try (var frame = new Frame(2)) {
+        var result = Downcall.call(
+            CLUSTER_KEYRING_REPORT_ASYNC,
+            raw,
+            timeoutMillis,
+            frame.slot(0),
+            frame.slot(1),
+            0,
+            0,
+            0,
+            0,
+            0);
+        Native.check((int) result, frame.getLong(1));
+        return frame.getLong(0);
+      }
     } finally {
       cluster.release();
     }
@@ -2433,14 +4250,21 @@ final class C {
   static long clusterKeyringRotateAsync(Handle cluster, String keyId, long timeoutMillis) {
     var raw = cluster.acquire();
     try {
-      var stored = new long[2];
-      var result = Jni.clusterKeyringRotateAsync(
-          raw,
-          Native.text("keyId", keyId),
-          timeoutMillis,
-          stored);
-      Native.check((int) result, stored[1]);
-      return stored[0];
+      try (var frame = new Frame(2)) {
+        var result = Downcall.call(
+            CLUSTER_KEYRING_ROTATE_ASYNC,
+            raw,
+            frame.text("keyId", keyId),
+            timeoutMillis,
+            frame.slot(0),
+            frame.slot(1),
+            0,
+            0,
+            0,
+            0);
+        Native.check((int) result, frame.getLong(1));
+        return frame.getLong(0);
+      }
     } finally {
       cluster.release();
     }
@@ -2449,10 +4273,21 @@ final class C {
   static long clusterResignAsync(Handle cluster) {
     var raw = cluster.acquire();
     try {
-      var stored = new long[2];
-      var result = Jni.clusterResignAsync(raw, stored);
-      Native.check((int) result, stored[1]);
-      return stored[0];
+      try (var frame = new Frame(2)) {
+        var result = Downcall.call(
+            CLUSTER_RESIGN_ASYNC,
+            raw,
+            frame.slot(0),
+            frame.slot(1),
+            0,
+            0,
+            0,
+            0,
+            0,
+            0);
+        Native.check((int) result, frame.getLong(1));
+        return frame.getLong(0);
+      }
     } finally {
       cluster.release();
     }
@@ -2461,10 +4296,21 @@ final class C {
   static long clusterTransferLeadershipAsync(Handle cluster, String node) {
     var raw = cluster.acquire();
     try {
-      var stored = new long[2];
-      var result = Jni.clusterTransferLeadershipAsync(raw, Native.text("node", node), stored);
-      Native.check((int) result, stored[1]);
-      return stored[0];
+      try (var frame = new Frame(2)) {
+        var result = Downcall.call(
+            CLUSTER_TRANSFER_LEADERSHIP_ASYNC,
+            raw,
+            frame.text("node", node),
+            frame.slot(0),
+            frame.slot(1),
+            0,
+            0,
+            0,
+            0,
+            0);
+        Native.check((int) result, frame.getLong(1));
+        return frame.getLong(0);
+      }
     } finally {
       cluster.release();
     }
@@ -2479,17 +4325,21 @@ final class C {
       long timeoutMillis) {
     var raw = cluster.acquire();
     try {
-      var stored = new long[2];
-      var result = Jni.clusterLockAsync(
-          raw,
-          Native.text("name", name),
-          atLeastMillis,
-          atMostMillis,
-          leaseMillis,
-          timeoutMillis,
-          stored);
-      Native.check((int) result, stored[1]);
-      return stored[0];
+      try (var frame = new Frame(2)) {
+        var result = Downcall.call(
+            CLUSTER_LOCK_ASYNC,
+            raw,
+            frame.text("name", name),
+            atLeastMillis,
+            atMostMillis,
+            leaseMillis,
+            timeoutMillis,
+            frame.slot(0),
+            frame.slot(1),
+            0);
+        Native.check((int) result, frame.getLong(1));
+        return frame.getLong(0);
+      }
     } finally {
       cluster.release();
     }
@@ -2504,17 +4354,21 @@ final class C {
       long timeoutMillis) {
     var raw = cluster.acquire();
     try {
-      var stored = new long[2];
-      var result = Jni.clusterTryLockWithLeaseAsync(
-          raw,
-          Native.text("name", name),
-          atLeastMillis,
-          atMostMillis,
-          leaseMillis,
-          timeoutMillis,
-          stored);
-      Native.check((int) result, stored[1]);
-      return stored[0];
+      try (var frame = new Frame(2)) {
+        var result = Downcall.call(
+            CLUSTER_TRY_LOCK_WITH_LEASE_ASYNC,
+            raw,
+            frame.text("name", name),
+            atLeastMillis,
+            atMostMillis,
+            leaseMillis,
+            timeoutMillis,
+            frame.slot(0),
+            frame.slot(1),
+            0);
+        Native.check((int) result, frame.getLong(1));
+        return frame.getLong(0);
+      }
     } finally {
       cluster.release();
     }
@@ -2523,10 +4377,11 @@ final class C {
   static long runUnlockAsync(Handle run) {
     var raw = run.acquire();
     try {
-      var stored = new long[2];
-      var result = Jni.runUnlockAsync(raw, stored);
-      Native.check((int) result, stored[1]);
-      return stored[0];
+      try (var frame = new Frame(2)) {
+        var result = Downcall.call(RUN_UNLOCK_ASYNC, raw, frame.slot(0), frame.slot(1), 0, 0, 0, 0, 0, 0);
+        Native.check((int) result, frame.getLong(1));
+        return frame.getLong(0);
+      }
     } finally {
       run.release();
     }
@@ -2535,10 +4390,21 @@ final class C {
   static long runExtendAsync(Handle run, long atLeastMillis, long atMostMillis) {
     var raw = run.acquire();
     try {
-      var stored = new long[2];
-      var result = Jni.runExtendAsync(raw, atLeastMillis, atMostMillis, stored);
-      Native.check((int) result, stored[1]);
-      return stored[0];
+      try (var frame = new Frame(2)) {
+        var result = Downcall.call(
+            RUN_EXTEND_ASYNC,
+            raw,
+            atLeastMillis,
+            atMostMillis,
+            frame.slot(0),
+            frame.slot(1),
+            0,
+            0,
+            0,
+            0);
+        Native.check((int) result, frame.getLong(1));
+        return frame.getLong(0);
+      }
     } finally {
       run.release();
     }
@@ -2547,10 +4413,21 @@ final class C {
   static long mapReadyAsync(Handle map, long timeoutMillis) {
     var raw = map.acquire();
     try {
-      var stored = new long[2];
-      var result = Jni.mapReadyAsync(raw, timeoutMillis, stored);
-      Native.check((int) result, stored[1]);
-      return stored[0];
+      try (var frame = new Frame(2)) {
+        var result = Downcall.call(
+            MAP_READY_ASYNC,
+            raw,
+            timeoutMillis,
+            frame.slot(0),
+            frame.slot(1),
+            0,
+            0,
+            0,
+            0,
+            0);
+        Native.check((int) result, frame.getLong(1));
+        return frame.getLong(0);
+      }
     } finally {
       map.release();
     }
@@ -2559,10 +4436,21 @@ final class C {
   static long mapGetAsync(Handle map, String key) {
     var raw = map.acquire();
     try {
-      var stored = new long[2];
-      var result = Jni.mapGetAsync(raw, Native.text("key", key), stored);
-      Native.check((int) result, stored[1]);
-      return stored[0];
+      try (var frame = new Frame(2)) {
+        var result = Downcall.call(
+            MAP_GET_ASYNC,
+            raw,
+            frame.text("key", key),
+            frame.slot(0),
+            frame.slot(1),
+            0,
+            0,
+            0,
+            0,
+            0);
+        Native.check((int) result, frame.getLong(1));
+        return frame.getLong(0);
+      }
     } finally {
       map.release();
     }
@@ -2571,16 +4459,21 @@ final class C {
   static long mapSetAsync(Handle map, String key, byte[] value, long ttlMillis, long ifVersion) {
     var raw = map.acquire();
     try {
-      var stored = new long[2];
-      var result = Jni.mapSetAsync(
-          raw,
-          Native.text("key", key),
-          Objects.requireNonNull(value, "value"),
-          ttlMillis,
-          ifVersion,
-          stored);
-      Native.check((int) result, stored[1]);
-      return stored[0];
+      try (var frame = new Frame(2)) {
+        var result = Downcall.call(
+            MAP_SET_ASYNC,
+            raw,
+            frame.text("key", key),
+            frame.bytes("value", value),
+            value.length,
+            ttlMillis,
+            ifVersion,
+            frame.slot(0),
+            frame.slot(1),
+            0);
+        Native.check((int) result, frame.getLong(1));
+        return frame.getLong(0);
+      }
     } finally {
       map.release();
     }
@@ -2589,10 +4482,21 @@ final class C {
   static long mapDeleteAsync(Handle map, String key, long ifVersion) {
     var raw = map.acquire();
     try {
-      var stored = new long[2];
-      var result = Jni.mapDeleteAsync(raw, Native.text("key", key), ifVersion, stored);
-      Native.check((int) result, stored[1]);
-      return stored[0];
+      try (var frame = new Frame(2)) {
+        var result = Downcall.call(
+            MAP_DELETE_ASYNC,
+            raw,
+            frame.text("key", key),
+            ifVersion,
+            frame.slot(0),
+            frame.slot(1),
+            0,
+            0,
+            0,
+            0);
+        Native.check((int) result, frame.getLong(1));
+        return frame.getLong(0);
+      }
     } finally {
       map.release();
     }
@@ -2601,10 +4505,21 @@ final class C {
   static long mapAddAsync(Handle map, String key, long amount, long ttlMillis) {
     var raw = map.acquire();
     try {
-      var stored = new long[2];
-      var result = Jni.mapAddAsync(raw, Native.text("key", key), amount, ttlMillis, stored);
-      Native.check((int) result, stored[1]);
-      return stored[0];
+      try (var frame = new Frame(2)) {
+        var result = Downcall.call(
+            MAP_ADD_ASYNC,
+            raw,
+            frame.text("key", key),
+            amount,
+            ttlMillis,
+            frame.slot(0),
+            frame.slot(1),
+            0,
+            0,
+            0);
+        Native.check((int) result, frame.getLong(1));
+        return frame.getLong(0);
+      }
     } finally {
       map.release();
     }
@@ -2613,10 +4528,21 @@ final class C {
   static long mapTouchAsync(Handle map, String key, long ttlMillis) {
     var raw = map.acquire();
     try {
-      var stored = new long[2];
-      var result = Jni.mapTouchAsync(raw, Native.text("key", key), ttlMillis, stored);
-      Native.check((int) result, stored[1]);
-      return stored[0];
+      try (var frame = new Frame(2)) {
+        var result = Downcall.call(
+            MAP_TOUCH_ASYNC,
+            raw,
+            frame.text("key", key),
+            ttlMillis,
+            frame.slot(0),
+            frame.slot(1),
+            0,
+            0,
+            0,
+            0);
+        Native.check((int) result, frame.getLong(1));
+        return frame.getLong(0);
+      }
     } finally {
       map.release();
     }
@@ -2625,10 +4551,21 @@ final class C {
   static long mapScanAsync(Handle map, String prefix) {
     var raw = map.acquire();
     try {
-      var stored = new long[2];
-      var result = Jni.mapScanAsync(raw, Native.text("prefix", prefix), stored);
-      Native.check((int) result, stored[1]);
-      return stored[0];
+      try (var frame = new Frame(2)) {
+        var result = Downcall.call(
+            MAP_SCAN_ASYNC,
+            raw,
+            frame.text("prefix", prefix),
+            frame.slot(0),
+            frame.slot(1),
+            0,
+            0,
+            0,
+            0,
+            0);
+        Native.check((int) result, frame.getLong(1));
+        return frame.getLong(0);
+      }
     } finally {
       map.release();
     }
@@ -2637,14 +4574,21 @@ final class C {
   static long mapChangesAsync(Handle map, String prefix, byte[] cursor) {
     var raw = map.acquire();
     try {
-      var stored = new long[2];
-      var result = Jni.mapChangesAsync(
-          raw,
-          Native.text("prefix", prefix),
-          Objects.requireNonNull(cursor, "cursor"),
-          stored);
-      Native.check((int) result, stored[1]);
-      return stored[0];
+      try (var frame = new Frame(2)) {
+        var result = Downcall.call(
+            MAP_CHANGES_ASYNC,
+            raw,
+            frame.text("prefix", prefix),
+            frame.bytes("cursor", cursor),
+            cursor.length,
+            frame.slot(0),
+            frame.slot(1),
+            0,
+            0,
+            0);
+        Native.check((int) result, frame.getLong(1));
+        return frame.getLong(0);
+      }
     } finally {
       map.release();
     }
@@ -2653,10 +4597,21 @@ final class C {
   static long clusterPingNodeAsync(Handle cluster, String node) {
     var raw = cluster.acquire();
     try {
-      var stored = new long[2];
-      var result = Jni.clusterPingNodeAsync(raw, Native.text("node", node), stored);
-      Native.check((int) result, stored[1]);
-      return stored[0];
+      try (var frame = new Frame(2)) {
+        var result = Downcall.call(
+            CLUSTER_PING_NODE_ASYNC,
+            raw,
+            frame.text("node", node),
+            frame.slot(0),
+            frame.slot(1),
+            0,
+            0,
+            0,
+            0,
+            0);
+        Native.check((int) result, frame.getLong(1));
+        return frame.getLong(0);
+      }
     } finally {
       cluster.release();
     }
@@ -2665,14 +4620,21 @@ final class C {
   static long clusterSendAsync(Handle cluster, String node, byte[] bytes) {
     var raw = cluster.acquire();
     try {
-      var stored = new long[2];
-      var result = Jni.clusterSendAsync(
-          raw,
-          Native.text("node", node),
-          Objects.requireNonNull(bytes, "bytes"),
-          stored);
-      Native.check((int) result, stored[1]);
-      return stored[0];
+      try (var frame = new Frame(2)) {
+        var result = Downcall.call(
+            CLUSTER_SEND_ASYNC,
+            raw,
+            frame.text("node", node),
+            frame.bytes("bytes", bytes),
+            bytes.length,
+            frame.slot(0),
+            frame.slot(1),
+            0,
+            0,
+            0);
+        Native.check((int) result, frame.getLong(1));
+        return frame.getLong(0);
+      }
     } finally {
       cluster.release();
     }
@@ -2681,15 +4643,21 @@ final class C {
   static long groupAnnounceAsync(Handle group, String subject, String key, byte[] value) {
     var raw = group.acquire();
     try {
-      var stored = new long[2];
-      var result = Jni.groupAnnounceAsync(
-          raw,
-          Native.text("subject", subject),
-          Native.text("key", key),
-          Objects.requireNonNull(value, "value"),
-          stored);
-      Native.check((int) result, stored[1]);
-      return stored[0];
+      try (var frame = new Frame(2)) {
+        var result = Downcall.call(
+            GROUP_ANNOUNCE_ASYNC,
+            raw,
+            frame.text("subject", subject),
+            frame.text("key", key),
+            frame.bytes("value", value),
+            value.length,
+            frame.slot(0),
+            frame.slot(1),
+            0,
+            0);
+        Native.check((int) result, frame.getLong(1));
+        return frame.getLong(0);
+      }
     } finally {
       group.release();
     }
@@ -2698,10 +4666,21 @@ final class C {
   static long groupPresenceAsync(Handle group, String subject) {
     var raw = group.acquire();
     try {
-      var stored = new long[2];
-      var result = Jni.groupPresenceAsync(raw, Native.text("subject", subject), stored);
-      Native.check((int) result, stored[1]);
-      return stored[0];
+      try (var frame = new Frame(2)) {
+        var result = Downcall.call(
+            GROUP_PRESENCE_ASYNC,
+            raw,
+            frame.text("subject", subject),
+            frame.slot(0),
+            frame.slot(1),
+            0,
+            0,
+            0,
+            0,
+            0);
+        Native.check((int) result, frame.getLong(1));
+        return frame.getLong(0);
+      }
     } finally {
       group.release();
     }
@@ -2710,14 +4689,21 @@ final class C {
   static long clusterBroadcastWithReceiptAsync(Handle cluster, byte[] bytes, long timeoutMillis) {
     var raw = cluster.acquire();
     try {
-      var stored = new long[2];
-      var result = Jni.clusterBroadcastWithReceiptAsync(
-          raw,
-          Objects.requireNonNull(bytes, "bytes"),
-          timeoutMillis,
-          stored);
-      Native.check((int) result, stored[1]);
-      return stored[0];
+      try (var frame = new Frame(2)) {
+        var result = Downcall.call(
+            CLUSTER_BROADCAST_WITH_RECEIPT_ASYNC,
+            raw,
+            frame.bytes("bytes", bytes),
+            bytes.length,
+            timeoutMillis,
+            frame.slot(0),
+            frame.slot(1),
+            0,
+            0,
+            0);
+        Native.check((int) result, frame.getLong(1));
+        return frame.getLong(0);
+      }
     } finally {
       cluster.release();
     }
@@ -2726,10 +4712,11 @@ final class C {
   static long runNextAsync(Handle run) {
     var raw = run.acquire();
     try {
-      var stored = new long[2];
-      var result = Jni.runNextAsync(raw, stored);
-      Native.check((int) result, stored[1]);
-      return stored[0];
+      try (var frame = new Frame(2)) {
+        var result = Downcall.call(RUN_NEXT_ASYNC, raw, frame.slot(0), frame.slot(1), 0, 0, 0, 0, 0, 0);
+        Native.check((int) result, frame.getLong(1));
+        return frame.getLong(0);
+      }
     } finally {
       run.release();
     }
@@ -2738,10 +4725,21 @@ final class C {
   static long runEndAsync(Handle run, String failure) {
     var raw = run.acquire();
     try {
-      var stored = new long[2];
-      var result = Jni.runEndAsync(raw, Native.text("failure", failure), stored);
-      Native.check((int) result, stored[1]);
-      return stored[0];
+      try (var frame = new Frame(2)) {
+        var result = Downcall.call(
+            RUN_END_ASYNC,
+            raw,
+            frame.text("failure", failure),
+            frame.slot(0),
+            frame.slot(1),
+            0,
+            0,
+            0,
+            0,
+            0);
+        Native.check((int) result, frame.getLong(1));
+        return frame.getLong(0);
+      }
     } finally {
       run.release();
     }
@@ -2750,10 +4748,21 @@ final class C {
   static long groupSubscribeAsync(Handle group, String subject) {
     var raw = group.acquire();
     try {
-      var stored = new long[2];
-      var result = Jni.groupSubscribeAsync(raw, Native.text("subject", subject), stored);
-      Native.check((int) result, stored[1]);
-      return stored[0];
+      try (var frame = new Frame(2)) {
+        var result = Downcall.call(
+            GROUP_SUBSCRIBE_ASYNC,
+            raw,
+            frame.text("subject", subject),
+            frame.slot(0),
+            frame.slot(1),
+            0,
+            0,
+            0,
+            0,
+            0);
+        Native.check((int) result, frame.getLong(1));
+        return frame.getLong(0);
+      }
     } finally {
       group.release();
     }
@@ -2762,14 +4771,21 @@ final class C {
   static long groupPublishSubjectAsync(Handle group, String subject, byte[] bytes) {
     var raw = group.acquire();
     try {
-      var stored = new long[2];
-      var result = Jni.groupPublishSubjectAsync(
-          raw,
-          Native.text("subject", subject),
-          Objects.requireNonNull(bytes, "bytes"),
-          stored);
-      Native.check((int) result, stored[1]);
-      return stored[0];
+      try (var frame = new Frame(2)) {
+        var result = Downcall.call(
+            GROUP_PUBLISH_SUBJECT_ASYNC,
+            raw,
+            frame.text("subject", subject),
+            frame.bytes("bytes", bytes),
+            bytes.length,
+            frame.slot(0),
+            frame.slot(1),
+            0,
+            0,
+            0);
+        Native.check((int) result, frame.getLong(1));
+        return frame.getLong(0);
+      }
     } finally {
       group.release();
     }
@@ -2782,15 +4798,21 @@ final class C {
       long timeoutMillis) {
     var raw = group.acquire();
     try {
-      var stored = new long[2];
-      var result = Jni.groupPublishSubjectWithinAsync(
-          raw,
-          Native.text("subject", subject),
-          Objects.requireNonNull(bytes, "bytes"),
-          timeoutMillis,
-          stored);
-      Native.check((int) result, stored[1]);
-      return stored[0];
+      try (var frame = new Frame(2)) {
+        var result = Downcall.call(
+            GROUP_PUBLISH_SUBJECT_WITHIN_ASYNC,
+            raw,
+            frame.text("subject", subject),
+            frame.bytes("bytes", bytes),
+            bytes.length,
+            timeoutMillis,
+            frame.slot(0),
+            frame.slot(1),
+            0,
+            0);
+        Native.check((int) result, frame.getLong(1));
+        return frame.getLong(0);
+      }
     } finally {
       group.release();
     }
@@ -2803,15 +4825,21 @@ final class C {
       long timeoutMillis) {
     var raw = group.acquire();
     try {
-      var stored = new long[2];
-      var result = Jni.groupRequestSubjectAsync(
-          raw,
-          Native.text("subject", subject),
-          Objects.requireNonNull(bytes, "bytes"),
-          timeoutMillis,
-          stored);
-      Native.check((int) result, stored[1]);
-      return stored[0];
+      try (var frame = new Frame(2)) {
+        var result = Downcall.call(
+            GROUP_REQUEST_SUBJECT_ASYNC,
+            raw,
+            frame.text("subject", subject),
+            frame.bytes("bytes", bytes),
+            bytes.length,
+            timeoutMillis,
+            frame.slot(0),
+            frame.slot(1),
+            0,
+            0);
+        Native.check((int) result, frame.getLong(1));
+        return frame.getLong(0);
+      }
     } finally {
       group.release();
     }
@@ -2820,10 +4848,21 @@ final class C {
   static long clusterTasksAsync(Handle cluster) {
     var raw = cluster.acquire();
     try {
-      var stored = new long[2];
-      var result = Jni.clusterTasksAsync(raw, stored);
-      Native.check((int) result, stored[1]);
-      return stored[0];
+      try (var frame = new Frame(2)) {
+        var result = Downcall.call(
+            CLUSTER_TASKS_ASYNC,
+            raw,
+            frame.slot(0),
+            frame.slot(1),
+            0,
+            0,
+            0,
+            0,
+            0,
+            0);
+        Native.check((int) result, frame.getLong(1));
+        return frame.getLong(0);
+      }
     } finally {
       cluster.release();
     }
@@ -2832,10 +4871,21 @@ final class C {
   static long clusterLeadershipAsync(Handle cluster, long afterTerm) {
     var raw = cluster.acquire();
     try {
-      var stored = new long[2];
-      var result = Jni.clusterLeadershipAsync(raw, afterTerm, stored);
-      Native.check((int) result, stored[1]);
-      return stored[0];
+      try (var frame = new Frame(2)) {
+        var result = Downcall.call(
+            CLUSTER_LEADERSHIP_ASYNC,
+            raw,
+            afterTerm,
+            frame.slot(0),
+            frame.slot(1),
+            0,
+            0,
+            0,
+            0,
+            0);
+        Native.check((int) result, frame.getLong(1));
+        return frame.getLong(0);
+      }
     } finally {
       cluster.release();
     }
@@ -2844,10 +4894,21 @@ final class C {
   static long clusterLeadershipLostAsync(Handle cluster, long term) {
     var raw = cluster.acquire();
     try {
-      var stored = new long[2];
-      var result = Jni.clusterLeadershipLostAsync(raw, term, stored);
-      Native.check((int) result, stored[1]);
-      return stored[0];
+      try (var frame = new Frame(2)) {
+        var result = Downcall.call(
+            CLUSTER_LEADERSHIP_LOST_ASYNC,
+            raw,
+            term,
+            frame.slot(0),
+            frame.slot(1),
+            0,
+            0,
+            0,
+            0,
+            0);
+        Native.check((int) result, frame.getLong(1));
+        return frame.getLong(0);
+      }
     } finally {
       cluster.release();
     }
@@ -2856,15 +4917,21 @@ final class C {
   static long clusterLeadershipEndAsync(Handle cluster, String job, long term, boolean wasWorking) {
     var raw = cluster.acquire();
     try {
-      var stored = new long[2];
-      var result = Jni.clusterLeadershipEndAsync(
-          raw,
-          Native.text("job", job),
-          term,
-          wasWorking ? 1 : 0,
-          stored);
-      Native.check((int) result, stored[1]);
-      return stored[0];
+      try (var frame = new Frame(2)) {
+        var result = Downcall.call(
+            CLUSTER_LEADERSHIP_END_ASYNC,
+            raw,
+            frame.text("job", job),
+            term,
+            wasWorking ? 1 : 0,
+            frame.slot(0),
+            frame.slot(1),
+            0,
+            0,
+            0);
+        Native.check((int) result, frame.getLong(1));
+        return frame.getLong(0);
+      }
     } finally {
       cluster.release();
     }
@@ -2873,46 +4940,68 @@ final class C {
   static long clusterStats(Handle cluster) {
     var raw = cluster.acquire();
     try {
-      var stored = new long[2];
-      var result = Jni.clusterStats(raw, stored);
-      Native.check((int) result, stored[1]);
-      return stored[0];
+      try (var frame = new Frame(2)) {
+        var result = Downcall.call(CLUSTER_STATS, raw, frame.slot(0), frame.slot(1), 0, 0, 0, 0, 0, 0);
+        Native.check((int) result, frame.getLong(1));
+        return frame.getLong(0);
+      }
     } finally {
       cluster.release();
     }
   }
 
   static long statsLength(long stats) {
-    var result = Jni.statsLength(stats, null);
+    var result = Downcall.call(STATS_LENGTH, stats, 0, 0, 0, 0, 0, 0, 0, 0);
     return result;
   }
 
   static String statsName(long stats, long index) {
-    var result = Jni.statsName(stats, Arguments.notNegative("index", index), null);
+    var result = Downcall.call(
+        STATS_NAME,
+        stats,
+        Arguments.notNegative("index", index),
+        0,
+        0,
+        0,
+        0,
+        0,
+        0,
+        0);
     return Native.readText(result);
   }
 
   static long statsValue(long stats, long index) {
-    var result = Jni.statsValue(stats, Arguments.notNegative("index", index), null);
+    var result = Downcall.call(
+        STATS_VALUE,
+        stats,
+        Arguments.notNegative("index", index),
+        0,
+        0,
+        0,
+        0,
+        0,
+        0,
+        0);
     return result;
   }
 
   static void statsFree(long stats) {
-    Jni.statsFree(stats, null);
+    Downcall.call(STATS_FREE, stats, 0, 0, 0, 0, 0, 0, 0, 0);
   }
 
   static void setLogLevel(int level) {
-    var stored = new long[1];
-    var result = Jni.setLogLevel(level, stored);
-    Native.check((int) result, stored[0]);
+    try (var frame = new Frame(1)) {
+      var result = Downcall.call(SET_LOG_LEVEL, level, frame.slot(0), 0, 0, 0, 0, 0, 0, 0);
+      Native.check((int) result, frame.getLong(0));
+    }
   }
 
   static int logLevel() {
-    var result = Jni.logLevel(null);
+    var result = Downcall.call(LOG_LEVEL, 0, 0, 0, 0, 0, 0, 0, 0, 0);
     return (int) result;
   }
 
   static void flushLog(long timeoutMillis) {
-    Jni.flushLog(timeoutMillis, null);
+    Downcall.call(FLUSH_LOG, timeoutMillis, 0, 0, 0, 0, 0, 0, 0, 0);
   }
 }

@@ -1,5 +1,6 @@
 package seafoam;
 
+import java.lang.foreign.Arena;
 import java.net.InetAddress;
 import java.net.UnknownHostException;
 import java.nio.ByteBuffer;
@@ -70,11 +71,8 @@ final class Batch {
         throw failure;
       }
     }
-    var larger = Jni.allocateBuffer(4L * buffer.capacity());
-    try {
-      return pull(events, millis, larger, recovery);
-    } finally {
-      Jni.freeBuffer(larger);
+    try (var arena = Arena.ofConfined()) {
+      return pull(events, millis, allocate(arena, 4L * buffer.capacity()), recovery);
     }
   }
 
@@ -104,12 +102,10 @@ final class Batch {
       if (needed <= buffer.capacity()) {
         return List.of(new Batch(buffer).nodes);
       }
-      var larger = Jni.allocateBuffer(needed);
-      try {
+      try (var arena = Arena.ofConfined()) {
+        var larger = allocate(arena, needed);
         write.applyAsLong(larger);
         return List.of(new Batch(larger).nodes);
-      } finally {
-        Jni.freeBuffer(larger);
       }
     } finally {
       BUFFERS.offer(buffer);
@@ -121,6 +117,11 @@ final class Batch {
     return buffer != null
         ? buffer
         : ByteBuffer.allocateDirect(BUFFER_BYTES).alignedSlice(Long.BYTES);
+  }
+
+  /** Returns a large buffer, which does not depend on the garbage collector to free it. */
+  private static ByteBuffer allocate(Arena arena, long bytes) {
+    return arena.allocate(bytes, Long.BYTES).asByteBuffer();
   }
 
   private Event[] events() {
@@ -167,7 +168,7 @@ final class Batch {
   byte[] bytes(int event) {
     var at = start(event + Layout.EVENT_BYTES);
     return previous(event) == IS_LENT
-        ? Jni.readBytes(memory.getLong(at), memory.getLong(at + Long.BYTES))
+        ? Native.readBytes(memory.getLong(at), memory.getLong(at + Long.BYTES))
         : copy(at, length(event + Layout.EVENT_BYTES));
   }
 

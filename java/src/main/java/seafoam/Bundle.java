@@ -16,12 +16,10 @@ record Bundle(String resource, String fingerprint) {
   /** The path of this package in the jar, which shading can change. */
   static final String DIRECTORY = Bundle.class.getPackageName().replace('.', '/');
 
-  static final String FILE = System.mapLibraryName(Relocation.ORIGINAL_NAME);
-
   /** Finds the library for this platform. */
   static Bundle find() throws IOException {
     var platform = platform();
-    var resource = DIRECTORY + "/native/" + platform + "/" + FILE;
+    var resource = DIRECTORY + "/native/" + platform + "/" + Library.FILE;
     var in = Bundle.class.getResourceAsStream("/" + resource);
     if (in == null) {
       throw new IOException("the jar has none for " + platform);
@@ -62,11 +60,11 @@ record Bundle(String resource, String fingerprint) {
 
   /** Writes the library into a directory, unless it is there, and returns its path. */
   Path unpack(Path directory) throws IOException {
-    var path = directory.resolve(FILE);
+    var path = directory.resolve(Library.FILE);
     if (isAt(path)) {
       return path;
     }
-    var draft = Files.createTempFile(Files.createDirectories(directory), FILE, null);
+    var draft = Files.createTempFile(Files.createDirectories(directory), Library.FILE, null);
     try {
       try (var in = Bundle.class.getResourceAsStream("/" + resource);
           var out = Files.newOutputStream(draft)) {

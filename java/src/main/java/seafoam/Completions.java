@@ -1,5 +1,7 @@
 package seafoam;
 
+import java.nio.ByteBuffer;
+import java.nio.ByteOrder;
 import java.util.HashMap;
 import java.util.Map;
 
@@ -18,6 +20,14 @@ final class Completions {
 
   private final String name;
   private final boolean allocates;
+
+  /** The tag and the error that C stores for the reading thread. */
+  private final ByteBuffer stored =
+      ByteBuffer.allocateDirect(3 * Long.BYTES)
+          .alignedSlice(Long.BYTES)
+          .order(ByteOrder.nativeOrder());
+
+  private final long storedAt = Native.address(stored);
 
   // Guarded by this.
   private final Map<Tag, Runnable> wakes = new HashMap<>();
@@ -54,8 +64,7 @@ final class Completions {
    */
   synchronized void watch(long call, Runnable wake) {
     if (queue == 0) {
-      var stored = new long[2];
-      Threads.internal(name, () -> run(stored)).start();
+      Threads.internal(name, this::run).start();
       queue = C.completionsNew();
     }
     wakes.put(new Tag(call), wake);
@@ -88,19 +97,20 @@ final class Completions {
     return queue == 0;
   }
 
-  /** Does what {@code C.completionsNext} does, without allocating. Returns 0 after the timeout. */
-  private static long next(long queue, long[] stored) {
-    var code = (int) Jni.completionsNext(queue, IDLE_MILLIS, stored);
-    if (stored[1] != 0) {
-      Native.check(code, stored[1]);
-    }
-    return code == 0 ? stored[0] : 0;
+  /** Returns the next tag without allocating, or 0 after the timeout. */
+  private long next(long queue) {
+    var errorAt = storedAt + Long.BYTES;
+    var code =
+        (int)
+            Downcall.call(C.COMPLETIONS_NEXT, queue, IDLE_MILLIS, storedAt, errorAt, 0, 0, 0, 0, 0);
+    Native.check(code, stored.getLong(Long.BYTES));
+    return code == 0 ? stored.getLong(0) : 0;
   }
 
-  private void run(long[] stored) {
+  private void run() {
     for (long own = queue(), tag = 0; ; ) {
       try {
-        tag = tag != 0 ? tag : next(own, stored);
+        tag = tag != 0 ? tag : next(own);
         if (tag != 0) {
           wake(tag);
           tag = 0;

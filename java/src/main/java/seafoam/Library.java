@@ -2,6 +2,8 @@ package seafoam;
 
 import java.io.File;
 import java.io.IOException;
+import java.lang.foreign.Arena;
+import java.lang.foreign.SymbolLookup;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -10,45 +12,26 @@ import java.util.Locale;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.StringJoiner;
-import java.util.function.BooleanSupplier;
 
 /** Finds and loads the native library. It stays loaded until the process exits. */
 final class Library {
-  private static final String FILE = Bundle.FILE;
+  /** Computed, because shading also rewrites the strings that begin with a package's name. */
+  static final String NAME = "SEAFOAM".toLowerCase(Locale.ROOT);
+
+  static final String FILE = System.mapLibraryName(NAME);
 
   private Library() {}
 
-  /** Writes the library into a directory, and returns its path. */
-  private interface Source {
-    Path writeTo(Path directory) throws IOException;
-  }
-
-  /** Loads the library, and calls the native method that binds all the others. */
-  static void load(BooleanSupplier register) {
+  static SymbolLookup load() {
     var chosen = setting("seafoam.library", "SEAFOAM_LIBRARY");
     try {
-      if (chosen.isPresent()) {
-        open(Path.of(chosen.get()));
-      } else {
-        openBundled(Bundle.find());
-      }
+      return chosen.isPresent() ? open(Path.of(chosen.get())) : openBundled(Bundle.find());
     } catch (IOException | IllegalArgumentException | UnsatisfiedLinkError failure) {
       var what = chosen.orElse("the native library in seafoam's jar");
       var cure = ". Set the property seafoam.library or SEAFOAM_LIBRARY to the path of " + FILE;
       var error = new UnsatisfiedLinkError("cannot load " + what + ": " + failure + cure);
       error.initCause(failure);
       throw error;
-    }
-    if (!isBound(register)) {
-      throw new UnsatisfiedLinkError("the system does not keep seafoam's native library loaded");
-    }
-  }
-
-  private static boolean isBound(BooleanSupplier register) {
-    try {
-      return Relocation.isNeeded() ? Relocation.register() : register.getAsBoolean();
-    } catch (UnsatisfiedLinkError missing) {
-      throw mismatch("the native methods");
     }
   }
 
@@ -64,77 +47,34 @@ final class Library {
   }
 
   @SuppressWarnings("restricted")
-  private static void open(Path path) throws IOException {
+  private static SymbolLookup open(Path path) {
     try {
-      var file = path.toAbsolutePath().toString();
-      if (Relocation.isNeeded()) {
-        Relocation.load(file);
-      } else {
-        System.load(file);
-      }
-    } catch (UnsatisfiedLinkError failure) {
-      var reason = String.valueOf(failure.getMessage()).toLowerCase(Locale.ROOT);
-      if (!reason.contains("another classloader")) {
-        throw failure;
-      }
-      openUnderAnotherName(path.toRealPath());
+      // Never unloaded, because the engine's threads outlive a class loader.
+      return SymbolLookup.libraryLookup(path, Arena.global());
+    } catch (IllegalArgumentException withoutReason) {
+      System.load(path.toAbsolutePath().toString()); // fails too, but with the system's reason
+      throw withoutReason;
     }
-  }
-
-  /**
-   * Java gives each path to one class loader only. Linux recognises a hard link as the library that
-   * it has loaded already, so a redeployment then costs neither memory nor threads.
-   */
-  private static void openUnderAnotherName(Path library) throws IOException {
-    Source alias =
-        directory -> {
-          try {
-            return Files.createLink(directory.resolve(FILE), library);
-          } catch (IOException | UnsupportedOperationException otherFileSystem) {
-            return Files.copy(library, directory.resolve(FILE));
-          }
-        };
-    var failures = new StringJoiner("; ");
-    var directories = caches();
-    directories.add(temporaryDirectory());
-    for (var directory : directories) {
-      try {
-        openTemporary(alias, Files.createDirectories(directory));
-        return;
-      } catch (IOException | UnsatisfiedLinkError failure) {
-        failures.add(explain(directory, failure));
-      }
-    }
-    throw new IOException(
-        "another class loader uses "
-            + library
-            + ", so this one needs a copy: "
-            + failures
-            + ". Name a writable directory without noexec in the property seafoam.cache, or move"
-            + " the jar to a class loader that both share");
   }
 
   /** Prefers a cache, where all class loaders of a process find the same file. */
-  private static void openBundled(Bundle bundle) throws IOException {
+  private static SymbolLookup openBundled(Bundle bundle) throws IOException {
     var failures = new StringJoiner("; ");
     for (var cache : caches()) {
       try {
-        open(bundle.unpack(cache.resolve(bundle.fingerprint())));
-        return;
+        return open(bundle.unpack(cache.resolve(bundle.fingerprint())));
       } catch (IOException | UnsatisfiedLinkError failure) {
         failures.add(explain(cache, failure));
       }
     }
     try {
-      openTemporary(bundle::unpack, temporaryDirectory());
-      return;
+      return openTemporary(bundle);
     } catch (IOException | UnsatisfiedLinkError failure) {
       failures.add(explain(temporaryDirectory(), failure));
     }
     for (var directory : System.getProperty("java.library.path", "").split(File.pathSeparator)) {
       if (!directory.isEmpty() && bundle.isAt(Path.of(directory, FILE))) {
-        open(Path.of(directory, FILE));
-        return;
+        return open(Path.of(directory, FILE));
       }
     }
     throw new IOException(
@@ -166,10 +106,10 @@ final class Library {
     return caches;
   }
 
-  private static void openTemporary(Source source, Path parent) throws IOException {
-    var directory = Files.createTempDirectory(parent, "seafoam-");
+  private static SymbolLookup openTemporary(Bundle bundle) throws IOException {
+    var directory = Files.createTempDirectory(temporaryDirectory(), "seafoam-");
     try {
-      open(source.writeTo(directory));
+      return open(bundle.unpack(directory));
     } finally {
       // Windows does not delete a loaded library.
       directory.resolve(FILE).toFile().delete();

@@ -1,26 +1,20 @@
 package seafoam;
 
-import java.io.ByteArrayOutputStream;
-import java.nio.charset.StandardCharsets;
-import java.util.Arrays;
-import java.util.List;
+import java.lang.foreign.MemorySegment;
+import java.lang.foreign.ValueLayout;
+import java.nio.ByteBuffer;
 
-/** Converts the arguments and results of the methods of {@link C}. A pointer is a long. */
+/** Reads the results of the functions of {@link C}. A pointer is a long. */
 final class Native {
+  /** The whole address space, in which a pointer is an offset. */
+  @SuppressWarnings("restricted")
+  private static final MemorySegment MEMORY = MemorySegment.NULL.reinterpret(Long.MAX_VALUE);
+
   private Native() {}
 
-  /** Returns a string as C expects it. */
-  static byte[] text(String name, String text) {
-    var bytes = Arguments.utf8(Arguments.text(name, text));
-    return Arrays.copyOf(bytes, bytes.length + 1);
-  }
-
-  static byte[] texts(String name, List<String> texts) {
-    var all = new ByteArrayOutputStream();
-    for (var text : texts) {
-      all.writeBytes(text(name, text));
-    }
-    return all.toByteArray();
+  /** Returns the address of a direct buffer, which the caller must keep reachable. */
+  static long address(ByteBuffer buffer) {
+    return MemorySegment.ofBuffer(buffer).address() - buffer.position();
   }
 
   static boolean isNull(long pointer) {
@@ -29,7 +23,14 @@ final class Native {
 
   /** Copies a borrowed string. Returns null for NULL. */
   static String readText(long pointer) {
-    return isNull(pointer) ? null : new String(Jni.readText(pointer), StandardCharsets.UTF_8);
+    return isNull(pointer) ? null : MEMORY.getString(pointer);
+  }
+
+  /** Copies borrowed bytes. */
+  static byte[] readBytes(long pointer, long length) {
+    var bytes = new byte[Math.toIntExact(length)];
+    MemorySegment.copy(MEMORY, ValueLayout.JAVA_BYTE, pointer, bytes, 0, bytes.length);
+    return bytes;
   }
 
   /** Copies a string and frees it. Returns null for NULL. */

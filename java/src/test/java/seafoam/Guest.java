@@ -34,7 +34,6 @@ public final class Guest {
         System.out.println(loadedLibraries() + " loaded");
       }
       case "three loaders" -> {
-        // This loader stays alive, so Java does not give the others the same path.
         use(Seafoam.start(), 1);
         runInOwnLoader("closed");
         runInOwnLoader("closed");
@@ -69,6 +68,7 @@ public final class Guest {
       case "busy" -> new Troubles().busyCarrier();
       case "heap" -> new Troubles().fullHeap();
       case "lock" -> new Troubles().lockWithFullHeap();
+      case "first calls" -> System.out.println(Troubles.bytesOfFirstCalls() + " bytes");
       case "locks" -> new Troubles().manyLocks();
       case "many" -> new Troubles().manyCalls();
       case "slow" -> new Troubles().slowMember();

@@ -96,6 +96,12 @@ class ProcessTest extends Support {
     assertTrue(said.contains(ErrorCode.NOT_LEADER + " in time"), said);
   }
 
+  // Safety test: never retried.
+  @Test
+  void theFirstCallsOfAFunctionNeedNoMemory() throws Exception {
+    assertEquals("0 bytes", run(0, "first calls", "-Xint").strip());
+  }
+
   @Test
   void locksTakeNoThreads() throws Exception {
     run(0, "locks");
@@ -132,19 +138,26 @@ class ProcessTest extends Support {
   }
 
   @Test
-  void aSecondClassLoaderWithoutAWritableDirectoryIsToldWhatToDo() throws Exception {
+  void aSecondClassLoaderWithoutAWritableDirectorySharesTheLibrary() throws Exception {
     run(0, "version", "-Dseafoam.cache=" + home.resolve("lib"));
     var chosen = "-Dseafoam.library=" + files(home.resolve("lib")).get(0);
     var noDirectory = "-Djava.io.tmpdir=" + Files.createFile(home.resolve(".cache"));
-    var said = run(1, "three loaders", chosen, noDirectory);
-    assertTrue(said.contains("another class loader uses") && said.contains("seafoam.cache"), said);
+    var said = run(0, "three loaders", chosen, noDirectory);
+    assertTrue(said.contains("1 loaded"), said);
   }
 
   @Test
-  void aLibraryWithoutTheNativeMethodsIsRejected() throws Exception {
+  void aLibraryWithoutTheFunctionsIsRejected() throws Exception {
     var other = Path.of(System.getProperty("java.home"), "lib", System.mapLibraryName("syslookup"));
     var said = run(1, "version", "-Dseafoam.library=" + other);
-    assertTrue(said.contains("different versions: only one has the native methods"), said);
+    assertTrue(said.contains("different versions: only one has the function seafoam_"), said);
+  }
+
+  @Test
+  void theSystemsReasonForRejectingALibraryIsShown() throws Exception {
+    var other = Files.writeString(home.resolve("libseafoam.so"), "no library");
+    var said = run(1, "version", "-Dseafoam.library=" + other);
+    assertTrue(said.contains("file too short"), said);
   }
 
   @Test

@@ -131,6 +131,18 @@ final class Troubles {
     }
   }
 
+  /** Returns what the first calls of two functions allocate, once the library is loaded. */
+  static long bytesOfFirstCalls() {
+    var threads = (com.sun.management.ThreadMXBean) ManagementFactory.getThreadMXBean();
+    C.version();
+    var before = threads.getCurrentThreadAllocatedBytes();
+    for (var count = 0; count < 10_000; count++) {
+      C.callPoll(0, 0);
+      C.callFree(0);
+    }
+    return threads.getCurrentThreadAllocatedBytes() - before;
+  }
+
   private void lead(Handler<Tenure> work) throws Exception {
     a.job("mailer")
         .onLeadership(it -> {
