@@ -3,12 +3,14 @@ package seafoam;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.OutputStream;
+import java.net.JarURLConnection;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
 import java.util.Locale;
-import java.util.zip.CRC32C;
+import java.util.Optional;
+import java.util.zip.CRC32;
 import java.util.zip.CheckedInputStream;
 
 /** The native library inside the jar. It is streamed, so it takes no space on the heap. */
@@ -20,11 +22,30 @@ record Bundle(String resource, String fingerprint) {
   static Bundle find() throws IOException {
     var platform = platform();
     var resource = DIRECTORY + "/native/" + platform + "/" + Library.FILE;
+    var listed = listedFingerprint(resource);
+    if (listed.isPresent()) {
+      return new Bundle(resource, listed.get());
+    }
     var in = Bundle.class.getResourceAsStream("/" + resource);
     if (in == null) {
       throw new IOException("the jar has none for " + platform);
     }
     return new Bundle(resource, fingerprint(in));
+  }
+
+  /** Takes the fingerprint from the jar's index, because inflating the library delays the start. */
+  private static Optional<String> listedFingerprint(String resource) throws IOException {
+    var url = Bundle.class.getResource("/" + resource);
+    if (url == null || !(url.openConnection() instanceof JarURLConnection jar)) {
+      return Optional.empty();
+    }
+    jar.setUseCaches(false); // a cached jar would stay open, and be outdated after a redeployment
+    try (var _ = jar.getInputStream()) { // closing the stream closes the jar
+      var entry = jar.getJarEntry();
+      return entry == null || entry.getCrc() < 0 || entry.getSize() < 0
+          ? Optional.empty()
+          : Optional.of(fingerprint(entry.getCrc(), entry.getSize()));
+    }
   }
 
   /** Returns the name of this platform, as in tools/packaging/builder/platforms.py. */
@@ -52,10 +73,14 @@ record Bundle(String resource, String fingerprint) {
 
   /** Returns the checksum and length of a stream, and closes it. They reveal accidental damage. */
   private static String fingerprint(InputStream content) throws IOException {
-    try (var in = new CheckedInputStream(content, new CRC32C())) {
+    try (var in = new CheckedInputStream(content, new CRC32())) {
       var length = in.transferTo(OutputStream.nullOutputStream());
-      return Long.toHexString(in.getChecksum().getValue()) + "-" + length;
+      return fingerprint(in.getChecksum().getValue(), length);
     }
+  }
+
+  private static String fingerprint(long checksum, long length) {
+    return Long.toHexString(checksum) + "-" + length;
   }
 
   /** Writes the library into a directory, unless it is there, and returns its path. */
