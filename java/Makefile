@@ -16,7 +16,11 @@ include jdk.mk
 include $(TOP)/tools/library.mk
 
 OUT ?= $(TARGET)/java
-SOURCES := $(shell find src/main src/generated -name '*.java')
+MAIN := $(shell find src/main -name '*.java')
+INPUTS := $(MAIN) src/main/java/seafoam $(shell find $(TOP)/tools/codegen -name '*.py') \
+  $(addprefix $(TOP)/,tools/generate.py proto/src/api/calls.md include/seafoam.h include/seafoam-api.json ffi-c/flat.h)
+# $(call generate,DIRECTORY) writes the generated classes. Targets can run concurrently, so each has its own directory.
+generate = rm -rf $(1) && python3 -B $(TOP)/tools/generate.py --java $(1)
 TESTS := $(wildcard src/test/java/seafoam/*.java)
 WRITTEN = $(shell find src/main src/test bench tck spring/src spring/tests $(TOP)/testing/compat $(addprefix $(TOP)/examples/,java spring fenced/java) \
   $(TOP)/tools/packaging/trial $(TOP)/testing/bench/wide $(TOP)/testing/agents -name '*.java' ! -name Manifest.java 2>/dev/null)
@@ -34,13 +38,16 @@ classes: $(OUT)/classes/module-info.class
 javadoc: $(OUT)/javadoc/index.html
 tools: $(TOOLS)/.ready
 
-$(OUT)/classes/module-info.class: $(SOURCES) src/main/java/seafoam src/generated/java/seafoam
+$(OUT)/classes/module-info.class: $(INPUTS)
 	@rm -rf $(@D)
-	@$(JAVAC) $(DOCLINT) -g -parameters -d $(@D) $(SOURCES)
+	@$(call generate,$(OUT)/generated)
+	@$(JAVAC) $(DOCLINT) -g -parameters -d $(@D) $(MAIN) $(OUT)/generated/seafoam/*.java
 
-$(OUT)/javadoc/index.html: $(SOURCES)
+$(OUT)/javadoc/index.html: $(INPUTS)
 	@rm -rf $(@D)
-	@$(JDK)/bin/javadoc $(QUICK:%=-J%) --release $(RELEASE) $(DOCLINT) -Werror -quiet -notimestamp -d $(@D) $(SOURCES)
+	@$(call generate,$(OUT)/documented)
+	@$(JDK)/bin/javadoc $(QUICK:%=-J%) --release $(RELEASE) $(DOCLINT) -Werror -quiet -notimestamp -d $(@D) \
+	  $(MAIN) $(OUT)/documented/seafoam/*.java
 
 # Changes with the profile, whose library can be older than the jar.
 $(OUT)/library-directory: FORCE

@@ -3,6 +3,8 @@
 
 `make bless` runs it with --rust, lets cargo write the manifest and the C header from those sources,
 and runs it again for the other languages.
+
+Java's build runs it with --java, and accepts Python 3.10, so the generators must run on that.
 """
 
 import argparse
@@ -12,12 +14,10 @@ from pathlib import Path
 sys.path.insert(0, str(Path(__file__).resolve().parent))
 
 from codegen import (
-    asynchronous,
     blocking,
     calls,
     cpp,
     documentation,
-    exports,
     go,
     java,
     layout,
@@ -38,8 +38,6 @@ def generate(sources: Sources, *, only_rust: bool = False) -> list[str]:
     calls.write_rust(sources, table)
     documentation.write(sources, table, documentation.RUST)
     documentation.write(sources, table, documentation.C)
-    asynchronous.write(sources)
-    exports.write(sources)
     if only_rust:
         return []
     stale = [] if calls.is_in_manifest(sources, table) else [MANIFEST]
@@ -59,14 +57,27 @@ def generate(sources: Sources, *, only_rust: bool = False) -> list[str]:
     return stale
 
 
+def generate_java(sources: Sources, root: Path) -> None:
+    """Write Java's generated classes below a directory, and change no source."""
+    table = calls.parse(sources.read(calls.TABLE))
+    java.write(sources, table)
+    layout.write(sources)
+    documentation.write(sources, table, documentation.JAVA)
+    java.save(sources, root)
+
+
 def main(argv: list[str]) -> int:
     """Write or compare the files, and return the exit status."""
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--check", action="store_true", help="only compare")
     parser.add_argument("--rust", action="store_true", help="only the sources that cargo reads")
+    parser.add_argument("--java", type=Path, metavar="DIR", help="only Java's classes, into DIR")
     options = parser.parse_args(argv)
     sources = Sources(TREE)
     try:
+        if options.java:
+            generate_java(sources, options.java)
+            return 0
         stale = generate(sources, only_rust=options.rust)
     except SourceError as error:
         print(error)

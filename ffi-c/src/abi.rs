@@ -1,4 +1,4 @@
-//! Conversions between C and Rust: handles, strings, results and panics. `exports.rs` uses them to
+//! Conversions between C and Rust: handles, strings, results and panics. The exports use them to
 //! read pointers from C.
 
 use std::any::Any;

@@ -1,5 +1,5 @@
-//! Asynchronous calls. `make bless` writes the functions that start them into `async_calls.rs`: one for each
-//! blocking function with a statement `let call = ...;`.
+//! Asynchronous calls. The build script writes the functions that start them: one for each blocking
+//! function with a statement `let call = ...;`.
 
 use std::any::Any;
 use std::sync::Mutex;

@@ -1,4 +1,4 @@
-//! Invalidations without a callback, for the Go and Java packages. Not in the header and not part of the ABI.
+//! Invalidations without a callback, for the Go and Java packages. Not part of the ABI.
 
 use std::sync::Mutex;
 

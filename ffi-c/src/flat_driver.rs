@@ -1,4 +1,4 @@
-//! The commands for a JDBC driver, which a Java thread fetches. Not in the header and not part of the ABI.
+//! The commands for a JDBC driver, which a Java thread fetches. Not part of the ABI.
 
 use std::sync::mpsc::Receiver;
 

@@ -1,5 +1,5 @@
 //! Flat batches that point to long payloads instead of containing them, so that Go and Java copy each only
-//! once. Not in the header and not part of the ABI.
+//! once. Not part of the ABI.
 
 use std::any::Any;
 use std::time::Duration;

@@ -1,5 +1,5 @@
 //! The log for the Go package: a thread of the program fetches the lines, so that no thread of the
-//! library has to call into Go. Not in the header and not part of the ABI.
+//! library has to call into Go. Not part of the ABI.
 
 use std::ffi::c_char;
 use std::sync::{Arc, Condvar, Mutex, PoisonError};

@@ -1,5 +1,5 @@
 //! Snapshots of nodes in the layout of a flat batch, and what the Go and Java packages need to reuse them.
-//! Not in the header and not part of the ABI.
+//! Not part of the ABI.
 
 use std::hash::{DefaultHasher, Hasher};
 use std::sync::Arc;

@@ -1,4 +1,4 @@
-//! The rules of `shared`, for the Go and Java packages. Not in the header and not part of the ABI.
+//! The rules of `shared`, for the Go and Java packages. Not part of the ABI.
 
 use seafoam_core::{Cluster, Config, Result};
 

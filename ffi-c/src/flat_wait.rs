@@ -1,5 +1,5 @@
 //! Waiting for events in Java and Go. Java uses no file descriptor, nor does Go where its poller cannot watch one
-//! of another library. Not in the header and not part of the ABI.
+//! of another library. Not part of the ABI.
 
 use std::ffi::c_int;
 

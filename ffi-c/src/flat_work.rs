@@ -1,5 +1,5 @@
 //! Reports about the application's work, for the Go and Java packages. Their tasks move between threads, so the
-//! package itself reports which work cannot be waited for. Not in the header and not part of the ABI.
+//! package itself reports which work cannot be waited for. Not part of the ABI.
 
 use seafoam_core::{Cluster, Group, Result};
 

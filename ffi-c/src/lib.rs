@@ -1,10 +1,10 @@
 //! The C ABI of seafoam.
 //!
 //! Each function `seafoam_...` has Rust's types, calls the core crate once and converts the result.
-//! From its signature and comment, `make bless` writes the function that C calls into `exports.rs`,
-//! by the rules in `tools/codegen/exports.py`. The module `abi` contains the unsafe code for
-//! pointers. `tests/header.rs` generates the header `include/seafoam.h` from these files and from
-//! the tables of the core crate.
+//! From its signature and comment, the build script writes the function that C calls, by the rules
+//! in `generator/exports.rs`. The module `abi` contains the unsafe code for pointers.
+//! `tests/header.rs` generates the header `include/seafoam.h` from these files and from the tables
+//! of the core crate, and `flat.h` for the functions that only the bindings call.
 //!
 //! Every export is `unsafe`, because C cannot express these conditions in types: each pointer
 //! must be NULL or point to what the header describes (a handle of that type that was not freed, a
@@ -70,15 +70,20 @@ mod map_infos;
 mod call;
 mod completions;
 
-#[rustfmt::skip]
-mod async_calls;
+mod async_calls {
+    include!(concat!(env!("OUT_DIR"), "/async_calls.rs"));
+}
 
 mod stats;
 
 mod log;
 
-#[rustfmt::skip]
-mod exports;
+#[allow(clippy::all, clippy::semicolon_if_nothing_returned)]
+#[allow(unused_braces, unused_imports, unused_unsafe)]
+mod exports {
+    include!(concat!(env!("OUT_DIR"), "/exports.rs"));
+    include!(concat!(env!("OUT_DIR"), "/flat_exports.rs"));
+}
 
 #[cfg(feature = "bench")]
 mod bench;

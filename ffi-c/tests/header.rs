@@ -1,11 +1,12 @@
-//! Makes include/seafoam.h from the sources and the engine's tables, and compares it with the
-//! committed one. `BLESS=1 cargo test -p seafoam-ffi --test header` rewrites it.
+//! Makes include/seafoam.h and flat.h from the sources and the engine's tables, and compares them
+//! with the committed ones. `BLESS=1 cargo test -p seafoam-ffi --test header` rewrites them.
 
 // The helpers of a test may panic like the test itself.
 #![allow(clippy::unwrap_used, clippy::expect_used)]
 
 mod support;
 
+use std::collections::BTreeSet;
 use std::fmt::Write as _;
 use std::path::Path;
 
@@ -137,14 +138,20 @@ const INTRODUCTION: &str = "\
  */
 ";
 
-fn generated() -> String {
-    let folder = Path::new(env!("CARGO_MANIFEST_DIR"));
-    let mut config = cbindgen::Config::from_file(folder.join("cbindgen.toml")).unwrap();
+const FOLDER: &str = env!("CARGO_MANIFEST_DIR");
+
+fn config() -> cbindgen::Config {
+    let mut config = cbindgen::Config::from_file(Path::new(FOLDER).join("cbindgen.toml")).unwrap();
     config.header = Some(
         "/* SPDX-License-Identifier: Apache-2.0 */\n\
          /* Made by `BLESS=1 cargo test -p seafoam-ffi --test header`; not to be edited. */"
             .to_owned(),
     );
+    config
+}
+
+fn public_header() -> String {
+    let mut config = config();
     config.after_includes = Some(format!(
         "\n{INTRODUCTION}\n{}{}{}{}{}",
         version(),
@@ -153,11 +160,35 @@ fn generated() -> String {
         limits(),
         keys()
     ));
-    let bindings = cbindgen::Builder::new()
-        .with_crate(folder)
-        .with_config(config)
-        .generate()
-        .expect("the sources make a header");
+    let exports = concat!(env!("OUT_DIR"), "/exports.rs");
+    text_of(cbindgen::Builder::new().with_crate(FOLDER).with_src(exports).with_config(config))
+}
+
+/// The generators of Go and Java read it, so that they need not compile the library.
+fn flat_header() -> String {
+    let exports = concat!(env!("OUT_DIR"), "/flat_exports.rs");
+    let source = std::fs::read_to_string(exports).unwrap();
+    let handles: BTreeSet<_> = (source.lines())
+        .filter_map(|line| line.strip_suffix(',')?.rsplit(' ').next())
+        .filter(|kind| kind.starts_with("seafoam_flat_"))
+        .collect();
+    let mut start = String::from(
+        "\n/* The functions that only the bindings call. They are not part of the ABI, and\n \
+         * src/flat_*.rs documents them. */\n",
+    );
+    for handle in handles {
+        write!(start, "\ntypedef struct {handle} {handle};").unwrap();
+    }
+    let mut config = config();
+    config.include_guard = Some("SEAFOAM_FLAT_H".to_owned());
+    (config.sys_includes, config.includes) = (Vec::new(), vec!["seafoam.h".to_owned()]);
+    (config.documentation, config.cpp_compat) = (false, false);
+    config.after_includes = Some(start);
+    text_of(cbindgen::Builder::new().with_src(exports).with_config(config))
+}
+
+fn text_of(header: cbindgen::Builder) -> String {
+    let bindings = header.generate().expect("the sources make a header");
     let mut bytes = Vec::new();
     bindings.write(&mut bytes);
     let text = String::from_utf8(bytes).unwrap();
@@ -168,15 +199,24 @@ fn generated() -> String {
 
 #[test]
 fn header_is_current() {
-    let fresh = generated();
+    assert_current(&header_path(), &public_header());
+}
+
+#[test]
+fn flat_header_is_current() {
+    assert_current(&Path::new(FOLDER).join("flat.h"), &flat_header());
+}
+
+fn assert_current(path: &Path, fresh: &str) {
     if std::env::var_os("BLESS").is_some() {
-        std::fs::write(header_path(), &fresh).unwrap();
+        std::fs::write(path, fresh).unwrap();
     }
-    let committed = std::fs::read_to_string(header_path()).unwrap_or_default();
+    let committed = std::fs::read_to_string(path).unwrap_or_default();
     let different = fresh.lines().zip(committed.lines()).position(|(a, b)| a != b);
     let place = different.map_or("its end".to_owned(), |line| format!("line {}", line + 1));
     assert!(
         fresh == committed,
-        "include/seafoam.h differs from the sources at {place}; make it anew with BLESS=1"
+        "{} differs from the sources at {place}; make it anew with BLESS=1",
+        path.display()
     );
 }

@@ -45,6 +45,8 @@ def classes(tmp_path_factory: pytest.TempPathFactory) -> Classes:
     for tree, out in ((LAST.tree(), old), (TREE, new)):
         parts = ("src/main", "src/generated", "spring/src/main")
         sources = [it for part in parts for it in tree.glob(f"java/{part}/java/seafoam/**/*.java")]
+        if tree == TREE:  # its build has written the generated classes
+            sources += (CURRENT_TARGET / "java" / "generated").rglob("*.java")
         compile_classes(sources, out, spring)
     compile_classes([Path(__file__).with_name("Replica.java")], replica, f"{old}:{spring}")
     return Classes(old, new, f"{replica}:{spring}")

@@ -1,15 +1,19 @@
 """Where each language declares its calls, and the step that writes their comments."""
 
+import re
 from dataclasses import dataclass, field
 
-from codegen import exports, spellings
+from codegen import spellings
 from codegen.calls import TABLE, Call
 from codegen.comments import Block, Docstring, Javadoc, Style, declarations
 from codegen.promise import Function, Spelling
-from codegen.tree import HEADER, SourceError, Sources
+from codegen.tree import HEADER, JAVA_CLASSES, SourceError, Sources
 
 _PYTHON = "py/python/seafoam"
 _JAVA = "java/src/main/java/seafoam"
+_C_FUNCTION = re.compile(
+    r"(?P<comment>(?:^///.*\n)+)pub\(crate\) (?:unsafe )?fn (?P<name>seafoam_\w+)", re.MULTILINE
+)
 
 
 @dataclass(frozen=True)
@@ -111,11 +115,11 @@ JAVA = Language(
     spellings.Java,
     (
         Place("Cluster Keyring Group", f"{_JAVA}/{{owner}}.java", "", "  public .* ", _JAVADOC),
-        Place("Cluster", "java/src/generated/*/*/ClusterCalls.java", "", _METHOD, _JAVADOC),
+        Place("Cluster", f"{JAVA_CLASSES}/ClusterCalls.java", "", _METHOD, _JAVADOC),
         Place("Cluster", f"{_JAVA}/Leadership.java", "", _METHOD, _JAVADOC),
         Place("Cluster", f"{_JAVA}/TaskCalls.java", "", "  public .* ", _JAVADOC),
         Place("Cluster", f"{_JAVA}/LockCalls.java", "", "  public .* ", _JAVADOC),
-        Place("Map", "java/src/generated/*/*/MapCalls.java", "", "  public .* ", _JAVADOC),
+        Place("Map", f"{JAVA_CLASSES}/MapCalls.java", "", "  public .* ", _JAVADOC),
         Place("Map", f"{_JAVA}/SharedMap.java", "", "  public .* ", _JAVADOC),
         Place("Process", f"{_JAVA}/Seafoam.java", "", _METHOD, _JAVADOC),
     ),
@@ -206,6 +210,6 @@ def is_in_header(sources: Sources) -> bool:
     library = "".join(map(sources.read, sources.find("ffi-c/src/*.rs")))
     return all(
         f"/**\n{function['comment'].replace('///', ' *')} */\n" in header
-        for function in exports.FUNCTION.finditer(library)
+        for function in _C_FUNCTION.finditer(library)
         if f"{function['name']}(" in header
     )

@@ -3,7 +3,7 @@
 import json
 import re
 
-from codegen import exports
+from codegen import prototypes
 from codegen.calls import Call
 from codegen.text import go_name
 from codegen.tree import VOCABULARIES, WORD_KEYS, Row, Sources, Vocabulary, plain_default
@@ -203,7 +203,7 @@ def _stats(rows: list[Row]) -> str:
 
 def _functions(sources: Sources) -> dict[str, str]:
     """Return the C function for each variable such as `seafoamClusterSetTag` that Go uses."""
-    exported = (f"seafoam_{name}" for name, _, _ in exports.signatures(sources))
+    exported = (f"seafoam_{each.name}" for each in prototypes.read(sources))
     names = {name.replace("_", ""): name for name in exported}
     generated = ("go/functions_gen.go", "go/linked_gen.go")
     package = "".join(

@@ -4,9 +4,9 @@ import re
 from typing import NamedTuple
 
 from codegen import go
-from codegen.java import FOLDER, source
+from codegen.java import source
 from codegen.text import NOTICE, camel, pascal
-from codegen.tree import HEADER, SourceError, Sources
+from codegen.tree import HEADER, JAVA_CLASSES, SourceError, Sources
 
 _ABOUT = f"The layout of a flat batch, which {HEADER} documents."
 _NAMES = "`NODE_PORT` is the offset of `port` in `seafoam_flat_node`, in bytes."
@@ -74,7 +74,7 @@ def _go(constants: dict[str, int], structs: list[_Struct]) -> str:
 
 
 def write(sources: Sources) -> None:
-    """Write structs for Go, and offsets for Java and Node. `java.write` must run before."""
+    """Write structs for Go, and offsets for Java and Node."""
     header = _COMMENT.sub("", sources.read(HEADER))
     numbers = {name: int(value) for name, value in _CONSTANT.findall(header)}
     structs = _structs(header)
@@ -85,7 +85,7 @@ def write(sources: Sources) -> None:
     java = "".join(f"  static final int {name} = {value};\n" for name, value in numbers.items())
     java = f"final class Layout {{\n{java}\n  private Layout() {{}}\n}}\n"
     doc = source.javadoc(f"{_ABOUT} {_NAMES}", "")
-    sources.write(f"{FOLDER}/Layout.java", source.file(doc + java))
+    sources.write(f"{JAVA_CLASSES}/Layout.java", source.file(doc + java))
     node = "".join(f"exports.{name} = {value}\n" for name, value in numbers.items())
     head = f"// {NOTICE}\n\n'use strict'\n\n// {_ABOUT}\n// {_NAMES}\n\n"
     sources.write("node/lib/layout.js", head + node)

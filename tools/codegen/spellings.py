@@ -4,7 +4,6 @@ import re
 from dataclasses import replace
 from typing import ClassVar
 
-from codegen import exports
 from codegen.calls import IDIOMS, Call
 from codegen.promise import Function, Spelling
 from codegen.text import camel, go_name, pascal
@@ -77,7 +76,9 @@ class C(Spelling):
         return self._PREFIXES[call.owner] + ("use" if call.name == "use_key" else call.name)
 
     def argument(self, function: Function, name: str) -> str | None:
-        exported = replace(function, parameters=", ".join(exports.declared(function.parameters)))
+        # These parameters have other names in C: see ffi-c/generator/exports.rs.
+        parameters = re.sub(r"(?=: (?:Option<)?Duration)", "_millis", function.parameters)
+        exported = replace(function, parameters=re.sub(r"\w+: &Tags", "names, values", parameters))
         return super().argument(exported, self._ARGUMENTS.get(name, name))
 
     def link(self, origin: Call, target: Call) -> str:

@@ -10,6 +10,8 @@ Row = dict[str, Any]
 
 MANIFEST = "include/seafoam-api.json"
 HEADER = "include/seafoam.h"
+# These files are never saved in the tree. Java's build writes them into a directory of its own.
+JAVA_CLASSES = "java/(generated)"
 
 
 class SourceError(Exception):
@@ -55,7 +57,7 @@ class Sources:
     def __init__(self, top: Path) -> None:
         """Read files below `top`."""
         self.top = top
-        self._texts: dict[str, str | None] = {}
+        self._texts: dict[str, str] = {}
         self._stored = cache(self._load)
         self._listed = cache(self._list)
 
@@ -73,21 +75,19 @@ class Sources:
         """Return the text of a file, which is empty if there is none."""
         return (self._texts[path] if path in self._texts else self._stored(path)) or ""
 
-    def write(self, path: str, text: str | None) -> None:
-        """Replace the text of a file. None deletes it."""
+    def write(self, path: str, text: str) -> None:
+        """Replace the text of a file."""
         self._texts[path] = text
 
     def changed(self) -> list[str]:
         """Return the paths of the files that differ from those on disk."""
-        return sorted(path for path, text in self._texts.items() if text != self._stored(path))
+        saved = (path for path in self._texts if not path.startswith(JAVA_CLASSES))
+        return sorted(path for path in saved if self._texts[path] != self._stored(path))
 
     def save(self) -> None:
         """Write the changes to disk."""
         for path in self.changed():
-            if (text := self._texts[path]) is None:
-                (self.top / path).unlink()
-            else:
-                (self.top / path).write_text(text, encoding="utf-8", newline="\n")
+            (self.top / path).write_text(self._texts[path], encoding="utf-8", newline="\n")
 
     def _list(self, pattern: str) -> list[str]:
         return [path.relative_to(self.top).as_posix() for path in self.top.glob(pattern)]

@@ -42,8 +42,12 @@ _STORIES = ("testing/scenarios/*", "include/*")
 _C = (*_RUNTIME, *_STORIES, "ffi-c/*")
 _PYTHON = (*_COMMAND, *_STORIES, "py/*", "examples/python/*")
 _NODE = (*_COMMAND, *_STORIES, "node/*", "examples/node/*", "tools/packaging/builder/platforms.py")
-_GO = (*_RUNTIME, *_STORIES, "ffi-c/src/*", "go/*", "examples/go/*", "testing/agents/go/*")
-_JAVA = (*_RUNTIME, *_STORIES, "ffi-c/src/*", "java/*", "examples/java/*", "testing/agents/java/*")
+_C_LIBRARY = (*_RUNTIME, "ffi-c/src/*", "ffi-c/generator/*", "ffi-c/build.rs", "ffi-c/flat.h")
+_GO = (*_C_LIBRARY, *_STORIES, "go/*", "examples/go/*", "testing/agents/go/*")
+_JAVA = (
+    *(*_C_LIBRARY, *_STORIES, "tools/generate.py", "tools/codegen/*"),
+    *("java/*", "examples/java/*", "testing/agents/java/*"),
+)
 _EXAMPLES = (*_C, *_PYTHON, *_NODE, *_GO, *_JAVA, "examples/*", "testing/lab/*")
 _AGENTS = (*_EXAMPLES, "testing/agents/*")
 _PACKAGES = (*_EXAMPLES, "tools/packaging/*", "distribution.ini", "deny.toml", "README.md")

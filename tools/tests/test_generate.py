@@ -3,19 +3,18 @@
 import re
 
 import pytest
-from codegen import documentation, layout, records, reference
+from codegen import documentation, java, layout, records, reference
 from codegen.calls import TABLE, parse
-from codegen.tree import HEADER, MANIFEST, SourceError, Sources
+from codegen.tree import HEADER, JAVA_CLASSES, MANIFEST, SourceError, Sources
 from generate import TREE, generate
 
 PROMISE = "The removed node returns to the table"
+CLUSTER_CALLS = f"{JAVA_CLASSES}/ClusterCalls.java"
 DOCUMENTED = {
     "core/src/cluster/mod.rs",
-    "ffi-c/src/exports.rs",
     "ffi-c/src/members.rs",
     "go/calls_gen.go",
     "include/seafoam/cluster.hpp",
-    "java/src/generated/java/seafoam/ClusterCalls.java",
     "node/types/cluster.d.ts",
     "py/python/seafoam/_native.pyi",
     "py/src/cluster.rs",
@@ -35,7 +34,8 @@ def test_a_changed_promise_reaches_every_language_in_its_spelling() -> None:
     assert set(sources.changed()) == {TABLE, reference.PAGE, *DOCUMENTED}
     assert "See [`set_tags`](#clusterset_tags) and [`not_valid`]" in sources.read(reference.PAGE)
     said = {
-        re.findall(r"See (\S.* and .*(?i:valid)\W?)\.\n", sources.read(it))[0] for it in DOCUMENTED
+        re.findall(r"See (\S.* and .*(?i:valid)\W?)\.\n", sources.read(it))[0]
+        for it in (*DOCUMENTED, CLUSTER_CALLS)
     }
     assert said == {
         "[`set_tags`](Self::set_tags) and `not_valid`",
@@ -57,7 +57,6 @@ def test_edits_of_generated_text_are_undone() -> None:
         "go/members.go": "// LocalNode returns this node.",
         "go/functions_gen.go": "package seafoam",
         "go/layout_gen.go": "type flatNode struct {",
-        "java/src/generated/java/seafoam/Layout.java": "final class Layout {",
         "node/lib/cluster.js": "  allNodes() {",
         "node/lib/layout.js": "'use strict'",
         "node/types/cluster.d.ts": "   * Gives up the lead.",
@@ -101,7 +100,7 @@ def test_a_new_field_of_a_batch_moves_the_later_ones() -> None:
     sources = edited(HEADER, "  uint16_t port;", "  int16_t new_ports[4];\n  uint16_t port;")
     layout.write(sources)
     assert re.search(r"newPorts +\[4]int16\n\tport ", sources.read("go/layout_gen.go"))
-    for path in ("java/src/generated/java/seafoam/Layout.java", "node/lib/layout.js"):
+    for path in (f"{JAVA_CLASSES}/Layout.java", "node/lib/layout.js"):
         assert "NODE_PORT = 84" in sources.read(path)
 
 
@@ -112,6 +111,20 @@ def test_a_new_field_of_a_batch_moves_the_later_ones() -> None:
 def test_a_layout_that_depends_on_the_platform_is_rejected(new: str, message: str) -> None:
     with pytest.raises(SourceError, match=f"seafoam_flat_node .*{message}"):
         layout.write(edited(HEADER, "  uint16_t port;", f"  {new} port;"))
+
+
+@pytest.mark.parametrize(
+    ("new", "message"),
+    [
+        ("uint64_t seafoam_now_millis(double scale);", "the double of seafoam_now_millis"),
+        ("double seafoam_now_millis(void);", "the double of seafoam_now_millis"),
+        (f"void seafoam_now_millis({', '.join(f'int a{n}' for n in range(10))});", "more than 9"),
+    ],
+)
+def test_a_function_that_java_cannot_call_is_rejected(new: str, message: str) -> None:
+    sources = edited(HEADER, "uint64_t seafoam_now_millis(void);", new)
+    with pytest.raises(SourceError, match=message):
+        java.write(sources, parse(sources.read(TABLE)))
 
 
 def test_a_call_that_one_language_lacks_is_named() -> None:
@@ -159,12 +172,15 @@ def test_a_new_call_that_waits_takes_three_files() -> None:
     sources.write(core, sources.read(core) + method)
     (model,) = re.findall(r"pub[^\n]*_transfer_leadership\(.*?\n}\n", sources.read(library), re.S)
     sources.write(library, sources.read(library) + model.replace("transfer_leadership", "drain"))
+    # `make bless` lets cargo declare the function and its asynchronous form.
+    header = sources.read(HEADER)
+    declared = "".join(re.findall(r"seafoam_code \w+_transfer_leadership\w*\([^)]*\);\n", header))
+    sources.write(HEADER, header + declared.replace("transfer_leadership", "drain"))
     generate(sources)
     for path, text in {
-        "ffi-c/src/exports.rs": "fn seafoam_cluster_drain_async(",
         "go/calls_gen.go": "Drain(ctx context.Context, node string) error",
         "include/seafoam/cluster.hpp": "void drain(",
-        "java/src/generated/java/seafoam/ClusterCalls.java": "<Void> drainAsync(String node)",
+        CLUSTER_CALLS: "<Void> drainAsync(String node)",
         "node/lib/cluster.js": "async drain(node, options)",
         "py/python/seafoam/_cluster.py": "async def drain(",
         "py/python/seafoam/_native.pyi": "def _drain(self, node: Node | str) -> Pending:",

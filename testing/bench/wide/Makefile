@@ -45,7 +45,7 @@ $(OUT)/jars/.ready: workers/pom.xml
 	@JAVA_HOME=$(JDK) mvn --quiet --batch-mode --strict-checksums --file $< dependency:copy-dependencies -DoutputDirectory=$(@D)
 	@touch $@
 
-$(OUT)/java/Worker.class: workers/Worker.java $(OUT)/jars/.ready $(shell find $(TOP)/java/src/main $(TOP)/java/src/generated -name '*.java')
+$(OUT)/java/Worker.class: workers/Worker.java $(OUT)/jars/.ready $(shell find $(TOP)/java/src/main -name '*.java') $(TOP)/include/seafoam.h
 	@$(MAKE) --no-print-directory -C $(TOP)/java classes OUT=$(OUT)
 	@$(JDK)/bin/javac -cp '$(OUT)/classes:$(OUT)/jars/*' -d $(@D) $<
 

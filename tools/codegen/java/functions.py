@@ -10,13 +10,13 @@ from collections.abc import Collection
 from dataclasses import dataclass, field
 from typing import NamedTuple
 
-from codegen import exports
+from codegen import prototypes
 from codegen.text import camel, listed, pascal, prefixed
 from codegen.tree import HEADER, SourceError, Sources
 
 # The number of arguments of `Downcall.call`, which passes each as a long.
 _WORDS = 9
-_HANDLE = re.compile(r"\*(const|mut) seafoam_(cluster|group|events|run|map|flat_cache)")
+_HANDLE = re.compile(r"(const )?seafoam_(cluster|group|events|run|map|flat_cache) \*")
 
 
 class _Number(NamedTuple):
@@ -33,10 +33,10 @@ class _Number(NamedTuple):
 _LONG = _Number("long", "{}", "{}", "getLong")
 _NUMBERS = {
     "bool": _Number("boolean", "{} ? 1 : 0", "(byte) {} != 0", "getBoolean"),
-    "u8": _Number("int", "{} & 0xff", "(int) {} & 0xff", ""),
-    "f64": _Number("double", "", "", "getDouble"),
-    **dict.fromkeys(("c_int", "u32"), _Number("int", "{}", "(int) {}", "getInt")),
-    **dict.fromkeys(("usize", "i64", "u64"), _LONG),
+    "uint8_t": _Number("int", "{} & 0xff", "(int) {} & 0xff", ""),
+    "double": _Number("double", "", "", "getDouble"),
+    **dict.fromkeys(("int", "int32_t", "uint32_t"), _Number("int", "{}", "(int) {}", "getInt")),
+    **dict.fromkeys(("size_t", "int64_t", "uint64_t"), _LONG),
 }
 _HEAD = """\
 /**
@@ -59,7 +59,7 @@ class _Call:
     """The parts of one method."""
 
     name: str
-    result: str
+    has_result: bool
     parameters: list[str] = field(default_factory=list)
     statements: list[str] = field(default_factory=list)
     """They run before the call."""
@@ -74,23 +74,23 @@ class _Call:
         """Add a parameter of the C function."""
         length, self.length = self.length, ""
         own = camel(name)
-        if length and kind == "usize":
+        if length and kind == "size_t":
             self.words.append(length)
         elif _HANDLE.fullmatch(kind) and not self.name.endswith("_free"):
             self.handle = own
             self._take(f"Handle {own}", "raw")
-        elif kind == "*const c_char":
+        elif kind == "const char *":
             self._take(f"String {own}", f'frame.text("{own}", {own})')
-        elif kind == "*const *const c_char":
+        elif kind == "const char *const *":
             self.statements.append(f'var {own}Copy = frame.texts("{own}", {own});')
             self._take(f"List<String> {own}", f"{own}Copy.address()", f"{own}Copy.count()")
-        elif kind == "*const c_void":
+        elif kind == "const void *":
             self._take(f"byte[] {own}", f'frame.bytes("{own}", {own})', f"{own}.length")
-        elif kind == "*mut c_void":
+        elif kind == "void *":
             self._take(f"ByteBuffer {own}", f"Native.address({own})", f"{own}.capacity()")
-        elif kind.startswith("*mut *") or (kind.startswith("*mut ") and kind[5:] in _NUMBERS):
-            self._give(kind.removeprefix("*mut "), own)
-        elif kind == "usize":
+        elif kind.endswith("**") or (kind.endswith(" *") and kind[:-2] in _NUMBERS):
+            self._give(kind[:-1].rstrip(), own)
+        elif kind == "size_t":
             self._take(f"long {own}", f'Arguments.notNegative("{own}", {own})')
         else:
             number = _number(kind)
@@ -112,27 +112,27 @@ class _Call:
         self.slots.append(name)
         self.words.append(f"frame.slot({slot})")
         value = f"frame.{self.checked(number.getter, kind)}({slot})"
-        if kind == "*mut c_char":
+        if kind == "char *":
             self.results.append(_Result("String", name, f"Native.takeText({value})"))
-        elif kind != "*mut seafoam_error":
+        elif kind != "seafoam_error *":
             self.results.append(_Result(number.java, name, value))
 
 
 def _number(kind: str) -> _Number:
-    return _LONG if kind.startswith("*") else _NUMBERS[kind]
+    return _LONG if kind.endswith("*") else _NUMBERS[kind]
 
 
-def _parse(name: str, result: str, parameters: str) -> _Call:
-    call = _Call(name, result)
-    for own, kind in exports.split(parameters).items():
+def _parse(name: str, result: str, parameters: dict[str, str]) -> _Call:
+    call = _Call(name, has_result=result != "void")
+    for own, kind in parameters.items():
         call.add(kind, own)
     if len(call.words) > _WORDS:
         raise SourceError(f"Java cannot pass more than {_WORDS} arguments to seafoam_{name}")
-    if result == "*const c_char":
+    if result == "const char *":
         call.results.insert(0, _Result("String", "result", "Native.readText(result)"))
-    elif result == "*const u8":
+    elif result == "const uint8_t *":
         call.results = [_Result("byte[]", "result", "Native.readBytes(result, frame.getLong(0))")]
-    elif result and "error" not in call.slots:
+    elif call.has_result and "error" not in call.slots:
         value = call.checked(_number(result).from_word, result).format("result")
         call.results.insert(0, _Result(_number(result).java, "result", value))
     return call
@@ -145,7 +145,7 @@ def _indented(code: str) -> str:
 def _method(call: _Call) -> str:
     words = [call.name.upper(), *call.words, *["0"] * (_WORDS - len(call.words))]
     body = prefixed("", call.statements)
-    body += listed(f"{'var result = ' if call.result else ''}Downcall.call(", words, ");")
+    body += listed(f"{'var result = ' if call.has_result else ''}Downcall.call(", words, ");")
     if "error" in call.slots:
         body += f"Native.check((int) result, frame.getLong({call.slots.index('error')}));\n"
     record, returned = "", "void"
@@ -173,8 +173,12 @@ def write(sources: Sources, used: Collection[str]) -> str:
     words = "|".join(re.findall(r"^typedef int32_t (\w+);", sources.read(HEADER), re.MULTILINE))
     enumeration = re.compile(rf"\b({words})\b")
     calls = [
-        _parse(name, enumeration.sub("c_int", result), enumeration.sub("c_int", parameters))
-        for name, parameters, result in exports.signatures(sources)
+        _parse(
+            name,
+            enumeration.sub("int32_t", result),
+            {own: enumeration.sub("int32_t", kind) for own, kind in parameters.items()},
+        )
+        for name, parameters, result in prototypes.read(sources)
         if camel(name) in used or name.upper() in used
     ]
     known = {member for call in calls for member in (camel(call.name), call.name.upper())}

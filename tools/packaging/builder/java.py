@@ -16,7 +16,7 @@ from builder.runner import Runner
 from builder.tree import BUILT, TREE, version
 
 REPOSITORY = "seafoam-maven"
-_SOURCES = [TREE / "java" / "src" / part / "java" for part in ("main", "generated")]
+_SOURCES = TREE / "java" / "src" / "main" / "java"
 
 
 def jdk() -> Path:
@@ -50,7 +50,7 @@ def build(
     about["META-INF/sbom/cdx.json"] = Entry(carried.bill)
     parts = {
         ".jar": _jar({**_files(work / "classes"), **natives, **about}, work),
-        "-sources.jar": _jar(_files(*_SOURCES), work),
+        "-sources.jar": _jar(_files(_SOURCES, work / "generated"), work),
         "-javadoc.jar": _jar(_files(work / "javadoc"), work),
         ".pom": _pom("pom.xml.in"),
     }
