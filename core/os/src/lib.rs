@@ -97,13 +97,6 @@ pub fn usual_stack_bytes() -> usize {
     system::stack_limit().unwrap_or(UNLIMITED).max(least.unwrap_or(LEAST)).max(LEAST)
 }
 
-/// Prevents the shared library that contains this function from being unloaded, and returns whether
-/// that succeeded. Unloading it while the engine's threads run would crash the process.
-#[must_use]
-pub fn keep_library_loaded() -> bool {
-    system::keep_library_loaded()
-}
-
 /// Postpones the cancellation of this thread (`pthread_cancel`) until the returned value is
 /// dropped. Cancellation unwinds the stack, which aborts the process if it has frames of Rust.
 /// Windows has no cancellation.

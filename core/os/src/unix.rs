@@ -74,19 +74,6 @@ pub(crate) fn user_name() -> Option<String> {
     Some(name.to_string_lossy().into_owned())
 }
 
-pub(crate) fn keep_library_loaded() -> bool {
-    const FLAGS: c_int = libc::RTLD_LAZY | libc::RTLD_NOLOAD | libc::RTLD_NODELETE;
-    if cfg!(target_env = "musl") {
-        return true; // musl never unloads a library
-    }
-    let mut library = std::mem::MaybeUninit::uninit();
-    // SAFETY: `dladdr` fills the struct unless it returns 0. The handle is never closed.
-    unsafe {
-        libc::dladdr(keep_library_loaded as *const _, library.as_mut_ptr()) != 0
-            && !libc::dlopen(library.assume_init().dli_fname, FLAGS).is_null()
-    }
-}
-
 pub(crate) type SignalSet = libc::sigset_t;
 
 pub(crate) fn set_signal_mask(mask: &SignalSet) {

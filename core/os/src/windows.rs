@@ -31,9 +31,6 @@ use windows_sys::Win32::Storage::FileSystem::{
     CreateDirectoryW, FILE_APPEND_DATA, FILE_READ_DATA, FILE_WRITE_DATA, MOVEFILE_REPLACE_EXISTING,
     MOVEFILE_WRITE_THROUGH, MoveFileExW, WRITE_DAC, WRITE_OWNER,
 };
-use windows_sys::Win32::System::LibraryLoader::{
-    GET_MODULE_HANDLE_EX_FLAG_FROM_ADDRESS, GET_MODULE_HANDLE_EX_FLAG_PIN, GetModuleHandleExW,
-};
 use windows_sys::Win32::System::SystemServices::{
     ACCESS_ALLOWED_ACE_TYPE, ACCESS_ALLOWED_CALLBACK_ACE_TYPE,
 };
@@ -85,13 +82,6 @@ pub(crate) fn host_name() -> Option<String> {
 
 pub(crate) fn user_name() -> Option<String> {
     std::env::var("USERNAME").ok()
-}
-
-pub(crate) fn keep_library_loaded() -> bool {
-    const FLAGS: u32 = GET_MODULE_HANDLE_EX_FLAG_FROM_ADDRESS | GET_MODULE_HANDLE_EX_FLAG_PIN;
-    let mut library = null_mut();
-    // SAFETY: with these flags, the second argument is any address inside the library.
-    unsafe { GetModuleHandleExW(FLAGS, keep_library_loaded as *const _, &raw mut library) != 0 }
 }
 
 #[derive(Clone, Copy)]
