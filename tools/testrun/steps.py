@@ -478,6 +478,14 @@ _HOSTS = (
         needs=(_GCC,),
     ),
     _page_example("one cluster of the README", "readme"),
+    Step(
+        "first try",
+        "network",
+        "pytest examples/mixed/test_first_try.py",
+        pytest,
+        (*_PYTHON, "README.md", "examples/mixed/*", "testing/lab/*"),
+        _BINDINGS,
+    ),
     _as_on_macos("README", _page_example("README", "readme")),
     replace(_page_example("output of the guide", "guide"), covers=(*_PACKAGES, *_MANUAL)),
 )
@@ -683,6 +691,7 @@ _RELEASE = (
     *_part(
         "python",
         _slow("python"),
+        _slow("first try"),
         _slow("python frameworks", (*_BINDINGS, *_PROGRAM)),
         replace(
             _slow("command", (*_WITH_KUBERNETES, *_PROGRAM)),
