@@ -222,7 +222,7 @@ var configKeys = []ConfigKey{
 	{"datacenter", "SEAFOAM_DATACENTER", "255", "a whole number from 0 to 255", false, false, "Datacenter of this node. 255 means none."},
 	{"is_lighthouse", "SEAFOAM_IS_LIGHTHOUSE", "false", "true or false", false, false, "Whether this node is a lighthouse, that is, a voter. Must agree with `lighthouses` if that is set."},
 	{"lighthouses", "SEAFOAM_LIGHTHOUSES", "", "a comma list of at most 15 entries with different names, each ip:port, [ipv6]:port or name=host:port, optionally followed by @datacenter", true, false, "The lighthouses (voters) of the cluster: the same list on every node, in any order, each as `ip:port` or `name=host:port`. They also serve as seeds. The leader can add or remove one while the cluster runs."},
-	{"arbiter", "SEAFOAM_ARBITER", "", "a text of 1 to 8192 bytes", false, true, "The store that decides leaders, jobs and claims instead of voters: the URL of a PostgreSQL database or `kubernetes`, in which nodes also find each other, or `in-process` for tests. Only its kind is ever shown. The path of a directory sets `store_dir`, and states that no other container takes part. `none` states only the latter."},
+	{"arbiter", "SEAFOAM_ARBITER", "", "a text of 1 to 8192 bytes", false, true, "The store that decides leaders, jobs and claims instead of voters: the URL of a PostgreSQL database or `kubernetes`, in which nodes also find each other, or `in-process` for tests. Only its kind is ever shown. The absolute path of a directory sets `store_dir`, and states that no other container takes part. `none` states only the latter."},
 	{"peers_enabled", "SEAFOAM_PEERS_ENABLED", "true", "true or false", false, false, "Whether this node communicates with other nodes. With `false`, it uses only its `arbiter`, opens no port and needs no key: leaders, jobs, tasks, locks and claims work, and calls that need other members fail with `not_available`."},
 	{"validity_rule", "SEAFOAM_VALIDITY_RULE", "majority", "majority, all, any, or a number from 1 to 15", false, false, "Number of voters that a side of a partition must reach to have a quorum."},
 	{"fallback", "SEAFOAM_FALLBACK", "false", "true or false", false, false, "Membership only: no quorum and no leader."},
@@ -391,7 +391,7 @@ func WithLighthouses(values ...string) Option {
 	return With("lighthouses", joinTexts(values))
 }
 
-// WithArbiter sets arbiter. The store that decides leaders, jobs and claims instead of voters: the URL of a PostgreSQL database or kubernetes, in which nodes also find each other, or in-process for tests. Only its kind is ever shown. The path of a directory sets store_dir, and states that no other container takes part. none states only the latter.
+// WithArbiter sets arbiter. The store that decides leaders, jobs and claims instead of voters: the URL of a PostgreSQL database or kubernetes, in which nodes also find each other, or in-process for tests. Only its kind is ever shown. The absolute path of a directory sets store_dir, and states that no other container takes part. none states only the latter.
 //
 // Takes a text of 1 to 8192 bytes.
 func WithArbiter(value string) Option {

@@ -485,7 +485,7 @@ enum {
 #define SEAFOAM_DEFAULT_LIGHTHOUSES ""
 
 /**
- * The store that decides leaders, jobs and claims instead of voters: the URL of a PostgreSQL database or `kubernetes`, in which nodes also find each other, or `in-process` for tests. Only its kind is ever shown. The path of a directory sets `store_dir`, and states that no other container takes part. `none` states only the latter.
+ * The store that decides leaders, jobs and claims instead of voters: the URL of a PostgreSQL database or `kubernetes`, in which nodes also find each other, or `in-process` for tests. Only its kind is ever shown. The absolute path of a directory sets `store_dir`, and states that no other container takes part. `none` states only the latter.
  * Takes a text of 1 to 8192 bytes; fixed at start.
  */
 #define SEAFOAM_KEY_ARBITER "arbiter"
@@ -2220,7 +2220,7 @@ seafoam_code seafoam_cluster_set_meta(const seafoam_cluster *cluster,
  * all of the given tags are considered.
  *
  * The call succeeds and `*owner` is NULL if there is no such member, or if this node has left,
- * waits for its name, or has not found its cluster yet (see `seafoam_cluster_settled`).
+ * waits for its name, or has not found its cluster yet (see `seafoam_cluster_ready`).
  *
  * Note: The tags are the `count` strings in `names` and in `values`.
  *

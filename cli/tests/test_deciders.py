@@ -63,17 +63,17 @@ def ask(service, call):
 @pytest.mark.parametrize(
     "variables",
     [
-        {"XDG_STATE_HOME": "/home/app/state"},
-        {"HOME": "/home/app/other"},
-        {"SEAFOAM_ARBITER": "/home/app/store"},
-        {"SEAFOAM_ARBITER": "none", "SEAFOAM_STORE_DIR": "/home/app/store"},
+        {"XDG_STATE_HOME": "/var/lib/app/state"},
+        {"HOME": "/var/lib/app/other"},
+        {"SEAFOAM_ARBITER": "/var/lib/app/store"},
+        {"SEAFOAM_ARBITER": "none", "SEAFOAM_STORE_DIR": "/var/lib/app/store"},
     ],
     ids=" ".join,
 )
 def test_a_script_without_the_variables_follows_the_service(host, variables):
     assert result(host, **variables) == "True"
     assert [result(host), result(host, SEAFOAM_ARBITER="none")] == ["False", "False"]
-    assert result(host, XDG_STATE_HOME="/home/app/third") == "False"
+    assert result(host, XDG_STATE_HOME="/var/lib/app/third") == "False"
 
 
 @pytest.mark.parametrize(("variables", "decider"), [(ARBITER, "an arbiter"), (VOTER, "voters")])
@@ -85,7 +85,7 @@ def test_a_script_does_not_replace_an_arbiter_or_voters(host, variables, decider
     assert "the command did not run" in host.run(
         "seafoam once a --cluster-name shop -- true", "app"
     )
-    assert host.run("grep -r sesame /var/tmp /home/app/.local") == ""
+    assert host.run("grep -r sesame /var/tmp /dev/shm /var/lib/app/.local") == ""
     # Members and other clusters are not affected, nor is a node that names its own decider.
     assert result(host, "len(cluster.all_nodes())") == "1"
     assert result(host, NAME="blog") == "True"
@@ -103,18 +103,23 @@ def test_none_denies_only_an_arbiter(host):
 
 
 @pytest.mark.parametrize(
-    "variables", [ARBITER, {"SEAFOAM_ARBITER": "/home/app/store"}], ids=" ".join
+    "variables", [ARBITER, {"SEAFOAM_ARBITER": "/var/lib/app/store"}], ids=" ".join
 )
 def test_a_running_service_is_found_although_it_could_write_no_record(host, variables):
-    assert host.run("chmod 755 /var/tmp; touch /home/app/.local") == ""
+    assert host.run("chmod 755 /var/tmp /dev/shm; touch /var/lib/app/.local") == ""
     service = host.start(SERVICE, "app", **variables, SEAFOAM_KEYS=seafoam.generate_key())
     assert ask(service, "1") == "1"
     assert "runs the cluster" in result(host, "lock()", "root")
 
 
-def test_a_unit_with_a_private_tmp_is_found_by_its_user(host):
+@pytest.mark.parametrize(
+    "lost",
+    ["/var/tmp/* /dev/shm/*", "/var/tmp/* /var/lib/app/.local", "/dev/shm/* /var/lib/app/.local"],
+)
+def test_each_copy_of_the_record_is_enough(host, lost):
+    """A unit can have a private /var/tmp and no home, and a reboot empties /dev/shm."""
     result(host, "1", **ARBITER)
-    host.run("rm -r /var/tmp/*")
+    assert host.run(f"rm -r {lost}") == ""
     assert "has used an arbiter" in result(host, "lock()")
 
 
@@ -133,7 +138,7 @@ def test_another_user_can_neither_redirect_nor_stop_a_service(host):
     result(host, "1", "guest", **ARBITER)
     host.run("chown -R app /srv/store")
     assert result(host) == "False"
-    host.run("rm -r /home/app/.local/state/seafoam/store-*")
+    host.run("rm -r /var/lib/app/.local/state/seafoam/store-*")
     assert "another user has run" in result(host)
 
 
@@ -146,16 +151,19 @@ def test_a_test_changes_nothing_for_the_service(host):
     assert len(host.run("ls /var/tmp/*/*.temporary.*").splitlines()) == 1
 
 
-def test_a_temporary_directory_is_not_followed(host):
-    assert result(host, SEAFOAM_STORE_DIR="/tmp/store") == "True"
-    assert "has used the directory /tmp/store" in result(host)
-    host.run("rm -r /tmp/store")
+@pytest.mark.parametrize("variable", ["SEAFOAM_ARBITER", "XDG_STATE_HOME"])
+def test_a_temporary_directory_is_not_followed(host, variable):
+    assert [result(host, **{variable: "/tmp/one"}) for _ in range(2)] == ["True", "False"]
+    assert result(host, SEAFOAM_ARBITER="/tmp/two") == "True"
+    error = result(host)
+    assert "has used the directory /tmp/" in error
+    assert host.run(f"rm {error.partition(' delete ')[2]}", "app") == ""
     assert result(host) == "True"
 
 
 def test_a_new_directory_is_reported_and_then_has_to_be_named(host):
     assert result(host) == "True"
-    new = {"SEAFOAM_ARBITER": "/home/app/new"}
+    new = {"SEAFOAM_ARBITER": "/var/lib/app/new"}
     assert "which has its own locks, tasks and claims" in output(host, "claim()", **new)
     assert output(host, "claim()", **new) == "result: False"
     assert "has data in both" in result(host)
@@ -164,27 +172,51 @@ def test_a_new_directory_is_reported_and_then_has_to_be_named(host):
 def test_a_store_that_was_moved_is_followed_and_a_missing_volume_is_not_replaced(host):
     assert result(host) == "True"
     host.run("cd; mkdir volume; mv .local/state/seafoam/store-* volume", "app")
-    assert output(host, "claim()", SEAFOAM_ARBITER="/home/app/volume") == "result: False"
+    assert output(host, "claim()", SEAFOAM_ARBITER="/var/lib/app/volume") == "result: False"
     assert result(host) == "False"
-    host.run("mv /home/app/volume /home/app/unmounted")
-    assert "/home/app/volume, which is missing" in result(host)
+    host.run("cd; mv volume unmounted; mkdir volume", "app")
+    assert "/var/lib/app/volume, in which its data is missing" in result(host)
+    assert "mount its volume" in output(host, "claim()", SEAFOAM_ARBITER="/var/lib/app/volume")
+
+
+def as_of_0_7_0(host, **options):
+    """Win the claim as a release without the record does."""
+    assert result(host, **options) == "True"
+    host.run("rm -r /var/tmp/* /dev/shm/* ~/.local/*/*/deciders /var/lib/*/.local/*/*/deciders")
 
 
 def test_a_store_without_a_record_is_found_in_each_usual_place(host):
-    assert result(host) == "True"
-    host.run("rm -r /var/tmp/* /home/app/.local/state/seafoam/deciders")
-    assert result(host, XDG_STATE_HOME="/home/app/state", HOME="/home/app/other") == "False"
+    as_of_0_7_0(host)
+    assert result(host, XDG_STATE_HOME="/var/lib/app/state", HOME="/var/lib/app/other") == "False"
+
+
+def test_an_upgraded_service_records_its_store_before_any_work(host):
+    as_of_0_7_0(host, user="root")
+    as_of_0_7_0(host, XDG_STATE_HOME="/var/lib/app/state")
+    assert result(host, "1", XDG_STATE_HOME="/var/lib/app/state") == "1"
+    assert result(host) == "False"
+    assert "another user has run" in result(host, user="root")
+
+
+def test_the_store_of_a_rejected_process_does_not_count(host):
+    variables = {"XDG_STATE_HOME": "/var/lib/app/state"}
+    service = host.start(SERVICE, "app", **variables)
+    assert ask(service, "claim()") == "True"
+    host.run("rm -r /var/tmp/* /dev/shm/* /var/lib/app/.local")
+    assert "uses another store" in result(host)
+    assert "store-shop" in host.run("ls /var/lib/app/.local/state/seafoam")
+    assert result(host, **variables) == "False"
 
 
 def test_a_damaged_entry_is_not_followed(host):
-    assert result(host, SEAFOAM_ARBITER="/home/app/store") == "True"
-    host.run("for file in /var/tmp/*/*; do printf /home/app >$file; done", "app")
+    assert result(host, SEAFOAM_ARBITER="/var/lib/app/store") == "True"
+    host.run("for file in /var/tmp/*/*; do printf /var/lib/app >$file; done", "app")
     assert "cannot read" in result(host)
 
 
 @pytest.mark.parametrize("variable", ["XDG_STATE_HOME", "SEAFOAM_STATE_DIR", "SEAFOAM_STORE_DIR"])
 def test_a_voter_keeps_its_directory_without_the_variable(host, variable):
-    assert result(host, **VOTER, **{variable: "/home/app/state"}) == "True"
+    assert result(host, **VOTER, **{variable: "/var/lib/app/state"}) == "True"
     assert result(host, **VOTER) == "False"
     assert "another user has run" in result(host, user="root", **VOTER)
 
@@ -214,13 +246,26 @@ def test_a_container_without_a_marker_needs_the_name_and_one_setting(kind):
         assert result(container, "len(cluster.all_nodes())", NAME="") == "1"
         first = result(container, NAME="")
         assert all(setting in first for setting in ("SEAFOAM_CLUSTER_NAME", "SEAFOAM_ARBITER"))
-        for variables in ({}, {"SEAFOAM_STORE_DIR": "/home/app/store"}):
+        for variables in ({}, {"SEAFOAM_STORE_DIR": "/var/lib/app/store"}):
             assert "inside a container" in result(container, "lock()", **variables)
-        assert "mount a volume" in result(container, user="root", SEAFOAM_ARBITER="/shop")
+        assert "mount a volume" in result(container, user="root", SEAFOAM_ARBITER="/data/shop")
         for call in ("cluster.group('a')", "cluster.map('a')", "lock()", "claim()"):
             assert result(container, f"{call} is not None", SEAFOAM_ARBITER="/tmp/a") == "True"
         pair = {"SEAFOAM_ARBITER": "none", "SEAFOAM_STORE_DIR": "/tmp/a"}
         assert result(container, **pair) == "False"
+
+
+def test_a_directory_beside_an_arbiter_is_reported_in_a_container_too():
+    with hosts.host("overlay") as container:
+        result(container, "1", **ARBITER)
+        assert "as the cluster's other processes do" in result(container)
+        assert "has used an arbiter" in output(
+            container, "claim()", SEAFOAM_ARBITER="/var/lib/app/a"
+        )
+
+
+def test_a_relative_directory_is_rejected(host):
+    assert "the absolute path" in result(host, SEAFOAM_ARBITER="./data")
 
 
 def test_a_machine_that_boots_from_an_overlay_is_no_container():
@@ -241,6 +286,7 @@ def confined(tmp_path):
     source, library = Path(__file__).with_name("confined.c"), tmp_path / "confined.so"
     subprocess.run(["cc", "-shared", "-fPIC", "-o", library, source], check=True)
     with hosts.host("machine", tmp_path) as made:
+        made.run("mkdir /srv")
         yield made, {"LD_PRELOAD": str(library)}
 
 

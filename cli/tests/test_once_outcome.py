@@ -24,6 +24,8 @@ from stores import POSTGRES, Kubernetes, Postgres, find, servers
 NO_SUCCESS = 123
 WAITING = "waiting for the outcome"
 SHORT_LEASE = "--lease=4s"
+# All that a command without the variables of the tests must keep.
+OWN_MACHINE = {"TEST_SEAFOAM_OWN_MACHINE": "1"}
 
 needs_postgres = [
     pytest.mark.skipif(POSTGRES is None, reason="PostgreSQL is not installed"),
@@ -103,7 +105,7 @@ class Site:
 
 
 def run_line(line: str, env: dict[str, str]) -> tuple[int, str]:
-    env = {**env, "PATH": f"{PROGRAM.parent}:{os.environ['PATH']}"}
+    env = {**env, **OWN_MACHINE, "PATH": f"{PROGRAM.parent}:{os.environ['PATH']}"}
     done = subprocess.run(
         ["sh", "-c", line], env=env, capture_output=True, text=True, check=False, timeout=LONG_S
     )
@@ -327,7 +329,7 @@ def test_hosts_that_vote_learn_a_failure_and_release_it_together(tmp_path: Path)
         assert sorted(code or 0 for code, _ in results) == [3, NO_SUCCESS, NO_SUCCESS], results
         failed = ends([hosts.start(host, "job") for host in NAMES])
         lines = [shlex.split(errors.splitlines()[-1]) for _, errors in failed]
-        env = {"PATH": f"{PROGRAM.parent}:{os.environ['PATH']}"}
+        env = {"PATH": f"{PROGRAM.parent}:{os.environ['PATH']}", **OWN_MACHINE}
         releases = [Process(line, env=env, stderr=subprocess.PIPE) for line in lines]
         assert sorted(code or 0 for code, _ in ends(releases)) == [0, 1, 1]
         assert [code for code, _ in ends([hosts.start(host, "job") for host in NAMES])] == [0] * 3

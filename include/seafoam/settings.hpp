@@ -148,8 +148,8 @@ public:
 
   /// The store that decides leaders, jobs and claims instead of voters: the URL of a PostgreSQL
   /// database or `kubernetes`, in which nodes also find each other, or `in-process` for tests. Only
-  /// its kind is ever shown. The path of a directory sets `store_dir`, and states that no other
-  /// container takes part. `none` states only the latter.
+  /// its kind is ever shown. The absolute path of a directory sets `store_dir`, and states that no
+  /// other container takes part. `none` states only the latter.
   /// Takes a text of 1 to 8192 bytes; fixed at start.
   Self& arbiter(std::string_view value) {
     return self().set("arbiter", value);

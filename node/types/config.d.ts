@@ -43,7 +43,7 @@ export interface Settings {
   isLighthouse: boolean
   /** The lighthouses (voters) of the cluster: the same list on every node, in any order, each as `ip:port` or `name=host:port`. They also serve as seeds. The leader can add or remove one while the cluster runs. Environment: `SEAFOAM_LIGHTHOUSES`. Takes a comma list of at most 15 entries with different names, each ip:port, [ipv6]:port or name=host:port, optionally followed by @datacenter. */
   lighthouses: string[]
-  /** The store that decides leaders, jobs and claims instead of voters: the URL of a PostgreSQL database or `kubernetes`, in which nodes also find each other, or `in-process` for tests. Only its kind is ever shown. The path of a directory sets `store_dir`, and states that no other container takes part. `none` states only the latter. Environment: `SEAFOAM_ARBITER`. Takes a text of 1 to 8192 bytes. */
+  /** The store that decides leaders, jobs and claims instead of voters: the URL of a PostgreSQL database or `kubernetes`, in which nodes also find each other, or `in-process` for tests. Only its kind is ever shown. The absolute path of a directory sets `store_dir`, and states that no other container takes part. `none` states only the latter. Environment: `SEAFOAM_ARBITER`. Takes a text of 1 to 8192 bytes. */
   arbiter: string
   /** Whether this node communicates with other nodes. With `false`, it uses only its `arbiter`, opens no port and needs no key: leaders, jobs, tasks, locks and claims work, and calls that need other members fail with `not_available`. Environment: `SEAFOAM_PEERS_ENABLED`. Default: `true`. Takes true or false. */
   peersEnabled: boolean

@@ -8,9 +8,9 @@ use crate::{Error, Result};
 
 /// What it means for an application that it runs in a container without an arbiter, and the fix.
 pub(crate) const CONTAINER_ADVICE: &str = "Replicas in other containers would get the same leads, \
-    claims, tasks and locks, and have separate groups, caches and maps. If this is the only container, set arbiter \
-    (SEAFOAM_ARBITER) to the path of a directory on a volume. Otherwise set it to the URL of the replicas' \
-    PostgreSQL database, or to kubernetes.";
+    claims, tasks and locks, and have separate groups, caches and maps. Set arbiter (SEAFOAM_ARBITER) as the \
+    cluster's other processes do. For a new cluster, set it to the path of a directory on a volume if this is the \
+    only container, and otherwise to the URL of a PostgreSQL database, or to kubernetes.";
 
 /// The features that go wrong if a node meets strangers, or misses its own replicas.
 #[derive(Clone, Copy, PartialEq, Eq)]

@@ -1,32 +1,30 @@
-//! Makes the decider that a node's settings name known on its machine.
+//! Makes the decider of a node known on its machine.
 
 use std::time::Duration;
 
 use crate::Settings;
-use crate::arbiter::deciders::{Announcement, Decider, named_decider};
-use crate::arbiter::directory::subject;
-use crate::system::container;
+use crate::arbiter::deciders::{Announcement, named_decider};
+use crate::arbiter::directory::{record_used_root, subject};
 use crate::system::executor::waiting_for_disk;
 
-/// Time for which a start waits for the record. The user's home can be on a server that does not respond, and a node with an
-/// arbiter needs no disk otherwise.
+/// Time for which a start waits for the record. The user's home can be on a server that does not respond, and most nodes
+/// need no disk otherwise.
 const RECORD_TIMEOUT: Duration = Duration::from_secs(1);
 
-/// Call this before the node decides anything, and keep the result for as long as it runs.
+/// Call this at the start, because a service may decide only once a night. Keep the result for as long as the node runs.
 pub(super) async fn publish(settings: &Settings) -> Option<Announcement> {
-    let decider = named_decider(settings)?;
-    let announcement = Announcement::new(settings, &decider);
-    let is_recorded_now = match decider {
-        // In a container, no node uses the store of the machine unless its settings deny the arbiter.
-        Decider::Arbiter => !container::is_inside(),
-        Decider::Voters => true,
-        // A store records itself when it is first used.
-        Decider::Directory(_) | Decider::Temporary(_) | Decider::Unknown => false,
-    };
-    if is_recorded_now {
-        let subject = subject(settings);
+    if !settings.is_given("cluster_name") || settings.is_inspecting {
+        return None;
+    }
+    let decider = named_decider(settings);
+    let announcement = decider.as_ref().and_then(|decider| Announcement::new(settings, decider));
+    if decider.is_some() || settings.has_machine_store() {
+        let settings = settings.clone();
         let recording = waiting_for_disk(move || {
-            subject.record(&decider);
+            match decider.filter(|decider| decider.directory().is_none()) {
+                Some(arbiter_or_voters) => subject(&settings).record(&arbiter_or_voters),
+                None => record_used_root(&settings),
+            }
             Ok(())
         });
         let _continues_if_late = tokio::time::timeout(RECORD_TIMEOUT, recording).await;

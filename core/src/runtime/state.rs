@@ -21,6 +21,9 @@ use crate::system::fork::Home;
 use crate::system::user_dir;
 use seafoam_proto::SortedMap;
 
+/// The file that the node of a directory keeps locked.
+pub(super) const LOCK_FILE: &str = "lock";
+
 /// A file of the directory with one entry per line.
 #[derive(Clone, Copy)]
 pub(super) struct Stored {
@@ -92,7 +95,7 @@ impl StateDir {
             Error::invalid(format!("{title} = {:?}: it {what}: {error}", path.display()))
         };
         user_dir::create(&path).map_err(|error| refused("cannot be created", &error))?;
-        let lock = open_private_file(&path.join("lock"))
+        let lock = open_private_file(&path.join(LOCK_FILE))
             .map_err(|error| refused("cannot be written to", &error))?;
         let is_locked = try_lock(&lock).map_err(|error| refused("cannot be locked", &error))?;
         Ok(Self {

@@ -14,7 +14,7 @@ use seafoam_proto::election::{ListFile, StoredTerm};
 use seafoam_proto::hash::checksum;
 use tokio::time::{Instant, sleep};
 
-use super::state::StateDir;
+use super::state::{LOCK_FILE, StateDir};
 use super::{claims, list, spawn, term};
 use crate::arbiter::deciders::{Decider, Subject};
 use crate::log::logged;
@@ -43,27 +43,27 @@ pub(super) fn is_voter(settings: &Settings, name: &str) -> bool {
 /// `invalid_config` if `store_dir` or the voter's directory cannot be used, or if that would forget claims.
 pub(super) fn open(settings: &Settings, name: &str) -> Result<Option<StateDir>> {
     let subject = subject(settings, name);
-    let Some(decider) = select(settings, &subject)? else { return Ok(None) };
-    let Some(path) = decider.directory() else { return Ok(None) };
+    let Some(path) = select(settings, &subject)? else { return Ok(None) };
     if !path.exists() {
-        reject_orphans(settings, path.parent().unwrap_or(path), path)?;
+        reject_orphans(settings, path.parent().unwrap_or(&path), &path)?;
+        subject.warn_if_lost(&path);
     }
-    let dir = StateDir::open_default(path.to_owned(), &settings.cluster_name)?;
+    let dir = StateDir::open_default(path.clone(), &settings.cluster_name)?;
     check_predecessor(&dir, &own_entry(settings, name))?;
-    subject.record(&decider);
+    subject.record(&Decider::of_directory(path));
     Ok(Some(dir))
 }
 
-fn select(settings: &Settings, subject: &Subject) -> Result<Option<Decider>> {
+fn select(settings: &Settings, subject: &Subject) -> Result<Option<PathBuf>> {
     if let Some(root) = settings.store_dir.as_ref().map(Path::new) {
         user_dir::check_owner(root)
             .map_err(|why| Error::invalid(format!("store_dir cannot be used: {why}")))?;
-        return Ok(Some(Decider::named(root.join(&subject.id))));
+        return Ok(Some(root.join(&subject.id)));
     }
     let usual: Vec<_> = user_dir::usable_places().iter().map(|it| it.join(&subject.id)).collect();
     if let Some(path) = subject.find_directory(&usual, |_| true).map_err(Error::invalid)? {
         user_dir::check_owner(&path).map_err(Error::invalid)?;
-        return Ok(Some(Decider::Directory(path)));
+        return Ok(Some(path));
     }
     let root = user_dir::lasting().inspect_err(|why| {
         let title = &subject.title;
@@ -72,7 +72,7 @@ fn select(settings: &Settings, subject: &Subject) -> Result<Option<Decider>> {
             "{why}, so {title} stores no claims, tasks, locks or maps: they need a state_dir"
         );
     });
-    Ok(root.ok().map(|root| Decider::Directory(root.join(&subject.id))))
+    Ok(root.ok().map(|root| root.join(&subject.id)))
 }
 
 /// Returns a voter as the subject of the record of deciders. With an empty directory, it would forget its votes.
@@ -81,7 +81,7 @@ fn subject(settings: &Settings, name: &str) -> Subject {
         id: directory_name(settings, name),
         title: format!("the voter {name:?} of the cluster {:?}", settings.cluster_name),
         setting: "state_dir (SEAFOAM_STATE_DIR)",
-        data_names: [claims::NAME, term::NAME, list::NAME].map(str::to_owned).into(),
+        has_data: Box::new(|dir| dir.join(LOCK_FILE).try_exists()),
     }
 }
 
@@ -91,7 +91,7 @@ fn subject(settings: &Settings, name: &str) -> Subject {
 /// `invalid_config` if the directory is new, but the voter has claims in the one that it used without the setting.
 pub(super) fn accept_state_dir(settings: &Settings, name: &str, dir: &StateDir) -> Result<()> {
     reject_new_state_dir(settings, name, dir)?;
-    subject(settings, name).record(&Decider::named(dir.path().to_owned()));
+    subject(settings, name).record(&Decider::of_directory(dir.path().to_owned()));
     Ok(())
 }
 
@@ -125,7 +125,7 @@ fn reject_orphans(settings: &Settings, root: &Path, own: &Path) -> Result<()> {
     let unlisted = names.filter(|name| name.starts_with(&prefix) && !listed.contains(name));
     // A voter that still runs hands its claims to this one.
     let is_unused =
-        |path: &Path| File::open(path.join("lock")).is_ok_and(|it| it.try_lock().is_ok());
+        |path: &Path| File::open(path.join(LOCK_FILE)).is_ok_and(|it| it.try_lock().is_ok());
     match unlisted.map(|name| root.join(name)).find(|it| has_claims(it, settings) && is_unused(it))
     {
         Some(path) => Err(would_forget(&path, own)),

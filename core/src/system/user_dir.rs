@@ -59,12 +59,15 @@ fn is_in_scratch_home(path: &Path) -> bool {
     path.ancestors().nth(depth + 1).is_some_and(is_temporary)
 }
 
-/// Returns whether a path is the temporary directory, or inside it.
+/// Returns whether a path is a temporary directory, or inside one.
 pub(crate) fn is_temporary(path: &Path) -> bool {
     // On macOS, the temporary directory is behind a link, and test frameworks pass on either form.
     let named = std::env::temp_dir();
     let resolved = named.canonicalize().ok();
-    [PathBuf::from("/tmp"), named].into_iter().chain(resolved).any(|it| path.starts_with(it))
+    ["/tmp".into(), "/var/tmp".into(), named]
+        .into_iter()
+        .chain(resolved)
+        .any(|it| path.starts_with(it))
 }
 
 /// Returns the path itself if it exists, and otherwise the directory in which it would be created.

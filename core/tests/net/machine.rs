@@ -5,9 +5,7 @@
 
 use std::time::Duration;
 
-use seafoam::{
-    Cluster, Config, Error, ErrorCode, Event, LockOptions, REMEMBER_FOREVER, generate_key,
-};
+use seafoam::{Cluster, Error, ErrorCode, Event, LockOptions, REMEMBER_FOREVER, generate_key};
 
 use crate::net_support::*;
 
@@ -163,25 +161,28 @@ fn a_node_leaves_the_store_alone_until_it_needs_a_decision() {
 }
 
 #[test]
-fn a_key_that_identifies_the_cluster_keeps_its_claims_through_a_rotation() {
+fn a_store_that_a_key_has_selected_keeps_its_claims_through_a_rotation() {
     let (text, path) = new_store();
     let [old, new, other] = [(); 3].map(|()| generate_key().unwrap());
-    let unnamed = Config::new().without_env().listen_port(0_u16).multicast_enabled(false);
-    let unnamed = unnamed.arbiter("none").store_dir(text.as_str());
-    let with = |keys: &str| start(unnamed.clone().keys(keys));
+    let with = |keys: &str| start(config("seafoam").store_dir(text.as_str()).keys(keys));
     let wins = |keys: &str| {
         let node = with(keys);
-        let has_won = node.claim("invoices", REMEMBER_FOREVER).wait().unwrap();
+        let has_won = node.claim("invoices", REMEMBER_FOREVER).wait();
         node.close().wait().unwrap();
         has_won
     };
-    assert!(wins(&old));
+    assert!(wins(&old).unwrap());
+    // The store gets the name that 0.7.0 has given it in a cluster without a name.
+    let record = std::fs::read_to_string(path.join("keys").join("1")).unwrap();
+    let (digest, store) = record.lines().nth(2).unwrap().split_once(' ').unwrap();
+    std::fs::rename(path.join(store), path.join(format!("store-key-{digest}"))).unwrap();
     // This node decides nothing during the rotation.
     let idle = with(&old);
     idle.keyring().install(&new).unwrap();
     eventually("a read of the store", || idle.stats().unwrap().arbiter_requests > 0);
     idle.close().wait().unwrap();
-    assert_eq!((wins(&new), wins(&other)), (false, true));
+    assert!(!wins(&new).unwrap());
+    assert!(wins(&other).unwrap_err().message().contains("lacks that key"));
     std::fs::remove_dir_all(path).unwrap();
 }
 

@@ -10,7 +10,7 @@ use super::value::{Accepts, Setting};
 pub(crate) const MAX_BYTES: usize = 8192;
 /// The values that the setting accepts, for its error message.
 pub(crate) const ACCEPTED: &str = "a PostgreSQL URL such as postgres://user:password@host/database, a connection string such as \
-    `host=db dbname=shop`, kubernetes, in-process, or the path of a directory that begins with / or ./";
+    `host=db dbname=shop`, kubernetes, in-process, or the absolute path of a directory";
 /// The start of a URL of pgjdbc, which needs no slashes.
 const JDBC: &str = "jdbc:postgresql:";
 
@@ -110,8 +110,8 @@ pub fn is_on_machine(text: &str) -> bool {
 /// Returns whether a value of the setting is the directory of the machine's store.
 pub(super) fn is_directory(text: &str) -> bool {
     let has_drive = matches!(text.as_bytes(), [b'A'..=b'Z' | b'a'..=b'z', b':', b'\\' | b'/', ..]);
-    let is_path =
-        has_drive || ["/", "./", "../", ".\\"].iter().any(|start| text.starts_with(start));
+    // A relative path would select another store in each working directory.
+    let is_path = has_drive || text.starts_with('/');
     // This is a URL that has lost its scheme or its host.
     let is_broken_url = text.starts_with("//") || text.contains("://") || text.contains('?');
     is_path && !is_broken_url

@@ -33,10 +33,10 @@ fn defaults_follow_other_settings_and_explicit_settings_win() {
 }
 
 #[test]
-fn an_unsafe_setup_is_rejected_with_a_fix_that_keeps_the_node_in_its_cluster() {
+fn an_unsafe_setup_is_rejected_with_its_fix() {
     for (pairs, advice, fix) in [
         ("arbiter=", "or to none", "arbiter=none"),
-        ("listen_ip=0.0.0.0 insecure=1", "cluster_name = \"seafoam\"", "cluster_name=seafoam"),
+        ("listen_ip=0.0.0.0 insecure=1", "SEAFOAM_CLUSTER_NAME", "cluster_name=seafoam"),
     ] {
         let error = resolve(pairs).unwrap_err();
         assert!(error.message().contains(advice), "{error}");

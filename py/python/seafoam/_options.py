@@ -135,8 +135,8 @@ class Options(TypedDict, total=False):
     arbiter: str | None
     """The store that decides leaders, jobs and claims instead of voters: the URL of a PostgreSQL
     database or `kubernetes`, in which nodes also find each other, or `in-process` for tests.
-    Only its kind is ever shown. The path of a directory sets `store_dir`, and states that no
-    other container takes part. `none` states only the latter.
+    Only its kind is ever shown. The absolute path of a directory sets `store_dir`, and states
+    that no other container takes part. `none` states only the latter.
 
     Environment: SEAFOAM_ARBITER.
     """

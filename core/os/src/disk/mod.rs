@@ -73,8 +73,13 @@ pub fn registered_state_home() -> Option<PathBuf> {
     system::registered_state_home().filter(|path| path.is_absolute())
 }
 
-/// The directory in which all users can create files that outlast a reboot. Windows has none.
-pub const PUBLIC_DIRECTORY: Option<&str> = if cfg!(unix) { Some("/var/tmp") } else { None };
+/// The directories in which all users can create files. Only the first outlasts a reboot, but a systemd unit with
+/// `PrivateTmp` shares only the second with other processes.
+pub const PUBLIC_DIRECTORIES: &[&str] = cfg_select! {
+    target_os = "linux" => &["/var/tmp", "/dev/shm"],
+    unix => &["/var/tmp"],
+    _ => &[],
+};
 
 /// Creates a directory that all users can list, and only the effective user can change.
 ///

@@ -7,17 +7,18 @@
 mod record;
 mod running;
 
-use std::fs;
-use std::io::{self, ErrorKind};
+use std::io;
 use std::path::{Path, PathBuf};
 
 use crate::log::logged;
-use crate::system::user_dir;
 pub(crate) use record::Decider;
-use record::{Entry, Record};
+use record::{Entry, Record, patterns};
 pub(crate) use running::{Announcement, named_decider, reject_other_deciders};
 
-/// What a decider decides: a cluster, or the votes of one voter.
+/// Returns whether a directory has data of a subject. A missing directory has none.
+type HasData = dyn Fn(&Path) -> io::Result<bool> + Send;
+
+/// What a decider decides: a cluster, or the votes of one voter. All of its functions block.
 pub(crate) struct Subject {
     /// Identifies the subject in the record. It is valid as the name of a file, and has no dot.
     pub(crate) id: String,
@@ -25,14 +26,13 @@ pub(crate) struct Subject {
     pub(crate) title: String,
     /// The setting that names a directory for the subject, with its variable.
     pub(crate) setting: &'static str,
-    /// A directory has data of the subject if a name in it begins with one of these.
-    pub(crate) data_names: Vec<String>,
+    pub(crate) has_data: Box<HasData>,
 }
 
 impl Subject {
     /// Returns the directory that has the subject's data, for a node that names none, or `None` if the subject is new on this
     /// machine. `usual` are the directories that such a node uses by default. `binds` returns whether a decider
-    /// concerns the node. Blocks.
+    /// concerns the node.
     ///
     /// # Errors
     /// The record names another kind of decider, or no single directory of this user. The text has the remedy.
@@ -45,36 +45,26 @@ impl Subject {
         let unreadable = |error| format!("cannot find out who decides {}: {error}", self.title);
         let mut entries = record.entries(&self.id).map_err(unreadable)?;
         entries.retain(|entry| binds(&entry.decider));
-        if let Some(entry) = entries.iter().find(|entry| entry.decider.directory().is_none()) {
-            return Err(self.is_decided_by(entry, &entries, ""));
-        }
-        if let Some(directory) = self.sole_directory(&entries, usual)? {
-            return Ok(Some(directory));
-        }
-        // The node would now begin with an empty directory, so any trace of earlier data stops it.
-        for entry in &entries {
-            match &entry.decider {
-                // A volume may not be mounted yet, or be hidden from this process.
-                Decider::Directory(path)
-                    if !path.exists() && !usual.contains(path) && !user_dir::is_temporary(path) =>
-                {
-                    return Err(self.is_decided_by(entry, &entries, ", which is missing"));
-                }
-                Decider::Temporary(path) if self.has_data(path).unwrap_or(true) => {
-                    return Err(self.is_decided_by(entry, &entries, ""));
-                }
-                Decider::Arbiter
-                | Decider::Voters
-                | Decider::Directory(_)
-                | Decider::Temporary(_)
-                | Decider::Unknown => {}
+        self.reject(&entries, "", |decider| decider.directory().is_none())?;
+
+        let found = self.sole_directory(&entries, usual)?;
+        match &found {
+            // Other users cannot stop a subject whose directory is recorded.
+            Some(path) if entries.iter().any(|entry| is_in(entry, path)) => return Ok(found),
+            Some(_) => {}
+            // The node would begin with an empty directory, so any trace of earlier data stops it.
+            None => {
+                // Its volume may not be mounted yet. A usual directory is the node's own choice anyway.
+                let is_lost =
+                    |it: &Decider| matches!(it, Decider::Directory(path) if !usual.contains(path));
+                self.reject(&entries, ", in which its data is missing now,", is_lost)?;
+                let is_kept = |it: &Decider| matches!(it, Decider::Temporary(path) if self.may_have_data(path));
+                self.reject(&entries, "", is_kept)?;
             }
         }
-        // Other users can only stop a new subject, and never select its directory.
-        match record.of_other_user(&self.id, binds) {
-            Some(entry) => Err(self.is_of_other_user(&entry)),
-            None => Ok(None),
-        }
+        let mut of_others = record.of_other_users(&self.id);
+        of_others.retain(|entry| binds(&entry.decider));
+        self.reject_other_users(&of_others).map(|()| found)
     }
 
     /// Returns the recorded or usual directory that has data, and fails if several have.
@@ -86,16 +76,16 @@ impl Subject {
         let mut found = Vec::new();
         for entry in entries {
             let Decider::Directory(path) = &entry.decider else { continue };
-            let unreadable = |error| format!(", which this process cannot read ({error})");
-            if self
-                .has_data(path)
-                .map_err(|it| self.is_decided_by(entry, entries, &unreadable(it)))?
-            {
-                found.push(path);
+            match (self.has_data)(path) {
+                Ok(has_data) => found.extend(has_data.then_some(path)),
+                Err(error) => {
+                    let defect = format!(", which this process cannot read ({error}),");
+                    self.reject(entries, &defect, |decider| *decider == entry.decider)?;
+                }
             }
         }
         // Releases before 0.8.0 have recorded nothing. A service can have a home that it may not enter.
-        found.extend(usual.iter().filter(|path| self.has_data(path).unwrap_or(false)));
+        found.extend(usual.iter().filter(|path| (self.has_data)(path).unwrap_or(false)));
         let Some(first) = found.first() else { return Ok(None) };
         match found.iter().find(|other| !is_same_directory(first, other)) {
             None => Ok(Some(first.to_path_buf())),
@@ -110,75 +100,44 @@ impl Subject {
         }
     }
 
-    fn has_data(&self, directory: &Path) -> io::Result<bool> {
-        let names = match fs::read_dir(directory) {
-            Err(error) if error.kind() == ErrorKind::NotFound => return Ok(false),
-            names => names?,
-        };
-        for name in names {
-            let name = name?.file_name();
-            if self.data_names.iter().any(|start| name.to_string_lossy().starts_with(start)) {
-                return Ok(true);
-            }
-        }
-        Ok(false)
+    fn may_have_data(&self, directory: &Path) -> bool {
+        (self.has_data)(directory).unwrap_or(true)
     }
 
-    /// Adds a decider to the record, and warns if it replaces another. A node does not depend on this, because its file
-    /// systems can be read-only. Blocks.
-    pub(crate) fn record(&self, decider: &Decider) {
-        let record = Record::open();
-        let entries = record.entries(&self.id).unwrap_or_default();
-        if let Err(error) = record.add(&self.id, decider, &entries) {
-            logged!(Debug, "cannot record who decides {}: {error}", self.title);
-            return;
-        }
-        let is_known = |entry: &Entry| match (entry.decider.directory(), decider.directory()) {
-            (Some(recorded), Some(own)) => is_same_directory(recorded, own),
-            _ => entry.decider == *decider,
-        };
-        if matches!(decider, Decider::Temporary(_)) || entries.iter().any(is_known) {
-            return;
-        }
-        let counts = |entry: &&Entry| match &entry.decider {
-            Decider::Directory(path) => self.has_data(path).unwrap_or(true),
-            Decider::Temporary(_) => false,
-            Decider::Arbiter | Decider::Voters | Decider::Unknown => true,
-        };
-        if let Some(Entry { decider: earlier, .. }) = entries.iter().find(counts) {
-            logged!(
-                Warn,
-                "{} has used {earlier} on this machine, but the settings of this node name {decider}, \
-                 which has its own locks, tasks and claims",
-                self.title
-            );
-        }
-    }
-
-    /// Returns the error for an entry that a node cannot follow. `defect` is empty, or a clause about its directory.
-    fn is_decided_by(&self, entry: &Entry, all: &[Entry], defect: &str) -> String {
-        let copies = all.iter().filter(|other| other.decider == entry.decider);
-        let files: Vec<_> = copies.map(|copy| copy.file.display().to_string()).collect();
-        format!(
-            "{} has used {}{defect} on this machine, but the settings of this process do not name that, so it \
-             could repeat work or get a lock that is held. Give it the settings of the other processes, such as \
-             {}. If that use has ended, delete {}",
+    /// Fails if an entry has a decider that a node cannot follow. `defect` is empty, or a clause about its directory.
+    fn reject(
+        &self,
+        entries: &[Entry],
+        defect: &str,
+        is_obstacle: impl Fn(&Decider) -> bool,
+    ) -> Result<(), String> {
+        let obstacles: Vec<_> =
+            entries.iter().filter(|entry| is_obstacle(&entry.decider)).collect();
+        let Some(Entry { decider, .. }) = obstacles.first() else { return Ok(()) };
+        Err(format!(
+            "{} has used {decider}{defect} on this machine, but the settings of this process do not name that, so \
+             it could repeat work or get a lock that is held. Give it the settings of the other processes, such \
+             as {}. If that use has ended, delete {}",
             self.title,
-            entry.decider,
-            self.setting_for(&entry.decider),
-            files.join(" and ")
-        )
+            self.setting_for(decider),
+            patterns(obstacles.iter().copied())
+        ))
     }
 
-    fn is_of_other_user(&self, entry: &Entry) -> String {
-        format!(
+    fn reject_other_users(&self, entries: &[Entry]) -> Result<(), String> {
+        let Some(Entry { decider, file }) = entries.first() else { return Ok(()) };
+        let remedy = match decider.directory() {
+            Some(_) => format!("Run it as the owner of {}", file.display()),
+            None => format!("Give it the same {}", self.setting_for(decider)),
+        };
+        Err(format!(
             "another user has run {} on this machine, so this process could repeat work or get a lock that is \
-             held. Run it as the owner of {}, or with the settings of that user's processes. If the two are \
-             unrelated, choose another cluster_name, or set {} to a directory of your own",
+             held. {remedy}. If the two are unrelated, choose another cluster_name. If that use has ended, set \
+             {} to a directory of your own, or let that user delete {}",
             self.title,
-            entry.file.display(),
-            self.setting
-        )
+            self.setting,
+            patterns(entries)
+        ))
     }
 
     const fn setting_for(&self, decider: &Decider) -> &'static str {
@@ -189,6 +148,65 @@ impl Subject {
             }
         }
     }
+
+    /// Adds a decider to the record, and warns if the subject has had another. A node does not depend on this, because its
+    /// file systems can be read-only.
+    pub(crate) fn record(&self, decider: &Decider) {
+        let record = Record::open();
+        let entries = record.entries(&self.id).unwrap_or_default();
+        if let Err(error) = record.add(&self.id, decider, &entries) {
+            logged!(Debug, "cannot record who decides {}: {error}", self.title);
+            return;
+        }
+        let is_known = |entry: &Entry| match decider.directory() {
+            Some(own) => is_in(entry, own),
+            None => entry.decider == *decider,
+        };
+        if matches!(decider, Decider::Temporary(_)) || entries.iter().any(is_known) {
+            return;
+        }
+        let counts = |entry: &&Entry| match &entry.decider {
+            Decider::Directory(path) => self.may_have_data(path),
+            Decider::Temporary(_) => false,
+            Decider::Arbiter | Decider::Voters | Decider::Unknown => true,
+        };
+        // Several users can share an arbiter or voters, but no directory.
+        let is_foreign = |entry: &Entry| decider.directory().is_some() || entry.decider != *decider;
+        let earlier = match entries.iter().find(counts) {
+            Some(entry) => entry.decider.to_string(),
+            None if record.of_other_users(&self.id).iter().any(is_foreign) => {
+                "the decider of another user".to_owned()
+            }
+            None => return,
+        };
+        logged!(
+            Warn,
+            "{} has used {earlier} on this machine, but this node uses {decider}, which has its own locks, \
+             tasks and claims. From now on, a process that names neither can be rejected",
+            self.title
+        );
+    }
+
+    /// Warns if a recorded directory has no data. Call this before a node begins anew there.
+    pub(crate) fn warn_if_lost(&self, directory: &Path) {
+        // The record is read first, because a concurrent node adds its entry after its data.
+        let entries = Record::open().entries(&self.id).unwrap_or_default();
+        let is_recorded =
+            entries.iter().any(|it| it.decider == Decider::Directory(directory.to_owned()));
+        if is_recorded && !self.may_have_data(directory) {
+            logged!(
+                Warn,
+                "{} has had data in {}, which is missing now, so it begins without its tasks and claims: \
+                 unless you have deleted that data, stop this process and mount its volume",
+                self.title,
+                directory.display()
+            );
+        }
+    }
+}
+
+fn is_in(entry: &Entry, directory: &Path) -> bool {
+    entry.decider.directory().is_some_and(|recorded| is_same_directory(recorded, directory))
 }
 
 fn is_same_directory(one: &Path, other: &Path) -> bool {

@@ -5,10 +5,11 @@
 //! | `SUBJECT.arbiter`, `SUBJECT.voters` | nothing |
 //! | `SUBJECT.directory.HASH`, `SUBJECT.temporary.HASH` | the path, whose checksum is `HASH` |
 //!
-//! Each file is in two places, neither of which depends on a variable. All users can list `/var/tmp/seafoam-deciders-*`,
-//! so a script under sudo finds the service's entries there. A systemd unit can have a private `/var/tmp`, so the
-//! other place is `seafoam/deciders` in the user's registered directory for state.
+//! Each file has copies in places that depend on no variable. All users can list `seafoam-deciders-*` in the public
+//! directories, so a script under sudo finds the service's entries there. A systemd unit can lose those at a reboot, so
+//! the last place is `seafoam/deciders` in the user's registered directory for state.
 
+use std::collections::BTreeSet;
 use std::fmt;
 use std::fs;
 use std::io::{self, ErrorKind, Write};
@@ -28,16 +29,15 @@ pub(crate) enum Decider {
     Arbiter,
     Voters,
     Directory(PathBuf),
-    /// A directory inside the temporary one that the settings have named, as those of tests do. No node follows it, and it
-    /// counts only while the subject has no other data.
+    /// A directory inside a temporary one, as those of tests are. No node follows it, because it may be deleted at any
+    /// time. It counts only while the subject has no other data.
     Temporary(PathBuf),
     /// That of a damaged entry, or of a later release.
     Unknown,
 }
 
 impl Decider {
-    /// Returns the decider for a directory that the settings have named.
-    pub(crate) fn named(path: PathBuf) -> Self {
+    pub(crate) fn of_directory(path: PathBuf) -> Self {
         if user_dir::is_temporary(&path) { Self::Temporary(path) } else { Self::Directory(path) }
     }
 
@@ -100,7 +100,7 @@ pub(super) struct Entry {
 
 /// The directories of the record.
 pub(super) struct Record {
-    /// The public directories of this user. Concurrent processes can each have created one.
+    /// This user's directories in the public ones. Concurrent processes can each have created one.
     public: Vec<PathBuf>,
     of_others: Vec<PathBuf>,
     private: Option<PathBuf>,
@@ -118,8 +118,8 @@ impl Record {
     pub(super) fn open() -> Self {
         let private = machine_of_test().or_else(disk::registered_state_home);
         let private = private.map(|home| home.join("seafoam").join("deciders"));
-        let names = public_directory().map(list).and_then(Result::ok).unwrap_or_default();
-        let directories = names.into_iter().filter(|(name, _)| name.starts_with(PUBLIC_PREFIX));
+        let names = public_directories().flat_map(list).flatten();
+        let directories = names.filter(|(name, _)| name.starts_with(PUBLIC_PREFIX));
         // Any user can create such a directory, so only one that belongs to this user may name a store.
         let (public, of_others) =
             directories.map(|(_, path)| path).partition(|path| disk::is_own_directory(path));
@@ -140,19 +140,16 @@ impl Record {
         Ok(entries)
     }
 
-    /// Returns an entry of another user for which `binds` is true. Only its name is read, so its path is empty.
-    pub(super) fn of_other_user(
-        &self,
-        subject: &str,
-        binds: impl Fn(&Decider) -> bool,
-    ) -> Option<Entry> {
+    /// Returns the entries of other users, except those of their tests. Only the names are read, so the paths are empty.
+    pub(super) fn of_other_users(&self, subject: &str) -> Vec<Entry> {
         let files = self.of_others.iter().flat_map(|it| files_of(it, subject)).flatten();
         files
             .map(|(suffix, file)| Entry {
                 file,
                 decider: Decider::of_kind(&suffix, PathBuf::new()),
             })
-            .find(|entry| binds(&entry.decider) && !matches!(entry.decider, Decider::Temporary(_)))
+            .filter(|entry| !matches!(entry.decider, Decider::Temporary(_)))
+            .collect()
     }
 
     /// Writes an entry to each place that lacks it, according to `entries`. Fails if no place has it afterwards.
@@ -162,31 +159,29 @@ impl Record {
         decider: &Decider,
         entries: &[Entry],
     ) -> io::Result<()> {
-        let is_in = |directory: &Path| {
-            entries
-                .iter()
-                .any(|entry| entry.decider == *decider && entry.file.starts_with(directory))
-        };
-        let in_public = match public_directory() {
-            Some(place) if is_in(place) => Ok(()),
-            Some(place) => self.own_in(place).and_then(|it| write(&it, subject, decider)),
-            None => Err(ErrorKind::NotFound.into()),
-        };
-        let in_private = match &self.private {
-            // Tests leave nothing in the user's home.
-            Some(_) if in_public.is_ok() && matches!(decider, Decider::Temporary(_)) => Ok(()),
-            Some(directory) if is_in(directory) => Ok(()),
-            Some(directory) => user_dir::create(directory)
-                .map_err(io::Error::other)
-                .and_then(|()| write(directory, subject, decider)),
-            None => Err(ErrorKind::NotFound.into()),
-        };
-        in_private.or(in_public)
+        let mut outcome = Err(ErrorKind::NotFound.into());
+        for place in public_directories().chain(self.private.as_deref()) {
+            let is_there =
+                |entry: &Entry| entry.decider == *decider && entry.file.starts_with(place);
+            let added = match entries.iter().any(is_there) {
+                true => Ok(()),
+                false => self.own_in(place).and_then(|own| write(&own, subject, decider)),
+            };
+            outcome = outcome.or(added);
+            // One copy is enough for a test, which should leave little behind.
+            if outcome.is_ok() && matches!(decider, Decider::Temporary(_)) {
+                break;
+            }
+        }
+        outcome
     }
 
-    /// Returns this user's directory in the public place, and creates it if it is missing.
+    /// Returns this user's directory in a place, and creates it if it is missing.
     fn own_in(&self, place: &Path) -> io::Result<PathBuf> {
-        if let Some(directory) = self.public.iter().min() {
+        if self.private.as_deref() == Some(place) {
+            return user_dir::create(place).map(|()| place.to_owned()).map_err(io::Error::other);
+        }
+        if let Some(directory) = self.public.iter().filter(|it| it.starts_with(place)).min() {
             return Ok(directory.clone());
         }
         let directory = place.join(format!("{PUBLIC_PREFIX}{}", random_name()?));
@@ -194,8 +189,20 @@ impl Record {
     }
 }
 
-fn public_directory() -> Option<&'static Path> {
-    disk::PUBLIC_DIRECTORY.filter(|_| machine_of_test().is_none()).map(Path::new)
+fn public_directories<'any>() -> impl Iterator<Item = &'any Path> {
+    disk::PUBLIC_DIRECTORIES.iter().filter(|_| machine_of_test().is_none()).map(Path::new)
+}
+
+/// Returns the files of these entries as the arguments of a command that deletes them.
+pub(super) fn patterns<'entry>(entries: impl IntoIterator<Item = &'entry Entry>) -> String {
+    // Each run of a test adds a directory.
+    let pattern = |entry: &Entry| match entry.decider.directory() {
+        Some(_) => entry.file.with_extension("*"),
+        None => entry.file.clone(),
+    };
+    let patterns: BTreeSet<_> =
+        entries.into_iter().map(|it| pattern(it).display().to_string()).collect();
+    Vec::from_iter(patterns).join(" ")
 }
 
 fn random_name() -> io::Result<String> {

@@ -1,5 +1,5 @@
-//! The deciders that running nodes have named. A hardened systemd unit can write no file that a script would see, and a
-//! node records its directory only when it first uses it. Names of the kernel cover both cases while the node runs.
+//! The deciders that running nodes have named. A sandbox can keep a node from writing any file that a script would
+//! see, and a directory is recorded only once it has data. Names of the kernel cover both cases while the node runs.
 
 use std::path::{Path, PathBuf};
 
@@ -13,17 +13,16 @@ use crate::arbiter::neighbours::labels::{Label, Labels};
 use crate::arbiter::neighbours::{describe, name_of};
 use crate::log::logged;
 
-/// Returns the decider that the settings name for a cluster that other processes can name too.
+/// Returns the decider that the settings name, if other processes can have it too.
 pub(crate) fn named_decider(settings: &Settings) -> Option<Decider> {
-    if !settings.is_given("cluster_name") || settings.is_inspecting {
-        return None;
-    }
     match (&settings.arbiter, &settings.store_dir) {
         (Some(arbiter), _) => {
             (arbiter.kind() != ArbiterKind::InProcess).then_some(Decider::Arbiter)
         }
         _ if !settings.lighthouses.is_empty() && !settings.fallback => Some(Decider::Voters),
-        (None, Some(path)) if settings.has_machine_store() => Some(Decider::named(path.into())),
+        (None, Some(path)) if settings.has_machine_store() => {
+            Some(Decider::of_directory(path.into()))
+        }
         (None, _) => None,
     }
 }

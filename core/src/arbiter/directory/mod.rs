@@ -29,13 +29,14 @@ use seafoam_proto::hash::checksum;
 use seafoam_proto::secure::KeyList;
 use seafoam_proto::unstable::first_record;
 
+use super::deciders::Decider;
 use super::{RecordWrite, Snapshot, Store, StoreFuture};
 use crate::Settings;
 use crate::log::logged;
 use crate::system::executor::waiting_for_disk_often;
 use crate::system::{user_dir, wall_millis};
-use place::{Origin, Root};
-pub(crate) use place::{named_root, subject};
+use place::Root;
+pub(crate) use place::{named_root, record_used_root, subject};
 pub(crate) use presence::Presence;
 use record::RecordFiles;
 
@@ -70,9 +71,11 @@ impl Directory {
         let path = root.path.join(&name);
         if path.exists() {
             place::check_owner(&path)?;
+        } else {
+            subject(settings).warn_if_lost(&root.path);
         }
         let id = open_or_create(&path, settings).map_err(|error| describe(&path, &error))?;
-        if matches!(root.origin, Origin::Temporary(_)) {
+        if root.why_temporary.is_some() {
             exempt_from_cleanup(&path);
         }
         let name_of_keys = keys::has_default_name(settings).then_some(name);
@@ -87,9 +90,15 @@ impl Directory {
         Ok(root.path.join(select_store(&root, settings)?).try_exists().unwrap_or(true))
     }
 
-    /// Adds this store to the record of deciders.
-    pub(crate) fn record(&self, settings: &Settings) {
-        self.0.root.record(settings);
+    /// Marks this store as used, and adds it to the record of deciders.
+    pub(crate) fn begin_use(&self, settings: &Settings) -> Result<(), String> {
+        disk::create_directory(&self.records().join(PROCESSES))
+            .map_err(|error| describe(self.path(), &error))?;
+        // A temporary store has nothing that outlasts its processes, and those notice each other.
+        if self.why_temporary().is_none() && !settings.is_inspecting {
+            subject(settings).record(&Decider::of_directory(self.0.root.path.clone()));
+        }
+        Ok(())
     }
 
     /// Returns the random number that the store got when it was created.
@@ -103,10 +112,7 @@ impl Directory {
 
     /// Returns why the user's directory would not last, if the store is therefore in a temporary one.
     pub(crate) fn why_temporary(&self) -> Option<&str> {
-        match &self.0.root.origin {
-            Origin::Temporary(why) => Some(why),
-            Origin::Settings | Origin::Machine => None,
-        }
+        self.0.root.why_temporary.as_deref()
     }
 
     /// Makes further keys lead to this store, if keys can select it.
@@ -298,6 +304,6 @@ fn describe(store: &Path, error: &io::Error) -> String {
         if is_denied { "if a command under sudo has created it, change its owner; " } else { "" };
     let store = store.display();
     format!(
-        "the store in {store} cannot be used: {error} ({remedy}the setting store_dir selects its place)"
+        "the store in {store} cannot be used: {error} ({remedy}arbiter or store_dir selects its place)"
     )
 }

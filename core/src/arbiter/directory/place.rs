@@ -6,8 +6,10 @@ use std::path::{Path, PathBuf};
 
 use seafoam_os::disk::{self, Medium};
 use seafoam_proto::hash::checksum;
+use seafoam_proto::unstable::LEADER_RECORD;
 
 use super::keys::{KEY_STORE_PREFIX, has_default_name};
+use super::record::WRITTEN;
 use crate::Settings;
 use crate::arbiter::deciders::{Decider, Subject, reject_other_deciders};
 use crate::system::user_dir;
@@ -19,41 +21,30 @@ const NOTE_IN_STATE_DIR: &str = "stores-path";
 
 pub(super) struct Root {
     pub(super) path: PathBuf,
-    pub(super) origin: Origin,
-}
-
-/// How a root was selected.
-pub(super) enum Origin {
-    Settings,
-    /// It is in the record of deciders, or it is the user's directory.
-    Machine,
-    /// The user has no directory that lasts, for this reason.
-    Temporary(String),
+    /// Why the user has no directory that lasts, if the root is therefore a temporary one.
+    pub(super) why_temporary: Option<String>,
 }
 
 impl Root {
     /// Selects the root. Creates it if it is missing, unless the settings name it.
     pub(super) fn select(settings: &Settings) -> Result<Self, String> {
+        let lasting = |path| Self { path, why_temporary: None };
         if let Some(path) = named_root(settings)? {
-            return Ok(Self { path, origin: Origin::Settings });
+            return Ok(lasting(path));
         }
-        // `arbiter = none` states that the arbiter of other processes is not meant.
-        let is_arbiter_denied = settings.is_given("arbiter");
-        let binds = |decider: &Decider| !(is_arbiter_denied && *decider == Decider::Arbiter);
-        let found = subject(settings).find_directory(&user_dir::usable_places(), binds)?;
-        let root = match found.map_or_else(user_dir::lasting, Ok) {
-            Ok(path) => Self { path, origin: Origin::Machine },
+        let root = match recorded_root(settings)?.map_or_else(user_dir::lasting, Ok) {
+            Ok(path) => lasting(path),
             Err(why) => Self::temporary(why)?,
         };
         let mut accepted = vec![Decider::Directory(root.path.clone())];
         accepted.extend(root.path.canonicalize().map(Decider::Directory));
-        accepted.extend(is_arbiter_denied.then_some(Decider::Arbiter));
+        accepted.extend(denies_arbiter(settings).then_some(Decider::Arbiter));
         reject_other_deciders(settings, &accepted).map(|()| root)
     }
 
     fn temporary(why: String) -> Result<Self, String> {
         match disk::private_temporary_directory("seafoam") {
-            Ok(path) => Ok(Self { path, origin: Origin::Temporary(why) }),
+            Ok(path) => Ok(Self { path, why_temporary: Some(why) }),
             Err(error) => Err(format!(
                 "{why}, and no temporary directory can be used ({error}): set arbiter \
                  (SEAFOAM_ARBITER) to a writable directory"
@@ -73,37 +64,80 @@ impl Root {
                 ));
             }
             check_owner(path)?;
-            // An empty variable turns `$DATABASE/shop` into such a path, and each replica would then decide alone.
-            let is_at_top = path.parent().is_some_and(|parent| parent.parent().is_none());
-            if is_at_top && !settings.is_given("store_dir") && !path.exists() {
-                return Err(format!("{} does not exist: mount a volume there", path.display()));
+            // Its volume is missing, or an empty variable has turned `$DATABASE/shop` into this path. Each replica would
+            // then decide alone.
+            let top = path.ancestors().filter(|it| it.parent().is_some()).last().unwrap_or(path);
+            if !settings.is_given("store_dir") && !top.exists() {
+                return Err(format!("{} does not exist: mount a volume there", top.display()));
             }
-            user_dir::create(path)
+            user_dir::create(path).map_err(|why| {
+                format!("{why}: let this process write there, or name another one as arbiter or store_dir")
+            })
         };
-        prepare()
-            .map_err(|why| format!("the directory of the store (store_dir) cannot be used: {why}"))
+        prepare().map_err(|why| format!("its directory cannot be used: {why}"))
     }
+}
 
-    /// Lets the processes that name no directory find this one.
-    pub(super) fn record(&self, settings: &Settings) {
-        let decider = match self.origin {
-            _ if settings.is_inspecting => return,
-            Origin::Settings => Decider::named(self.path.clone()),
-            Origin::Machine => Decider::Directory(self.path.clone()),
-            // It has nothing that outlasts its processes, and those notice each other.
-            Origin::Temporary(_) => return,
-        };
-        subject(settings).record(&decider);
+/// Returns whether the node has `arbiter = none`, which states that the arbiter of other processes is not meant.
+fn denies_arbiter(settings: &Settings) -> bool {
+    settings.is_given("arbiter")
+}
+
+/// Returns the root that has the cluster's data, for a node that names none.
+fn recorded_root(settings: &Settings) -> Result<Option<PathBuf>, String> {
+    let binds = |decider: &Decider| !(denies_arbiter(settings) && *decider == Decider::Arbiter);
+    subject(settings).find_directory(&user_dir::usable_places(), binds)
+}
+
+/// Adds the root that a node would select to the record of deciders, if it has data of the cluster. Creates no store.
+pub(crate) fn record_used_root(settings: &Settings) {
+    let root = named_root(settings)
+        .and_then(|named| named.map_or_else(|| recorded_root(settings), |it| Ok(Some(it))));
+    let subject = subject(settings);
+    if let Ok(Some(root)) = root
+        && (subject.has_data)(&root).unwrap_or(false)
+    {
+        subject.record(&Decider::of_directory(root));
     }
 }
 
 /// Returns a cluster as the subject of the record of deciders.
 pub(crate) fn subject(settings: &Settings) -> Subject {
     let id = store_of_name(&settings.cluster_name);
-    let mut data_names = vec![id.clone()];
-    data_names.extend(has_default_name(settings).then(|| KEY_STORE_PREFIX.to_owned()));
+    let (own, may_have_keys) = (id.clone(), has_default_name(settings));
+    let has_data = move |root: &Path| {
+        for store in list(root)? {
+            let name = store.file_name().unwrap_or_default().to_string_lossy();
+            if (name == own || (may_have_keys && name.starts_with(KEY_STORE_PREFIX)))
+                && is_used(&store)?
+            {
+                return Ok(true);
+            }
+        }
+        Ok(false)
+    };
     let title = format!("the cluster {:?}", settings.cluster_name);
-    Subject { id, title, setting: "arbiter (SEAFOAM_ARBITER)", data_names }
+    Subject { id, title, setting: "arbiter (SEAFOAM_ARBITER)", has_data: Box::new(has_data) }
+}
+
+/// Returns whether a node has joined a store. One that was rejected can have created it, with only the first value of the
+/// record `leader`.
+fn is_used(store: &Path) -> io::Result<bool> {
+    for records in list(store)?.iter().filter(|it| it.is_dir() && !it.ends_with(super::ID)) {
+        let has_led = records.join(LEADER_RECORD).join(WRITTEN).try_exists()?;
+        if has_led || list(records)?.iter().any(|record| !record.ends_with(LEADER_RECORD)) {
+            return Ok(true);
+        }
+    }
+    Ok(false)
+}
+
+/// Returns the paths in a directory. A missing one has none.
+fn list(directory: &Path) -> io::Result<Vec<PathBuf>> {
+    match fs::read_dir(directory) {
+        Err(error) if error.kind() == ErrorKind::NotFound => Ok(Vec::new()),
+        entries => entries?.map(|entry| entry.map(|entry| entry.path())).collect(),
+    }
 }
 
 /// Returns the root that the settings name: `store_dir`, or the one that 0.7.0 has chosen for `state_dir`. Blocks.

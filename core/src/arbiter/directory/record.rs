@@ -25,7 +25,7 @@ use crate::arbiter::Record;
 /// The first line of a value is this text and the number of the format.
 const TITLE: &str = "seafoam record ";
 const FORMAT: &str = "1";
-const WRITTEN: &str = "written";
+pub(super) const WRITTEN: &str = "written";
 /// Maximum number of attempts to read. An attempt fails if a write deletes the value meanwhile.
 const ATTEMPTS: usize = 100;
 

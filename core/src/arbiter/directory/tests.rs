@@ -264,7 +264,7 @@ fn a_store_follows_its_keys() {
     assert_eq!([id(&[2, 1]), id(&[2])], [first.id(); 2]);
     first.add_keys(&keys(&[3])).unwrap();
     assert_eq!(id(&[3]), first.id());
-    assert_eq!(BTreeSet::from([first.id(), id(&[9]), id(&[])]).len(), 3);
+    assert_eq!(BTreeSet::from([first.id(), id(&[9])]).len(), 2);
     let both = open_with_keys(&root, &[1, 9]).err().unwrap();
     for error in [both, first.add_keys(&keys(&[9])).unwrap_err()] {
         assert!(error.contains("belong to two clusters"), "{error}");
@@ -338,8 +338,8 @@ fn the_root_that_0_7_0_has_chosen_for_a_state_dir_stays() {
     };
     let state = Scratch::new();
     assert_eq!(root_of(&state), None);
-    fs::write(state.0.join("stores-path"), "/home/app/state").unwrap();
-    assert_eq!(root_of(&state), Some("/home/app/state".into()));
+    fs::write(state.0.join("stores-path"), "/var/lib/app/state").unwrap();
+    assert_eq!(root_of(&state), Some("/var/lib/app/state".into()));
     let homeless = Scratch::new();
     fs::create_dir(homeless.0.join("stores")).unwrap();
     assert_eq!(root_of(&homeless), Some(homeless.0.join("stores")));

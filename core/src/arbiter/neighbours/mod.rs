@@ -300,7 +300,7 @@ impl Names {
         conflict(format!(
             "{} of this machine uses another store for the cluster {:?}, so both could lead, or get the same \
              job, lock, task or claim. {cause}. Run all processes of the cluster as one user and with the same \
-             store_dir (SEAFOAM_STORE_DIR), or stop that process. If the two are unrelated, give them different \
+             directory as arbiter or store_dir, or stop that process. If the two are unrelated, give them different \
              values of cluster_name",
             name_of(process),
             self.cluster

@@ -140,7 +140,7 @@ impl Access {
             // Another member can pass the lead to this node, so the checks of the application's calls are not enough.
             check_name(&self.settings, "their work").map_err(|error| error.message().to_owned())?;
             let membership = Membership { neighbours: self.open()?, _presence: self.register()? };
-            self.directory()?.record(&self.settings);
+            self.directory()?.begin_use(&self.settings)?;
             self.membership.get_or_init(|| membership);
         }
         Ok(())
