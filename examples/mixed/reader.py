@@ -19,6 +19,7 @@ from subprocess import STDOUT
 from checks.projects import LIBRARIES, TREE
 
 from harness import Process, clean_environment, free_port
+from harness.hosts import Host
 
 GUIDE = TREE / "docs" / "guide"
 DEADLINE_S = 60
@@ -94,8 +95,11 @@ class Terminal:
 
 
 @contextmanager
-def two_terminals(directory: Path) -> Iterator[list[Terminal]]:
-    """Open two shells at the top of the clone. Their commands are placed in `directory`."""
+def two_terminals(directory: Path, host: Host | None = None) -> Iterator[list[Terminal]]:
+    """Open two shells at the top of the clone. Their commands are placed in `directory`.
+
+    On a `host`, they have no variable of seafoam.
+    """
     python = directory / "python3"
     # As at a terminal, Python writes whole lines. With -u, the log could interrupt one.
     buffering = "import sys\nsys.stdout.reconfigure(line_buffering=True, write_through=False)\n"
@@ -110,6 +114,9 @@ def two_terminals(directory: Path) -> Iterator[list[Terminal]]:
         "SEAFOAM_LISTEN_PORT": "0",
     }
     command = ["env", "--default-signal=INT", "bash"]
+    if host:
+        only_path = {"PATH": variables["PATH"], "PYTHONUNBUFFERED": ""}
+        command = host.command(f"exec {shlex.join(command)}", "root", only_path)
     with ExitStack() as stack:
         shells = (
             Process(command, own_group=True, cwd=TREE, env=variables, stderr=STDOUT)

@@ -1,4 +1,4 @@
-"""Types the README on hosts that seafoam has never run on, without any variable of seafoam."""
+"""Types the README and the guide on hosts that seafoam has never run on."""
 
 import os
 import re
@@ -8,9 +8,11 @@ from pathlib import Path
 
 import pytest
 
+sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "tools"))
 sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "testing" / "lab"))
 
-from harness import Process, hosts  # the path above makes this importable
+import reader  # the paths above make these importable
+from harness import Process, hosts
 
 README = (hosts.TREE / "README.md").read_text(encoding="utf-8")
 # A block that is added to the README fails here, until a test types it.
@@ -66,3 +68,19 @@ def test_the_programs_work(installation: Path | None, kind: hosts.Kind, user: st
         second.read_line(" tick")
         first.kill()
         second.read_line("this process has the job")
+
+
+def test_the_guide_needs_no_further_setting(tmp_path: Path) -> None:
+    """No page leaves a record on the machine that stops another one, even at a second reading."""
+    # The tutorial needs git and containers, and has its own test.
+    pages = [page for page in reader.pages() if page[0] != "tutorial.md"]
+    with (
+        hosts.host("machine", tmp_path, hosts.TREE / "node") as host,
+        reader.two_terminals(tmp_path, host) as terminals,
+    ):
+        for name, text in pages:
+            reader.follow(terminals, name, text)
+        for terminal in terminals:
+            terminal.type(f"cd {hosts.TREE}")
+            terminal.finish()
+        reader.follow(terminals, *pages[0])

@@ -483,7 +483,7 @@ _HOSTS = (
         "network",
         "pytest examples/mixed/test_first_try.py",
         pytest,
-        (*_PYTHON, "README.md", "examples/mixed/*", "testing/lab/*"),
+        (*_PYTHON, "README.md", "docs/guide/*", "examples/*", "testing/lab/*"),
         _BINDINGS,
     ),
     _as_on_macos("README", _page_example("README", "readme")),

@@ -21,8 +21,8 @@ TREE = Path(__file__).resolve().parents[3]
 PROGRAMS = TREE / os.environ.get("CARGO_TARGET_DIR", "target") / "debug"
 USERS = {
     "root": (0, "/root"),
-    "app": (61001, "/home/app"),
-    "guest": (61002, "/home/guest"),
+    "app": (61001, "/var/lib/app"),
+    "guest": (61002, "/var/lib/guest"),
     "nobody": (65534, "/nonexistent"),
 }
 
@@ -55,12 +55,13 @@ def _setup(kind: Kind, shared: Sequence[Path]) -> str:
     )
     paths = shlex.join([*_SYSTEM, *map(str, shared)])
     return f"""set -e; umask 022; ip link set lo up; mkdir lower upper work root; {_ROOTS[kind]}
-        cd root; mkdir -p etc root home/app home/guest old; mkdir -p -m 1777 tmp var/tmp
-        chown 61001 home/app; chown 61002 home/guest; chmod 700 home/*
+        cd root; mkdir -p etc root var/lib/app var/lib/guest old; mkdir -p -m 1777 tmp var/tmp
+        chown 61001 var/lib/app; chown 61002 var/lib/guest; chmod 700 var/lib/*
         printf %s {shlex.quote(passwd)} >etc/passwd; echo 127.0.0.1 localhost >etc/hosts
         echo host >etc/hostname; cp /etc/ld.so.cache etc || true
         {"mount --bind etc/hostname etc/hostname" if kind == "mounted name" else ""}
         for path in {paths}; do [ ! -e "$path" ] || mount --mkdir --rbind "$path" ".$path"; done
+        mount -t tmpfs -o mode=1777 shm dev/shm
         pivot_root . old; umount -l old; echo ready; exec cat"""
 
 
@@ -71,7 +72,8 @@ class Host:
         """Take the process that has the namespaces."""
         self._first, self._stack = first, stack
 
-    def _command(self, line: str, user: str, variables: dict[str, str]) -> list[str]:
+    def command(self, line: str, user: str, variables: dict[str, str]) -> list[str]:
+        """Return the command that runs a line of the shell at the top of the clone."""
         id_, home = USERS[user]
         path = f"{Path(sys.executable).parent}:{PROGRAMS}:/usr/sbin:/usr/bin:/sbin:/bin"
         python = {"PYTHONPATH": str(TREE / "py" / "python"), "PYTHONDONTWRITEBYTECODE": "1"}
@@ -82,13 +84,13 @@ class Host:
         return [*enter, *become, "env", "-i", f"--chdir={TREE}", *assignments, "sh", "-c", line]
 
     def start(self, line: str, user: str = "root", **variables: str) -> Process:
-        """Start a line of the shell at the top of the clone. It ends with the host."""
-        command = self._command(line, user, variables)
+        """Start a line of the shell. It ends with the host."""
+        command = self.command(line, user, variables)
         return self._stack.enter_context(Process(command, own_group=True, stderr=subprocess.STDOUT))
 
     def run(self, line: str, user: str = "root", **variables: str) -> str:
         """Run a line of the shell, and return its output and errors."""
-        command = self._command(f"exec 2>&1; {line}", user, variables)
+        command = self.command(f"exec 2>&1; {line}", user, variables)
         done = subprocess.run(command, capture_output=True, text=True, timeout=LONG_S, check=False)
         return (done.stdout + done.stderr).strip()
 
