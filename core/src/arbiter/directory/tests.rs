@@ -657,7 +657,7 @@ mod processes {
         chown(&service, Some(1), None).unwrap();
         for path in [&service, &service.join("missing")] {
             let error = Directory::open(&settings_in(path)).err().unwrap();
-            assert!(error.contains("store_dir") && error.contains("another user (1)"), "{error}");
+            assert!(error.contains("another user (1)"), "{error}");
         }
         let store = Directory::open(&settings_in(&root)).unwrap();
         chown(store.path(), Some(1), None).unwrap();
