@@ -30,8 +30,9 @@ const MAX_RETRY_INTERVAL: Duration = Duration::from_secs(10);
 const QUOTED_CHARS: usize = 80;
 /// Maximum number of multicast announcements that are answered per second.
 const RESPONSES_PER_SECOND: u32 = 2;
-/// Maximum rate of immediate responses to announcements from this host.
-const LOCAL_RESPONSES_PER_SECOND: u32 = 10;
+/// Maximum rate of immediate responses to announcements from this host. A server starts all its workers together, and
+/// one that gets no response during its first search takes itself for the first node.
+const LOCAL_RESPONSES_PER_SECOND: u32 = limits::CONNECTING as u32;
 /// Expected number of members that contact a seed in one interval, if that only serves to find another part of the
 /// cluster.
 const CONTACTING_MEMBERS: u64 = 10;

@@ -224,9 +224,11 @@ impl Membership {
         };
         let me = self.ctx.me();
         let mine = nearness(me.address, &me.identity.name);
-        // A member at the address of the new node is its predecessor.
         !self.ctx.members.healthy_others().any(|(_, other)| {
-            other.address() != new.address && nearness(other.address(), &other.identity.name) > mine
+            // A member with the address or the name of the new node can be its predecessor, which responds no more.
+            let may_respond =
+                other.address() != new.address && other.identity.name != new.identity.name;
+            may_respond && nearness(other.address(), &other.identity.name) > mine
         })
     }
 

@@ -310,7 +310,7 @@ impl Membership {
     }
 
     /// Writes the reports about datacenters, the tombstones and the members. A node whose name is
-    /// not confirmed yet describes itself only in a request, as a newcomer.
+    /// not confirmed yet describes itself as a newcomer, and only in a request or to a namesake.
     fn write_table(
         &self,
         now: Time,
@@ -332,7 +332,8 @@ impl Membership {
             }
             if id != SELF || !hides_self {
                 frames.push_member(&public_record(member));
-            } else if matches!(message, Message::SyncRequest { .. })
+            } else if (matches!(message, Message::SyncRequest { .. })
+                || self.is_from_namesake(request))
                 && self.own_name.wait_reason().is_none()
             {
                 frames.push(&Record::Newcomer(member.record()));

@@ -21,7 +21,7 @@
 //! | 12 | DATACENTER | observing datacenter u8, observed one u8, count of witnesses u8, version u32, witnesses |
 //! | 13 | ASK | short id of the node that asks when its datagrams last arrived directly |
 //! | 14 | HEARD | the short id from ASK, ms since that arrival varint (highest value: never) |
-//! | 15 | NEWCOMER | as MEMBER: the sender of a SYNC_REQUEST that does not know whether its name is free |
+//! | 15 | NEWCOMER | as MEMBER: a sender that does not know whether its name is free; in a SYNC_RESPONSE only to a newcomer with that name |
 //! | 16, 17, 18 | | 1, 2 and 15 with a name of more than 64 characters |
 //! | 19 | REPEAT | ms between ACKs varint, number of further ACKs u8 |
 //! | 20 | WORK_DETAILS | bytes (at most 1024): the rest of a message about exclusive work, beside its piece |

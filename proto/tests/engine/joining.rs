@@ -102,10 +102,10 @@ fn an_announcement_with_this_nodes_address_is_answered_at_its_source() {
 
 #[test]
 fn only_announcements_from_this_host_get_an_immediate_response_at_a_limited_rate() {
-    for (ip, expected) in [(me().address.ip(), 1..=10), ([127, 0, 0, 9].into(), 0..=0)] {
+    for (ip, expected) in [(me().address.ip(), 40..=64), ([127, 0, 0, 9].into(), 0..=0)] {
         let mut bench = Bench::new();
 
-        for port in 5000..5030 {
+        for port in 5000..5200 {
             let address = (ip, port).into();
             let new = MemberRecord { address, ..alive("new") };
             let bytes = datagram(&Message::Announce {}, &[Record::Member(new)]);

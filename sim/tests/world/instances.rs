@@ -188,6 +188,28 @@ fn a_lone_new_node_keeps_its_name_against_a_later_one_whichever_makes_the_contac
     }
 }
 
+#[test]
+fn workers_that_inherit_a_name_yield_to_its_holder_although_they_meet_each_other_first() {
+    for seed in 0..16 {
+        let mut world = World::new(seed, plain_or_encrypted(seed));
+        let holder = start_named(&mut world, TWIN, &[], 0);
+        world.run(seconds(5));
+        let workers = [(); 12].map(|()| {
+            world.run(millis(2));
+            start_named(&mut world, TWIN, &[], 0)
+        });
+        for (position, worker) in workers.iter().enumerate() {
+            world.contact(*worker, &workers[position + 1..]);
+        }
+        let mut closed = run_and_close(&mut world, seconds(1));
+        world.contact(holder, &workers);
+        closed.extend(run_and_close(&mut world, millis(500)));
+        closed.sort_unstable();
+        assert_eq!(closed, workers, "seed {seed}");
+        assert_eq!(run_and_close(&mut world, seconds(20)), [0; 0], "seed {seed}");
+    }
+}
+
 /// The members find the new process by their pings to the old one.
 #[test]
 fn a_restarted_member_without_seeds_is_alive_with_its_metadata() {
