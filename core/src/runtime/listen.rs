@@ -17,9 +17,6 @@ use crate::{Result, Settings};
 
 /// Ports of a node whose `listen_port` is not given.
 const DEFAULT_PORTS: RangeInclusive<u16> = 9999..=10_030;
-/// The address that Debian and Ubuntu give to the host's own name in `/etc/hosts`. Other hosts resolve that name to an
-/// external address.
-const OWN_HOST_NAME: IpAddr = IpAddr::V4(Ipv4Addr::new(127, 0, 1, 1));
 
 /// Where a seed is. The one that requires most of the node comes first.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
@@ -35,7 +32,10 @@ enum Place {
 impl Place {
     fn of(host: &Host, address: SocketAddr) -> Self {
         let ip = address.ip();
-        if ip == OWN_HOST_NAME && host.target.literal().is_none() {
+        // `/etc/hosts` often has the host's own name on loopback, but other hosts resolve it to an external address.
+        // Debian and Ubuntu use 127.0.1.1 for it.
+        let is_of_debian = ip == Ipv4Addr::new(127, 0, 1, 1) && host.target.literal().is_none();
+        if ip.is_loopback() && (is_of_debian || has_own_name(host)) {
             Self::ThisHost
         } else if ip.is_loopback() || ip.is_unspecified() {
             Self::Loopback
@@ -45,6 +45,15 @@ impl Place {
             Self::ThisHost
         }
     }
+}
+
+/// Returns whether a host has the name of this one, with or without a domain.
+fn has_own_name(host: &Host) -> bool {
+    let first_label = |name: &str| name.split('.').next().map(str::to_ascii_lowercase);
+    let is_name = host.target.literal().is_none() && !host.is_localhost();
+    is_name
+        && seafoam_os::host_name()
+            .is_some_and(|own| first_label(&own) == first_label(&host.target.host))
 }
 
 /// Replaces the default of `listen_ip` by all addresses of a family, if the seeds or the arbiter need that.
@@ -194,7 +203,10 @@ mod tests {
     /// Each seed is `host`, or `name=ip+ip` with the result of its lookup. No host has an address for documentation.
     #[test]
     fn seeds_select_an_address_that_can_reach_them() {
+        let own = seafoam_os::host_name().filter(|name| name != "localhost");
+        let own = own.map_or("own=127.0.1.1".to_owned(), |name| format!("{name}=127.0.0.1"));
         for (seeds, without_key, with_key) in [
+            (&*own, "", "0.0.0.0"),
             ("", "", ""),
             ("127.0.0.1 127.0.1.1 ::1 0.0.0.0", "", ""),
             ("localhost= app=127.0.0.1+::1", "", ""),
