@@ -95,6 +95,11 @@ def test_a_script_does_not_replace_an_arbiter_or_voters(host, variables, decider
     assert result(host, "lock()") == "locked"
 
 
+def test_voters_without_a_name_are_those_of_the_default_name(host):
+    assert result(host, NAME="", **VOTER) == "True"
+    assert "has used voters" in result(host, NAME="seafoam")
+
+
 def test_none_denies_only_an_arbiter(host):
     result(host, "1", **ARBITER)
     assert result(host, "lock()", SEAFOAM_ARBITER="none") == "locked"

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use crate::Settings;
-use crate::arbiter::deciders::{Announcement, named_decider};
+use crate::arbiter::deciders::{Announcement, Decider, named_decider};
 use crate::arbiter::directory::{record_used_root, subject};
 use crate::system::executor::waiting_for_disk;
 
@@ -13,10 +13,12 @@ const RECORD_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// Call this at the start, because a service may decide only once a night. Keep the result for as long as the node runs.
 pub(super) async fn publish(settings: &Settings) -> Option<Announcement> {
-    if !settings.is_given("cluster_name") || settings.is_inspecting {
+    let decider = named_decider(settings);
+    // Without a name, only a cluster with voters can decide anything.
+    let may_decide = settings.is_given("cluster_name") || decider == Some(Decider::Voters);
+    if !may_decide || settings.is_inspecting {
         return None;
     }
-    let decider = named_decider(settings);
     let announcement = decider.as_ref().and_then(|decider| Announcement::new(settings, decider));
     if decider.is_some() || settings.has_machine_store() {
         let settings = settings.clone();
