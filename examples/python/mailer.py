@@ -12,6 +12,7 @@ import seafoam
 async def main() -> None:
     """Send mail whenever this process has the job."""
     async with seafoam.Cluster() as cluster:
+        await cluster.ready()
         name = cluster.local_node().name
 
         async def send_mail(_: seafoam.Run) -> None:
@@ -20,8 +21,8 @@ async def main() -> None:
                 await asyncio.sleep(1)
 
         print(f"{name} waits for the job", flush=True)
-        async with cluster.run_as_leader(send_mail, job="mailer"):
-            await asyncio.Event().wait()  # stands for the rest of the application
+        async with cluster.run_as_leader(send_mail, job="mailer") as worker:
+            await worker.wait()  # stands for the rest of the application
 
 
 with contextlib.suppress(KeyboardInterrupt):
