@@ -7,8 +7,9 @@ use crate::steps::Steps;
 use crate::support::{
     cluster, millis, name_of, plain, plain_or_encrypted, seconds, started, whole,
 };
+use crate::task_calls::{Call, one_machine, running};
 use seafoam_proto::api::task::LockOptions;
-use seafoam_proto::unstable::name_wait;
+use seafoam_proto::unstable::{RunStatus, name_wait};
 use seafoam_proto::{Config, ErrorCode, Event, NodeStatus, Notice};
 use seafoam_sim::World;
 
@@ -207,6 +208,26 @@ fn workers_that_inherit_a_name_yield_to_its_holder_although_they_meet_each_other
         closed.sort_unstable();
         assert_eq!(closed, workers, "seed {seed}");
         assert_eq!(run_and_close(&mut world, seconds(20)), [0; 0], "seed {seed}");
+    }
+}
+
+#[test]
+fn a_node_begins_no_work_before_it_knows_that_its_name_is_free() {
+    for (is_taken, search_ends) in [(false, true), (false, false), (true, true)] {
+        let mut world = running(one_machine(), 1);
+        if is_taken {
+            start_named(&mut world, TWIN, &[0], 0);
+            world.run(seconds(5));
+        }
+        let new = start_named(&mut world, TWIN, if is_taken { &[0] } else { &[] }, 0);
+        world.command(new, |engine, _| engine.set_searching(true));
+        let lock = Call::waiter(&mut world, new, "migrate", Some(seconds(30)));
+        world.run(millis(300));
+        assert_eq!(lock.status(&mut world), RunStatus::Waiting);
+        world.command(new, |engine, _| engine.set_searching(!search_ends));
+        world.run(if search_ends { millis(100) } else { seconds(3) });
+        let expected = if is_taken { RunStatus::Waiting } else { RunStatus::Offered };
+        assert_eq!(lock.status(&mut world), expected, "search ends: {search_ends}");
     }
 }
 

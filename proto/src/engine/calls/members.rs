@@ -37,9 +37,10 @@ impl Engine {
         self.with_layers(|membership, layers| membership.set_unreached_seeds(layers, now, reason));
     }
 
-    /// Sets whether the first search of this node has not ended. It then gets no shared keys.
-    pub const fn set_searching(&mut self, is_searching: bool) {
-        self.coordination.is_searching = is_searching;
+    /// Sets whether the first search of this node has not ended. It then gets no shared keys, and no work if its name may
+    /// be taken.
+    pub fn set_searching(&mut self, is_searching: bool) {
+        self.coordination.set_searching(&mut self.membership.ctx, is_searching);
     }
 
     /// Returns whether this node must close because its name is taken, or still asks the process that had the name.
