@@ -15,6 +15,7 @@ type Invalidator struct {
 	evict   func(key string)
 	clear   func()
 	version atomic.Uint64
+	ended   atomic.Bool
 }
 
 // NewInvalidator joins the processes that have a cache with this name, of up to 58 letters, digits and "._:/@-".
@@ -56,8 +57,14 @@ func (i *Invalidator) Invalidate(ctx context.Context, key string) error {
 func (i *Invalidator) InvalidateAll(ctx context.Context) error { return i.invalidate(ctx, "", false) }
 
 // Version returns a number that changes before each call of evict or clear. A value can be stale if the number
-// changed while it was loaded, so compare it under the cache's lock before you store the value.
-func (i *Invalidator) Version() uint64 { return i.version.Load() }
+// changed while it was loaded, so compare it under the cache's lock before you store the value. Once no more
+// invalidations arrive, it changes at each call.
+func (i *Invalidator) Version() uint64 {
+	if i.ended.Load() {
+		return i.version.Add(1)
+	}
+	return i.version.Load()
+}
 
 // Close ends the invalidator, without waiting for its last call of clear. It is safe to call it again.
 func (i *Invalidator) Close() { i.drop() }
@@ -73,6 +80,7 @@ func (i *Invalidator) invalidate(ctx context.Context, key string, hasKey bool) e
 func (i *Invalidator) serve() {
 	for i.receive() == nil {
 	}
+	i.ended.Store(true)
 	i.Close()
 	i.apply("", false)
 }

@@ -33,5 +33,8 @@ func TestAnInvalidatorRemovesKeysAndClearsInDoubt(t *testing.T) {
 	failsWith(t, writer.Invalidate(soon(t), "\xff"), seafoam.ErrInvalidConfig)
 	reader.Close()
 	expect("all")
+	if before := reader.Version(); reader.Version() == before {
+		t.Error("a closed invalidator lets values be cached")
+	}
 	failsWith(t, reader.InvalidateAll(soon(t)), seafoam.ErrClosed)
 }

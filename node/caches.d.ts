@@ -33,7 +33,7 @@ export declare class Invalidator {
   readonly name: string
   /**
    * A number that changes before each call of `evict` or `clear`. A value can be stale if this number changed while it
-   * was loaded, so do not store it in that case.
+   * was loaded, so do not store it in that case. Once the cluster has closed, it changes at each read.
    */
   readonly version: number
   /**

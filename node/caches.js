@@ -30,6 +30,7 @@ class Invalidator {
   /** The confirmation that the invalidations of this tick share. */
   #batch = null
   #isClosed = false
+  #hasEnded = false
   #isFailing = false
 
   constructor(name, options) {
@@ -49,7 +50,7 @@ class Invalidator {
   }
 
   get version() {
-    return this.#version
+    return this.#hasEnded ? ++this.#version : this.#version
   }
 
   ready() {
@@ -91,7 +92,10 @@ class Invalidator {
     this.#cluster = cluster
     this.#link = cluster[OPEN_LINK](this.name, {
       remove: (key) => this.#receive(key),
-      end: () => this.#receive(null),
+      end: () => {
+        this.#hasEnded = true
+        return this.#receive(null)
+      },
     })
     namesInUse.set(cluster, names.add(this.name))
     for (const key of this.#early.splice(0)) this.#link.send(key)

@@ -70,6 +70,7 @@ describe('an invalidator', { concurrency: true }, () => {
     await until('clear after the death', () => calls.splice(0).includes('clear'))
     await two.close()
     await until('clear at the end of the cluster', () => calls.includes('clear'))
+    assert.notEqual(invalidator.version, invalidator.version)
   })
 
   testWithPair('repeats its invalidations for a member that it finds later', async (one, two, t) => {

@@ -141,6 +141,17 @@ def test_each_doubt_empties_the_cache(cache: Cache, other: blocking.Cluster) -> 
     assert cache.next() == ALL
 
 
+def test_no_version_lasts_while_the_cluster_is_closed(cache: Cache) -> None:
+    def versions() -> int:
+        return len({cache.invalidator.version for _ in range(3)})
+
+    _shared.leave()
+    assert cache.next() == ALL
+    assert versions() == 3
+    cache.invalidator.invalidate("tea")  # starts a new cluster
+    assert versions() == 1
+
+
 def test_a_forked_child_gets_invalidations(cache: Cache) -> None:
     code = f"""if True:
         import os, queue, seafoam.caches

@@ -55,6 +55,8 @@ fn a_writer_that_dies_clears_the_cache_and_one_that_leaves_does_not() {
     job.close().wait().unwrap();
     assert_eq!(cache.next(), ALL);
     assert_eq!([writer.next(), writer.next()], ["jam", ALL]);
+    assert_eq!(cache.invalidator.version(), cache.invalidator.version());
+    assert_ne!(writer.invalidator.version(), writer.invalidator.version());
     assert_eq!(writer.invalidator.invalidate_all().wait().unwrap_err().code(), ErrorCode::Closed);
 }
 

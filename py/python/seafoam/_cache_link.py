@@ -24,6 +24,7 @@ class CacheLink:
         self._native = cluster._caches(cache)
         self._cluster = cluster
         self._apply = apply
+        self.has_ended = False
         self._has_sent = False
         self._is_confirming = False
         self._is_confirmed = False
@@ -90,6 +91,7 @@ class CacheLink:
                 while (invalidation := self._native.take()) is not None:
                     self._apply(*invalidation)
         # No more invalidations arrive, so any entry could become stale unnoticed.
+        self.has_ended = True
         self._apply(None, None)
 
 

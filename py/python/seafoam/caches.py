@@ -51,18 +51,23 @@ class Invalidator:
         """
         self.name = str(name)
         """Name of the cache."""
-        self.version = 0
-        """A number that changes before each call of `evict` or `clear`.
-
-        A value can be stale if this number changed while it was loaded. Make the number part of the
-        cache key, or remove the entry again in that case.
-        """
+        self._version = 0
         self._versions = itertools.count(1)
         self._evict = evict
         self._clear = clear
         self._config: dict[str, Any] = dict(config)
         _invalidators[id(self)] = self
         self._link()
+
+    @property
+    def version(self) -> int:
+        """A number that changes before each call of `evict` or `clear`.
+
+        A value can be stale if this number changed while it was loaded. Make the number part of the
+        cache key, or remove the entry again in that case. While the cluster is closed, it changes
+        at each read.
+        """
+        return next(self._versions) if self._last_link.has_ended else self._version
 
     def invalidate(self, key: str) -> None:
         """Remove an entry in this process immediately, and then in the others.
@@ -87,11 +92,12 @@ class Invalidator:
         self._link().send(self.name, None)
 
     def _link(self) -> CacheLink:
-        return CacheLink.open(self.name, self._config, _apply)
+        self._last_link = CacheLink.open(self.name, self._config, _apply)
+        return self._last_link
 
     def _apply(self, key: str | None) -> None:
         """Remove an entry from this cache, or all entries if the key is None."""
-        self.version = next(self._versions)
+        self._version = next(self._versions)
         if key is None or self._evict is None:
             self._clear()
             return

@@ -3,7 +3,7 @@
 use std::fmt;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Arc;
-use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::thread::{self, JoinHandle};
 
 use seafoam_os::without_signals;
@@ -31,6 +31,7 @@ struct Cache {
     name: String,
     link: CacheLink,
     version: AtomicU64,
+    has_ended: AtomicBool,
     remove: Remove,
 }
 
@@ -54,6 +55,7 @@ impl Invalidator {
             name: name.to_owned(),
             link: CacheLink::open(cluster, name)?,
             version: AtomicU64::new(0),
+            has_ended: AtomicBool::new(false),
             remove: Box::new(remove),
         });
         let served = Arc::clone(&cache);
@@ -86,9 +88,13 @@ impl Invalidator {
     }
 
     /// Returns a number that changes before each removal. A value can be stale if the number changed while it
-    /// was loaded, so compare it under the cache's lock before you store the value.
+    /// was loaded, so compare it under the cache's lock before you store the value. Once no more invalidations
+    /// arrive, it changes at each call.
     #[must_use]
     pub fn version(&self) -> u64 {
+        if self.cache.has_ended.load(Ordering::SeqCst) {
+            self.cache.version.fetch_add(1, Ordering::SeqCst);
+        }
         self.cache.version.load(Ordering::SeqCst)
     }
 }
@@ -113,6 +119,7 @@ impl Cache {
                 }
             }
         }
+        self.has_ended.store(true, Ordering::SeqCst);
         self.apply(None);
     }
 

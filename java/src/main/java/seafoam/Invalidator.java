@@ -82,10 +82,11 @@ public final class Invalidator implements AutoCloseable {
 
   /**
    * Returns a number that changes before each call of {@code evict} or {@code clear}. A value can
-   * be stale if the number changed while it was loaded, so remove it again in that case.
+   * be stale if the number changed while it was loaded, so remove it again in that case. Once no
+   * more invalidations arrive, it changes at each call.
    */
   public long version() {
-    return version.get();
+    return isClosed ? version.incrementAndGet() : version.get();
   }
 
   /** Returns whether no more invalidations arrive. It is true before the last {@code clear}. */

@@ -46,6 +46,7 @@ class InvalidatorTest extends Support {
     reader.close();
     assertEquals("all", next(removed));
     assertTrue(reader.isClosed());
+    assertTrue(reader.version() < reader.version());
     assertFails(ErrorCode.CLOSED, reader::invalidateAll);
   }
 }
