@@ -103,10 +103,10 @@ func (c *Cluster) SetTags(tags map[string]string) error {
 // Note: The key can contain any bytes. If tags is nil, all members are considered.
 //
 // Errors: ErrNotFound if there is no such member, or if this node has left, waits for its name, or
-// has not found its cluster yet (see {ready()}); ErrClosed.
+// has not found its cluster yet; ErrClosed.
 func (c *Cluster) Owner(key string, tags map[string]string) (*Node, error) {
 	owner, err := c.lookUp(&c.handle, seafoamFlatOwnerId, seafoamClusterOwner, func() *arguments { return pass().key(key).tags(tags) })
-	return orNotFound(owner, err, "no healthy member has these tags")
+	return orNotFound(owner, err, "no healthy member has these tags, or this node has not found its cluster")
 }
 
 // Owners returns the first count owners of a key, in order of preference.

@@ -15,7 +15,7 @@ public class ShareWork {
     try (var cluster = Seafoam.start(new Config().tags(TAGS))) {
       var name = cluster.localNode().name();
       try {
-        // A node that has just started knows only itself, and would own every feed.
+        // A node that has just started would take the feeds of members that start later.
         cluster.ready(WORKERS, Duration.ofSeconds(10));
       } catch (SeafoamException failure) {
         if (failure.code() != ErrorCode.TIMEOUT) {
@@ -25,7 +25,7 @@ public class ShareWork {
       while (true) {
         for (var number = 0; number < FEEDS; number++) {
           var feed = "feed-" + number;
-          if (cluster.owner(feed, TAGS).orElseThrow().name().equals(name)) {
+          if (cluster.owner(feed, TAGS).filter(owner -> owner.name().equals(name)).isPresent()) {
             // Two workers may poll a feed at once for a moment, which must do no harm.
             System.out.println(name + " polls " + feed);
           }

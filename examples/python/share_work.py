@@ -21,7 +21,7 @@ async def work() -> None:
     """Poll the feeds that this worker owns, again and again."""
     async with seafoam.Cluster(tags=TAGS) as cluster:  # configured by SEAFOAM_...
         name = cluster.local_node().name
-        # A node that has just started knows only itself, and would own every feed.
+        # A node that has just started would take the feeds of members that start later.
         with contextlib.suppress(seafoam.SeafoamTimeoutError):
             await cluster.ready(WORKERS, timeout=10)
         while True:

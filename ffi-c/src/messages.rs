@@ -142,7 +142,7 @@ pub(crate) fn seafoam_cluster_set_meta(cluster: &Cluster, bytes: &[u8]) -> Resul
 /// all of the given tags are considered.
 ///
 /// The call succeeds and `*owner` is NULL if there is no such member, or if this node has left,
-/// waits for its name, or has not found its cluster yet (see `seafoam_cluster_ready`).
+/// waits for its name, or has not found its cluster yet.
 ///
 /// Note: The tags are the `count` strings in `names` and in `values`.
 ///

@@ -686,7 +686,7 @@ public:
   /// all of the given tags are considered.
   ///
   /// Returns `nullopt` if there is no such member, or if this node has left, waits for its name, or
-  /// has not found its cluster yet (see `ready`).
+  /// has not found its cluster yet.
   std::optional<Node> owner(std::string_view key, const Tags& tags = {}) const {
     const detail::TagArrays pairs(tags);
     return detail::maybe_node(

@@ -882,7 +882,7 @@ export declare class Cluster {
    * all of the given tags are considered.
    *
    * Returns null if there is no such member, or if this node has left, waits for its name, or has
-   * not found its cluster yet (see `ready`).
+   * not found its cluster yet.
    */
   owner(key: Uint8Array | string, tags?: Record<string, string>): Node | null
   /**

@@ -666,7 +666,7 @@ impl ClusterBase {
     /// have all of the given tags are considered.
     ///
     /// Returns None if there is no such member, or if this node has left, waits for its name, or
-    /// has not found its cluster yet (see `ready`).
+    /// has not found its cluster yet.
     #[pyo3(signature = (key, tags = None))]
     fn owner(&self, key: &Payload<'_>, tags: Option<&TagsArgument<'_>>) -> PyResult<Option<Node>> {
         let (key, tags) = (bytes_of("key", key)?, tags_of(tags)?);

@@ -7,6 +7,7 @@ import re
 import shutil
 import subprocess
 import time
+import uuid
 from collections import defaultdict
 from functools import partial
 from http.client import HTTPConnection
@@ -155,7 +156,7 @@ def test_only_faults_raise_alerts(
     setup: str, tmp_path: Path, caplog: pytest.LogCaptureFixture
 ) -> None:
     ports, has_peers = {name: free_port() for name in NODES}, setup != "without peers"
-    common: dict[str, Any] = {"cluster_name": "shop", "peers_enabled": has_peers}
+    common: dict[str, Any] = {"cluster_name": uuid.uuid4().hex, "peers_enabled": has_peers}
     common |= {"keys": seafoam.generate_key(), "listen_ip": "127.0.0.1", "multicast_enabled": False}
     with servers() as running:
         if setup == "voters":

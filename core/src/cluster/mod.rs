@@ -415,7 +415,7 @@ impl Cluster {
     /// have all of the given tags are considered.
     ///
     /// Returns `None` if there is no such member, or if this node has left, waits for its name, or
-    /// has not found its cluster yet (see [`ready`](Self::ready)).
+    /// has not found its cluster yet.
     ///
     /// # Errors
     /// `closed`, `forked`.

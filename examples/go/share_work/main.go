@@ -33,6 +33,9 @@ func run(ctx context.Context, feeds []string) error {
 	for {
 		for _, feed := range feeds {
 			owner, err := cluster.Owner(feed, tags)
+			if errors.Is(err, seafoam.ErrNotFound) {
+				continue // this node has not found its cluster yet
+			}
 			if err != nil {
 				return err
 			}

@@ -331,7 +331,7 @@ class ClusterBase:
         have all of the given tags are considered.
 
         Returns None if there is no such member, or if this node has left, waits for its name, or
-        has not found its cluster yet (see `ready`).
+        has not found its cluster yet.
         """
     def owners(
         self,

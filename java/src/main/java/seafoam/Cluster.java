@@ -400,7 +400,7 @@ public final class Cluster extends LockCalls implements Leadership, AutoCloseabl
    * have all of the given tags are considered.
    *
    * <p>The result is empty if there is no such member, or if this node has left, waits for its
-   * name, or has not found its cluster yet (see {@link #ready}).
+   * name, or has not found its cluster yet.
    */
   public Optional<Node> owner(String key) {
     return owner(key, Map.of());
