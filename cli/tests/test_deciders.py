@@ -319,7 +319,7 @@ def test_the_cleanup_of_temporary_directories_spares_a_store_and_the_record(host
     # As if 0.7.0 had created the store. The file `control` must not survive.
     host.run("find /tmp -type f -exec chmod 600 {} +; touch /tmp/control")
     assert result(host, "lock()", "nobody") == "locked"
-    time.sleep(1.1)
+    time.sleep(1.1)  # the files must exceed the age in the rules
     rules = r"d /tmp 1777 0 0 1s\nd /var/tmp 1777 0 0 1s\n"
     host.run(f"printf '{rules}' | systemd-tmpfiles --clean -")
     assert host.run("ls /tmp") == "seafoam-65534"

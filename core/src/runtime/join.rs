@@ -59,7 +59,7 @@ impl Shared {
         pending
     }
 
-    /// Fails if another process has the name of this node, which has then joined nobody, whatever the addresses have
+    /// Fails if another process has the name of this node. The node has then joined no member, even if an address has
     /// responded. Does not complete if the node closes for that reason.
     async fn confirm_name(&self) -> Result<()> {
         while self.is_name_contested() {

@@ -21,7 +21,7 @@ pub(crate) fn is_inside() -> bool {
     FILES.iter().any(|file| Path::new(file).exists())
         || VARIABLES.iter().any(|name| std::env::var_os(name).is_some())
         || has_root_of_image()
-        // Runtimes give each container its name in this way, whatever holds its layers.
+        // Container runtimes mount this file, even if the root is not an overlay.
         || disk::is_mounted_file(Path::new("/etc/hostname"))
 }
 

@@ -58,7 +58,7 @@ def _setup(kind: Kind, shared: Sequence[Path]) -> str:
         cd root; mkdir -p etc root var/lib/app var/lib/guest old; mkdir -p -m 1777 tmp var/tmp
         chown 61001 var/lib/app; chown 61002 var/lib/guest; chmod 700 var/lib/*
         printf %s {shlex.quote(passwd)} >etc/passwd; echo 127.0.0.1 localhost >etc/hosts
-        echo host >etc/hostname; cp /etc/ld.so.cache etc || true
+        echo host >etc/hostname; [ ! -e /etc/ld.so.cache ] || cp /etc/ld.so.cache etc
         {"mount --bind etc/hostname etc/hostname" if kind == "mounted name" else ""}
         for path in {paths}; do [ ! -e "$path" ] || mount --mkdir --rbind "$path" ".$path"; done
         mount -t tmpfs -o mode=1777 shm dev/shm

@@ -209,7 +209,7 @@ pub(super) fn create_directory(path: &Path) -> io::Result<()> {
 
 pub(super) fn create_listable_directory(path: &Path) -> io::Result<()> {
     create_directory(path)?;
-    fs::set_permissions(path, Permissions::from_mode(0o755)) // whatever the umask is
+    fs::set_permissions(path, Permissions::from_mode(0o755)) // the umask must not hide it
 }
 
 pub(super) fn is_own_directory(path: &Path) -> bool {
