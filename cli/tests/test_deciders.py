@@ -187,7 +187,8 @@ def test_a_store_that_was_moved_is_followed_and_a_missing_volume_is_not_replaced
 def as_of_0_7_0(host, **options):
     """Win the claim as a release without the record does."""
     assert result(host, **options) == "True"
-    host.run("rm -r /var/tmp/* /dev/shm/* ~/.local/*/*/deciders /var/lib/*/.local/*/*/deciders")
+    host.run("rm -r /var/tmp/seafoam-* /dev/shm/* ~/.local/*/*/deciders")
+    host.run("rm -r /var/lib/*/.local/*/*/deciders")
 
 
 def test_a_store_without_a_record_is_found_in_each_usual_place(host):
@@ -207,7 +208,7 @@ def test_the_store_of_a_rejected_process_does_not_count(host):
     variables = {"XDG_STATE_HOME": "/var/lib/app/state"}
     service = host.start(SERVICE, "app", **variables)
     assert ask(service, "claim()") == "True"
-    host.run("rm -r /var/tmp/* /dev/shm/* /var/lib/app/.local")
+    host.run("rm -r /var/tmp/seafoam-* /dev/shm/* /var/lib/app/.local")
     assert "uses another store" in result(host)
     assert "store-shop" in host.run("ls /var/lib/app/.local/state/seafoam")
     assert result(host, **variables) == "False"
@@ -317,11 +318,11 @@ def test_the_cleanup_of_temporary_directories_spares_a_store_and_the_record(host
     assert ask(service, "lock()") == "locked"
     result(host, "1", "nobody", NAME="blog", **ARBITER)
     # As if 0.7.0 had created the store. The file `control` must not survive.
-    host.run("find /tmp -type f -exec chmod 600 {} +; touch /tmp/control")
+    host.run("find /tmp/seafoam-* -type f -exec chmod 600 {} +; touch /tmp/control")
     assert result(host, "lock()", "nobody") == "locked"
     time.sleep(1.1)  # the files must exceed the age in the rules
     rules = r"d /tmp 1777 0 0 1s\nd /var/tmp 1777 0 0 1s\n"
     host.run(f"printf '{rules}' | systemd-tmpfiles --clean -")
-    assert host.run("ls /tmp") == "seafoam-65534"
+    assert host.run("ls -d /tmp/control /tmp/seafoam-* 2>/dev/null") == "/tmp/seafoam-65534"
     assert [ask(service, "lock()"), result(host, "lock()", "nobody")] == ["locked"] * 2
     assert "has used an arbiter" in result(host, "lock()", "nobody", NAME="blog")

@@ -36,7 +36,8 @@ _ROOTS: dict[Kind, str] = {
     "mounted name": "mount --bind upper root",
     "booted overlay": f"mkdir -p lower/run/systemd/system; {_OVERLAY}",
 }
-_SYSTEM = ("/bin", "/sbin", "/lib", "/lib64", "/usr", "/dev", "/proc", "/sys")
+_SYSTEM = ("/bin", "/sbin", "/lib", "/lib64", "/usr")
+_KERNEL = ("/dev", "/proc", "/sys")
 
 
 def why_unavailable() -> str | None:
@@ -49,18 +50,21 @@ def why_unavailable() -> str | None:
     return f"needs a disk for /var/tmp, not {kind}" if kind in ("tmpfs", "overlayfs") else None
 
 
-def _setup(kind: Kind, shared: Sequence[Path]) -> str:
+def _setup(kind: Kind, visible: Sequence[Path], shared: Sequence[Path]) -> str:
     passwd = "".join(
         f"{name}:x:{id_}:{id_}::{home}:/bin/sh\n" for name, (id_, home) in USERS.items()
     )
-    paths = shlex.join([*_SYSTEM, *map(str, shared)])
+    # Tests delete and change files as root, and the clone can be anywhere, also below /tmp.
+    read_only = shlex.join([*_SYSTEM, *map(str, visible)])
+    writable = shlex.join([*_KERNEL, *map(str, shared)])
     return f"""set -e; umask 022; ip link set lo up; mkdir lower upper work root; {_ROOTS[kind]}
         cd root; mkdir -p etc root var/lib/app var/lib/guest old; mkdir -p -m 1777 tmp var/tmp
         chown 61001 var/lib/app; chown 61002 var/lib/guest; chmod 700 var/lib/*
         printf %s {shlex.quote(passwd)} >etc/passwd; echo 127.0.0.1 localhost >etc/hosts
         echo host >etc/hostname; [ ! -e /etc/ld.so.cache ] || cp /etc/ld.so.cache etc
         {"mount --bind etc/hostname etc/hostname" if kind == "mounted name" else ""}
-        for path in {paths}; do [ ! -e "$path" ] || mount --mkdir --rbind "$path" ".$path"; done
+        for at in {read_only}; do [ ! -e "$at" ] || mount --mkdir --rbind -o ro "$at" ".$at"; done
+        for at in {writable}; do mount --mkdir --rbind "$at" ".$at"; done
         mount -t tmpfs -o mode=1777 shm dev/shm
         pivot_root . old; umount -l old; echo ready; exec cat"""
 
@@ -97,16 +101,16 @@ class Host:
 
 @contextlib.contextmanager
 def host(kind: Kind = "machine", *shared: Path) -> Iterator[Host]:
-    """Yield a host that sees the interpreter, the build, the examples and the paths `shared`."""
+    """Yield a host that can read the interpreter, the build and the examples, and write to `shared`."""
     interpreter = {
         Path(sys.prefix),
         Path(sys.base_prefix),
         Path(sys.executable).resolve().parents[1],
     }
-    paths = [*interpreter, PROGRAMS, TREE / "py" / "python", TREE / "examples", *shared]
+    paths = [*interpreter, PROGRAMS, TREE / "py" / "python", TREE / "examples"]
     with contextlib.ExitStack() as stack:
         directory = stack.enter_context(tempfile.TemporaryDirectory(dir="/var/tmp"))
-        command = ["unshare", "-mn", "sh", "-c", _setup(kind, sorted(paths))]
+        command = ["unshare", "-mn", "sh", "-c", _setup(kind, sorted(paths), shared)]
         first = stack.enter_context(Process(command, cwd=directory))
         first.read_line("ready")
         yield Host(first, stack)
