@@ -161,13 +161,7 @@ pub fn ring_position(identity: &Identity) -> u64 {
 /// member keeps its keys.
 #[must_use]
 pub fn score(key: &[u8], name: &str) -> u64 {
-    scorer(key)(name)
-}
-
-/// Returns [`score`] as a function of the name. It hashes the key only once, and does not allocate.
-pub(crate) fn scorer(key: &[u8]) -> impl Fn(&str) -> u64 + use<> {
-    let after_key = with_prefixed(Sip64::new_with_key(OWNER_KEY), key);
-    move |name: &str| with_prefixed(after_key, name.as_bytes()).finish()
+    with_prefixed(with_prefixed(Sip64::new_with_key(OWNER_KEY), key), name.as_bytes()).finish()
 }
 
 /// The weight of member `name` as a bridge to datacenter `number`: SipHash-2-4 over

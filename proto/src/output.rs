@@ -301,7 +301,7 @@ pub enum Notice {
         /// after 5 s.
         at_once: bool,
     },
-    /// This node has just started, and the cluster that it has found is too old for it. The driver closes the
+    /// This node has just started, and the cluster that it has found runs an incompatible release. The driver closes the
     /// cluster with the error code `not_available`.
     OutdatedCluster {
         /// Names a member, and the upgrade step.

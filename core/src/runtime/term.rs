@@ -20,7 +20,6 @@ impl StateDir {
         let path = self.path().join(NAME);
         match self.read(NAME) {
             Ok(text) => TermFile::parse(&text)
-                .map(|file| if self.is_default { file.possibly_outdated() } else { file })
                 .map(StoredTerm::Found)
                 .map_err(|why| format!("{}: {why}", path.display())),
             Err(error) if error.kind() == io::ErrorKind::NotFound => {

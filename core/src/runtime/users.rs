@@ -14,6 +14,7 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use seafoam_os::{Owner, SocketOwners, SocketQuery, User, is_exhausted};
+use seafoam_proto::release::RELEASE;
 use seafoam_proto::wire::{FrameWriter, HEADER_BYTES, Message};
 use seafoam_proto::{SortedMap, hash};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
@@ -89,7 +90,7 @@ impl UserCheck {
         let mut own = vec![SocketQuery::listener(listen)];
         own.extend(settings.udp.then_some(SocketQuery::datagrams(listen, listen)));
         let (mut introduction, tag) = (Vec::new(), hash::cluster_tag(&settings.cluster_name));
-        let request = Message::SyncRequest { from: 0, flags: INTRODUCTION_FLAGS };
+        let request = Message::SyncRequest { from: 0, flags: INTRODUCTION_FLAGS, release: RELEASE };
         FrameWriter::new(&mut introduction, tag, &request, 0).finish();
         Ok(Some(Self {
             listen,

@@ -65,7 +65,7 @@ pub(super) struct ToPrimary {
     pub(super) is_server: bool,
     /// Whether the member will never lead, and has no undecided proposal that removes a running copy.
     pub(super) has_resigned: bool,
-    /// Whether the member accepts [`item::RESPONSE_FROM_COPY`]. One without a copy does not, nor does version 0.6.0.
+    /// Whether the member accepts [`item::RESPONSE_FROM_COPY`]. One without a copy does not.
     pub(super) reads_own_copy: bool,
 }
 

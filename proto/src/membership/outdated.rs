@@ -1,8 +1,8 @@
-//! Keeps nodes before version 0.6.0 out of the cluster. Only consecutive releases work together.
+//! Keeps nodes of other than consecutive [releases](crate::release) out of the cluster.
 //!
-//! The wire version cannot show this, because 0.6.0 drops the packets of any other. A flag in each table exchange
-//! does. Such a node gets no table, and its own is ignored. If it is listed already, as beside a member of 0.6.0 that
-//! admits it, it stays a member and is reported.
+//! Such a node gets no table, and its own is ignored. If it is listed already, as beside a member that admits it, it
+//! stays a member and is reported. The exchanges of 0.6.0 look like those of 0.7.0, so such a node is only reported,
+//! once its tag shows its version.
 //!
 //! The connection of such a node is closed without a response, so that it cannot conclude that it is the first member.
 
@@ -13,6 +13,7 @@ use std::time::Duration;
 
 use super::Membership;
 use super::name_conflict::{NEWCOMER, is_young};
+use crate::release::{RELEASE, is_compatible};
 use crate::support::token_bucket::WarningLimit;
 use crate::time::Time;
 use crate::wire::{Identity, Message, Record, first_packet};
@@ -55,12 +56,12 @@ impl Membership {
     /// Examines one side of a table exchange with the node at `address`. Returns whether that node is outdated.
     pub(super) fn rejects_version(&mut self, now: Time, address: SocketAddr, table: &[u8]) -> bool {
         let Ok(packet) = first_packet(table, self.ctx.cluster_tag) else { return false };
-        let (Message::SyncRequest { from, flags } | Message::SyncResponse { from, flags }) =
-            packet.message
+        let (Message::SyncRequest { from, flags, release }
+        | Message::SyncResponse { from, flags, release }) = packet.message
         else {
             return false;
         };
-        let is_supported = flags & IS_SUPPORTED != 0;
+        let is_supported = flags & IS_SUPPORTED != 0 && is_compatible(release);
         if is_supported && self.outdated.has_supported_peer {
             return false;
         }
@@ -76,7 +77,7 @@ impl Membership {
                 && sender.is_some_and(|sender| Duration::from_millis(age(sender)) >= NEWCOMER);
             return false;
         }
-        self.reject_outdated(now, address, from, sender);
+        self.reject_outdated(now, address, from, sender, release);
         true
     }
 
@@ -87,13 +88,17 @@ impl Membership {
         address: SocketAddr,
         from: u32,
         sender: Option<Identity>,
+        release: u8,
     ) {
         let name = sender.map_or_else(
             || format!("the node at {}", address.ip()),
             |sender| sender.name.to_string(),
         );
-        let reason: Arc<str> =
-            format!("{name} runs a version before 0.6.0: upgrade all nodes to 0.6.0 first").into();
+        let reason: Arc<str> = match release > RELEASE {
+            true => format!("{name} runs version 0.{release}, and this node 0.{RELEASE}: upgrade all nodes by one release at a time"),
+            false => format!("{name} runs a version before 0.6.0: upgrade all nodes to 0.6.0 first"),
+        }
+        .into();
         let OutdatedNodes { rejected, has_supported_peer, reason_to_close, warnings } =
             &mut self.outdated;
         rejected.retain(|node| node.short_id != from);
@@ -118,6 +123,12 @@ impl Membership {
         let is_present = |node: &&RejectedNode| {
             now.since(node.at) < REPORTED_FOR || self.ctx.is_healthy(node.short_id)
         };
-        self.outdated.rejected.iter().find(is_present).map(|node| Arc::clone(&node.reason))
+        let rejected = self.outdated.rejected.iter().find(is_present);
+        rejected.map(|node| Arc::clone(&node.reason)).or_else(|| {
+            let mut members = self.ctx.members.healthy_others();
+            let (_, member) = members.find(|(_, member)| member.tags.groups().is_outdated())?;
+            let name = &member.identity.name;
+            Some(format!("{name} runs version 0.6.0, with which groups do not work: upgrade it to 0.7.0 first").into())
+        })
     }
 }

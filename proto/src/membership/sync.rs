@@ -15,6 +15,7 @@ use super::outdated::IS_SUPPORTED;
 use crate::context::Context;
 use crate::limits;
 use crate::output::{StreamFailure, StreamKind, Transmit};
+use crate::release::RELEASE;
 use crate::support::paged::PagedSet;
 use crate::support::sorted::SortedMap;
 use crate::time::Time;
@@ -276,7 +277,7 @@ impl Membership {
         }
         self.ctx.stats.syncs_started += 1;
         let flags = self.full_flag_at(to) | self.seed_flag() | offer.flags();
-        let message = Message::SyncRequest { from: self.ctx.short_id(), flags };
+        let message = Message::SyncRequest { from: self.ctx.short_id(), flags, release: RELEASE };
         let request = self.encode_offer(admission, now, &message, offer);
         self.ctx.transmits.push_back(Transmit::Stream {
             to,
@@ -361,7 +362,7 @@ impl Membership {
         let is_statement = !was_hidden && asks_for_statement(request, self.ctx.cluster_tag);
         let offer = if is_statement { SyncOffer::Statement } else { SyncOffer::Table(request) };
         let flags = self.name_flag_for(asker) | self.seed_flag() | offer.flags();
-        let message = Message::SyncResponse { from: self.ctx.short_id(), flags };
+        let message = Message::SyncResponse { from: self.ctx.short_id(), flags, release: RELEASE };
         if layers.admission().is_undecided() {
             return None;
         }
@@ -388,7 +389,8 @@ impl Membership {
         let full_flag = self.full_flag_for(asker);
         if full_flag != 0 {
             let flags = flags | full_flag;
-            let message = Message::SyncResponse { from: self.ctx.short_id(), flags };
+            let message =
+                Message::SyncResponse { from: self.ctx.short_id(), flags, release: RELEASE };
             response = self.encode_offer(layers.admission(), now, &message, offer);
         }
         // A seed can lead back to this node, which has then met no other.
@@ -534,8 +536,8 @@ impl Membership {
         let mut is_sender_noted = true; // false while the sender is not in the table
         for packet in packets(bytes, self.ctx.cluster_tag) {
             let packet = packet?;
-            if let Message::SyncRequest { from, flags } | Message::SyncResponse { from, flags } =
-                packet.message
+            if let Message::SyncRequest { from, flags, .. }
+            | Message::SyncResponse { from, flags, .. } = packet.message
             {
                 (source.speaker, sender_flags) = (from, flags);
                 self.departures.note_exchange(now, from);

@@ -12,7 +12,7 @@
 //! | 54 | CLAIM_END | key, bid whose votes are returned, span for which the name is taken or 0, flags u8: bit 0 the sender has won |
 //! | 55 | CLAIM_OFFER | voters, round u32 |
 //! | 56 | CLAIM_PULL | voters, round u32 of the offer or 0, nonce u64, first row id |
-//! | 57 | CLAIM_PAGE | nonce u64, number of rows u8, flags u8 (bit 0 the row id of the next page follows, bit 1 the sender lacks its memory, bit 2 it began to vote in a majority without memory that included the receiver); a piece follows: row id, attempt u32 and remaining span of each row, then flags u8 (bit 0 always set, bit 1 it has registers) |
+//! | 57 | CLAIM_PAGE | nonce u64, number of rows u8, flags u8 (bit 0 the row id of the next page follows, bit 1 the sender lacks its memory, bit 2 it began to vote in a majority without memory that included the receiver); a piece follows: row id, attempt u32 and remaining span of each row, then flags u8 (bit 1 it has registers) |
 //! | 60 | CLAIM_ROWS* | to u32; pieces with a request or its response follow |
 //!
 //! The lower half of a caller is the short id of its node. A
@@ -24,7 +24,6 @@
 //! | request | fields | response |
 //! | --- | --- | --- |
 //! | pull | 0 as u8, voters, round u32, first row id | flags u8 (bit 3 the sender has registers) and next row id as in CLAIM_PAGE, rows |
-//! | push, from a member of 0.6.0 that leaves | 1 as u8, rows, registers | 1 as u8 if the receiver keeps them, otherwise 0 |
 //! | all registers, for a copy | 2 as u8, first key, voters | up to 4096 registers |
 //! | all registers, for an operator | 3 as u8, first key | the same |
 //! | look up or release a claim | 4 or 5 as u8, key | the span for which it was taken, or 0 |
@@ -36,7 +35,6 @@ use std::time::Duration;
 use super::DecodeError;
 use super::fields::{Reader, Sink, millis};
 use super::kinds::message as kind;
-use super::registers::RegisterRow;
 
 /// Identifies a claim: the first 16 bytes of the SHA-256 hash of its name.
 pub type ClaimKey = [u8; 16];
@@ -175,16 +173,14 @@ const FULL: u8 = 3;
 const COPYING: u8 = 4;
 const OTHER_VOTERS: u8 = 5;
 const ENDED: u8 = 6;
-/// Follows the response "still copying" of a voter without a disk. Version 0.6.0 skips it, and keeps waiting.
+/// Follows the response "still copying" of a voter without a disk.
 pub(super) const NO_DISK: u8 = 1;
 
-/// Flags that follow the rows of a CLAIM_PAGE. Without the first, 0.6.0 would copy all pages in datagrams.
-pub(crate) const SERVES_STREAMS: u8 = 1;
+/// The flag that follows the rows of a CLAIM_PAGE. Bit 0 is reserved.
 pub(crate) const HAS_REGISTERS: u8 = 2;
 
-// Requests in a CLAIM_ROWS.
+// Requests in a CLAIM_ROWS. Number 1 is reserved.
 const PULL: u8 = 0;
-const PUSH: u8 = 1;
 const KEPT_REGISTERS: u8 = 2;
 const ALL_REGISTERS: u8 = 3;
 const LOOK_UP: u8 = 4;
@@ -341,12 +337,10 @@ impl KeeperPage {
 }
 
 /// The request of a CLAIM_ROWS exchange.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum RowsRequest {
     /// Requests the rows from `start` on, as [`ClaimMessage::Pull`] does.
     Pull { voters: u64, round: u32, start: RowId },
-    /// Hands rows over, because the sender leaves. Only 0.6.0 sends it.
-    Push(Vec<ClaimRow>, Vec<RegisterRow>),
     /// Requests the registers from `start` on: for a copy with `voters`, otherwise for an operator.
     Registers { voters: Option<u64>, start: ClaimKey },
     /// Asks for how long a claim is remembered.
@@ -362,11 +356,6 @@ impl RowsRequest {
                 out.put_u64(*voters);
                 out.put_u32(*round);
                 put_row_id(&mut out, *start);
-            }
-            Self::Push(rows, registers) => {
-                out.put(&[PUSH]);
-                put_rows(&mut out, rows);
-                RegisterRow::put_all(&mut out, registers);
             }
             Self::Registers { voters, start } => {
                 out.put(&[if voters.is_some() { KEPT_REGISTERS } else { ALL_REGISTERS }]);
@@ -388,7 +377,6 @@ impl RowsRequest {
                 let (voters, round) = (fields.u64()?, fields.u32()?);
                 Ok(Self::Pull { voters, round, start: take_row_id(&mut fields)? })
             }
-            PUSH => Ok(Self::Push(take_rows(&mut fields)?, RegisterRow::take_all(fields.rest())?)),
             KEPT_REGISTERS => {
                 Ok(Self::Registers { start: fields.array()?, voters: Some(fields.u64()?) })
             }
@@ -479,19 +467,13 @@ mod tests {
     fn payloads_of_streams_are_decoded_and_truncated_ones_are_rejected() {
         let id = RowId { key: [3; 16], caller: 9 };
         let rows = vec![ClaimRow { id, attempt: 2, remaining: Duration::from_secs(7) }; 3];
-        let page = KeeperPage {
-            rows: rows.clone(),
-            next: Some(id),
-            blank: true,
-            founder: false,
-            has_registers: true,
-        };
+        let page =
+            KeeperPage { rows, next: Some(id), blank: true, founder: false, has_registers: true };
         let bytes = page.encode();
         assert_eq!(KeeperPage::decode(&bytes), Ok(page));
         assert!((0..bytes.len()).all(|end| KeeperPage::decode(&bytes[..end]).is_err()));
         for request in [
             RowsRequest::Pull { voters: 5, round: 6, start: id },
-            RowsRequest::Push(rows, vec![RegisterRow { key: id.key, state: Default::default() }]),
             RowsRequest::Registers { voters: Some(5), start: id.key },
             RowsRequest::Registers { voters: None, start: id.key },
             RowsRequest::Claim { key: id.key, releases: true },
@@ -500,6 +482,5 @@ mod tests {
             assert_eq!(RowsRequest::decode(&bytes), Ok(request));
             assert!((0..bytes.len()).all(|end| RowsRequest::decode(&bytes[..end]).is_err()));
         }
-        assert!(RowsRequest::decode(&[PUSH, 255, 255, 255, 255]).is_err());
     }
 }

@@ -14,6 +14,7 @@ use super::{
     MAX_NAME_BYTES, MAX_PIECE_BYTES, MAX_TAGS_BYTES, MemberRecord, Message, NO_DATACENTER, Record,
     SHORT_NAME_BYTES, Status, Tally, Tombstone, VERSION, WitnessSet,
 };
+use crate::release::UNSTATED;
 
 /// A datagram or frame with a decoded message. Its records are decoded on demand.
 #[derive(Clone, Debug)]
@@ -138,8 +139,16 @@ fn decode_message(kind: u8, mut fields: Reader<'_>) -> Result<Message, DecodeErr
             from: fields.u32()?,
             ids: decode_key_ids(&mut fields)?,
         },
-        kind::SYNC_REQUEST => Message::SyncRequest { from: fields.u32()?, flags: fields.u8()? },
-        kind::SYNC_RESPONSE => Message::SyncResponse { from: fields.u32()?, flags: fields.u8()? },
+        kind::SYNC_REQUEST => Message::SyncRequest {
+            from: fields.u32()?,
+            flags: fields.u8()?,
+            release: fields.u8().unwrap_or(UNSTATED),
+        },
+        kind::SYNC_RESPONSE => Message::SyncResponse {
+            from: fields.u32()?,
+            flags: fields.u8()?,
+            release: fields.u8().unwrap_or(UNSTATED),
+        },
         kind::ENDED => Message::Ended {
             from: fields.u32()?,
             short_id: fields.u32()?,

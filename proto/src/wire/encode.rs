@@ -14,6 +14,7 @@ use super::{
     MIN_PACKET_BYTES, MemberRecord, Message, NO_DATACENTER, Record, SHORT_NAME_BYTES, VERSION,
     WitnessSet, is_valid_name,
 };
+use crate::release::UNSTATED;
 
 /// Writes one packet: header and message first, then records while they fit.
 #[derive(Debug)]
@@ -152,9 +153,10 @@ fn put_fields(out: &mut impl Sink, message: &Message) -> u8 {
             }
             message_kind::KEYS_TELL
         }
-        Message::SyncRequest { from, flags } => {
+        Message::SyncRequest { from, flags, release } => {
             out.put_u32(from);
             out.put(&[flags]);
+            out.put(Some(release).filter(|release| *release != UNSTATED).as_slice());
             message_kind::SYNC_REQUEST
         }
         Message::Elect { from, configuration, word } => word.put(out, from, configuration),
@@ -245,9 +247,10 @@ fn put_fields(out: &mut impl Sink, message: &Message) -> u8 {
             out.put_u64(delivered);
             message_kind::GROUP_COPIED
         }
-        Message::SyncResponse { from, flags } => {
+        Message::SyncResponse { from, flags, release } => {
             out.put_u32(from);
             out.put(&[flags]);
+            out.put(Some(release).filter(|release| *release != UNSTATED).as_slice());
             message_kind::SYNC_RESPONSE
         }
     }

@@ -82,7 +82,7 @@ pub(super) mod record {
     pub const WORK_DETAILS: u8 = 20;
     pub const TALLY: u8 = 21;
     pub const WATCH: u8 = 22;
-    // 23 is reserved: 0.6.0 sends it when it opens the stream of a group.
+    // 8 and 23 are reserved.
     pub const ABOUT: u8 = 32;
 }
 

@@ -15,7 +15,7 @@
 //! | 4 | NACK | sequence, from |
 //! | 5 | GOSSIP | from |
 //! | 6 | ANNOUNCE | none; multicast, with the sender's member record without tags |
-//! | 7, 8 | SYNC_REQUEST*, SYNC_RESPONSE* | from, flags u8; DATACENTER, TOMBSTONE and MEMBER records follow |
+//! | 7, 8 | SYNC_REQUEST*, SYNC_RESPONSE* | from, flags u8, [release](crate::release) u8 from 0.8.0 on; DATACENTER, TOMBSTONE and MEMBER records follow |
 //! | 32, 34 | DIRECT, DIRECT_STREAM* | sequence, from, to; on a stream the sender's record; then the pieces |
 //! | 33, 35 | DIRECT_ACK, DIRECT_STREAM_ACK* | sequence, from |
 //! | 40 | CHALLENGE | quote 8 bytes, cookie 12 bytes |
@@ -35,7 +35,7 @@
 //! | 0 | Only in a response: both nodes use the same name, and the sender keeps it. |
 //! | 1 | The sender's table is full, and cannot add the receiver. |
 //! | 2 | The sender has seeds, and has joined through them or knows that it is the first member. |
-//! | 3 | Always set, from version 0.6.0 on. A node rejects an exchange without it. |
+//! | 3 | Always set. A node rejects an exchange without it. |
 //! | 4 | The request asks only for the receiver's own record and its HEARD records. The response has the bit too. |
 
 use std::net::SocketAddr;
@@ -164,6 +164,8 @@ pub enum Message {
         from: u32,
         /// Flags that the engine defines. Unknown bits are ignored.
         flags: u8,
+        /// The [release](crate::release) of the sender, or 0 if it states none.
+        release: u8,
     },
     /// Responds to a [`SyncRequest`](Self::SyncRequest); stream only.
     SyncResponse {
@@ -171,6 +173,8 @@ pub enum Message {
         from: u32,
         /// Flags, as in the request.
         flags: u8,
+        /// The release of the sender, as in the request.
+        release: u8,
     },
     /// A message of the leader election.
     Elect {

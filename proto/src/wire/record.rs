@@ -46,7 +46,7 @@
 //! - ABOUT: the bytes are the process id varint, the start varint (Unix ms), and program, language, version and host as
 //!   UTF-8 bytes.
 //!
-//! Kind 8 is reserved, and so is 23, which version 0.6.0 still sends. A receiver may ignore all but the first eight
+//! Kinds 8 and 23 are reserved. A receiver may ignore all but the first eight
 //! HAVE and WANT records of a datagram. A leaving node ends its HAVE records with the index of a broadcast that does
 //! not exist, about 2^30 ahead. A receiver whose WANT asks for only that index thereby confirms that it has all real
 //! broadcasts. A DATACENTER record replaces one with a lower version. Records with equal versions merge their

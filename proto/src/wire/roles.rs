@@ -42,8 +42,7 @@ pub(crate) struct Role {
     pub(crate) origin: Option<u16>,
     /// The share of the work that the member takes, relative to others; 0 = none.
     pub(crate) weight: u8,
-    /// The weight for `owner` of a member that shares no keys at the moment, unless it is 1. It is separate,
-    /// because 0.6.0 takes a member with a `weight` for a worker.
+    /// The weight for `owner` of a member that shares no keys at the moment, unless it is 1.
     pub(crate) reader_weight: Option<u8>,
     /// Whether the member has begun to work. Without a weight, it [hangs](Self::hangs).
     pub(crate) has_begun: bool,
@@ -55,8 +54,6 @@ pub(crate) struct Role {
     pub(crate) only_sends: bool,
     /// Whether the member leaves when its open requests have ended, and takes no new ones.
     pub(crate) is_finishing: bool,
-    /// Whether the member runs 0.6.0, which computes other scores for keys. That follows from the marks of its tag.
-    pub(crate) scores_by_key: bool,
 }
 
 impl Role {
@@ -77,8 +74,7 @@ impl Role {
         self.weight > 0 || self.is_exclusive
     }
 
-    /// Returns whether the member must give up its keys because its application does not read. To 0.6.0,
-    /// such a member simply has no weight, so its workers take shared keys over too.
+    /// Returns whether the member must give up its keys because its application does not read.
     pub(crate) const fn hangs(self) -> bool {
         self.weight == 0 && self.has_begun
     }
@@ -125,7 +121,6 @@ impl RoleRecord {
             out.put_prefixed(name.as_bytes());
             out.put_flags(&flags);
             out.put(&[weight]);
-            // 0.6.0 ignores an origin that has a weight beside it, as if there had been no capacity for it.
             let reader_weight = role.reader_weight.map_or(0, |weight| u32::from(weight) + 1);
             out.put_u32(list.unwrap_or((reader_weight << 24) | origin.map_or(0, u32::from)));
         }
@@ -177,7 +172,6 @@ impl RoleRecord {
                     list,
                     only_sends,
                     is_finishing,
-                    scores_by_key: false,
                 },
             );
         }
@@ -195,7 +189,6 @@ mod tests {
             origin: (number % 16 == 2).then_some(number as u16),
             weight: (number % 101) as u8,
             reader_weight: (number & 8 == 0 && number % 5 == 2).then_some((number % 101) as u8),
-            scores_by_key: false,
             has_begun: number & 1 != 0,
             is_exclusive: number & 2 != 0,
             only_sends: number & 4 != 0,

@@ -20,7 +20,7 @@ fn decoded(mut bytes: &[u8]) -> Vec<GroupFrame> {
     let mut frames = Vec::new();
     while let Some(head) = GroupFrameHead::decode(bytes).unwrap() {
         let (payload, rest) = bytes[GroupFrameHead::BYTES..].split_at(head.length);
-        frames.push(head.with_payload(payload));
+        frames.push(GroupFrame { terms: None, ..head.with_payload(payload) });
         bytes = rest;
     }
     frames
@@ -190,7 +190,7 @@ fn a_request_is_repeated_until_it_is_answered() {
         bench.engine.ask_group(bench.now, (group, None), &b"load?"[..].into(), until).unwrap();
     };
     ask(&mut bench, 1);
-    let question = frame(Request, 1, b"load?");
+    let question = GroupFrame::new(Request, 1, b"load?"[..].into());
     assert_eq!(sent(&mut bench), [(0, vec![question.clone()])], "no connection is open");
     let again = sent_within(&mut bench, millis(100));
     assert_eq!(again.first(), Some(&(40, vec![question])));
@@ -218,7 +218,7 @@ fn a_request_is_repeated_until_it_is_answered() {
     ask(&mut bench, 2);
     assert_eq!(sent(&mut bench), [], "the connection is open");
     let late = sent_within(&mut bench, millis(50));
-    assert_eq!(late, [(40, vec![frame(Request, 2, b"load?")])]);
+    assert_eq!(late, [(40, vec![GroupFrame::new(Request, 2, b"load?"[..].into())])]);
 }
 
 fn want(number: u64) -> GroupFrame {

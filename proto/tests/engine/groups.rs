@@ -11,7 +11,7 @@ pub fn chat() -> (Bench, u64) {
 }
 
 pub fn chat_at(address: &str) -> (Bench, u64) {
-    let entries = "chat ; % ~";
+    let entries = "chat ; |";
     let mut bench = Bench::new();
     let group = bench.engine.join_group(bench.now, "chat", false).unwrap();
     // Version 1, the empty key and the entries.
@@ -53,8 +53,13 @@ pub fn accept(bench: &mut Bench, token: u64, delivered: u64) {
     assert!(bench.engine.group_connected(bench.now, token, &Ok(response)));
 }
 
+/// Returns a frame as a member sends it. A request has the form of an extension, and an hour as its remaining time.
 pub fn frame(kind: GroupFrameKind, number: u64, payload: &[u8]) -> GroupFrame {
-    GroupFrame::new(kind, number, payload.into())
+    if kind != GroupFrameKind::Request {
+        return GroupFrame::new(kind, number, payload.into());
+    }
+    let request = [&[7][..], &3_600_000_000_u64.to_le_bytes(), &[0, 0], payload].concat();
+    GroupFrame::new(GroupFrameKind::Keys, number, request.into())
 }
 
 pub fn encoded(frames: &[GroupFrame]) -> Vec<u8> {
@@ -76,6 +81,15 @@ fn a_connection_needs_a_member_and_a_group_that_exist() {
     assert_eq!(open(&mut bench, 77, me, "chat"), None, "a stranger");
     assert_eq!(open(&mut bench, me, me, "chat"), None, "the node itself");
     assert!(open(&mut bench, peer, me, "chat").is_some());
+}
+
+#[test]
+fn a_request_without_a_deadline_closes_its_connection() {
+    let (mut bench, _) = chat();
+    let (peer, me) = ids();
+    let token = open(&mut bench, peer, me, "chat").unwrap();
+    let request = GroupFrame::new(GroupFrameKind::Request, 1, b"load?"[..].into());
+    assert_eq!(bench.engine.handle_group_frame(bench.now, token, request), GroupFlow::Close);
 }
 
 fn numbered_frame(kind: u64, number: u64, length: usize) -> GroupFrame {

@@ -37,7 +37,11 @@ fn conflicts(bench: &Bench) -> usize {
 /// Returns the flags in this node's answer to a table request of `asker`.
 fn flags_for(bench: &mut Bench, asker: &Identity) -> u8 {
     let request = stream(
-        &Message::SyncRequest { from: asker.short_id(), flags: crate::support::IS_SUPPORTED },
+        &Message::SyncRequest {
+            from: asker.short_id(),
+            flags: crate::support::IS_SUPPORTED,
+            release: 0,
+        },
         &[],
     );
     let from = RIVAL.parse().unwrap();

@@ -1,16 +1,18 @@
-//! Nodes before version 0.6.0, whose table exchanges lack a flag.
+//! Nodes of releases that do not work with this one.
 
 use crate::support::{
-    Bench, IS_SUPPORTED, PEER, WALL_MILLIS, alive, identity, next_transmit, seconds, stream,
+    Bench, IS_SUPPORTED, PEER, WALL_MILLIS, alive, first_message, identity, next_transmit, seconds,
+    stream,
 };
-use seafoam_proto::wire::{Message, Record};
+use seafoam_proto::release::RELEASE;
+use seafoam_proto::wire::{MemberRecord, Message, Record};
 use seafoam_proto::{Notice, Transmit};
 
 const REASON: &str = "old runs a version before 0.6.0: upgrade all nodes to 0.6.0 first";
 
 /// Lets a node send its table. Returns whether it gets a response.
 fn request(bench: &mut Bench, name: &str, flags: u8) -> bool {
-    let message = Message::SyncRequest { from: identity(name).short_id(), flags };
+    let message = Message::SyncRequest { from: identity(name).short_id(), flags, release: 0 };
     let table = stream(&message, &[Record::Member(alive(name))]);
     bench.engine.serve_stream(bench.now, PEER.parse().unwrap(), &table).is_some()
 }
@@ -30,7 +32,7 @@ fn a_new_node_closes_if_its_seed_is_outdated() {
         Transmit::Stream { token, .. } => Some(token),
         _ => None,
     });
-    let message = Message::SyncResponse { from: identity("old").short_id(), flags: 0 };
+    let message = Message::SyncResponse { from: identity("old").short_id(), flags: 0, release: 0 };
     let table = stream(&message, &[Record::Member(alive("old"))]);
     bench.engine.handle_stream(bench.now, token.unwrap(), Ok(table));
     assert_eq!(reason_to_close(&mut bench).as_deref(), Some(REASON));
@@ -38,11 +40,55 @@ fn a_new_node_closes_if_its_seed_is_outdated() {
 }
 
 #[test]
+fn a_node_states_its_release_and_admits_only_the_neighbouring_ones() {
+    for (release, is_admitted) in
+        [(0, true), (RELEASE, true), (RELEASE + 1, true), (RELEASE + 2, false)]
+    {
+        let mut bench = Bench::new();
+        let from = identity("other").short_id();
+        let message = Message::SyncRequest { from, flags: IS_SUPPORTED, release };
+        let table = stream(&message, &[Record::Member(alive("other"))]);
+        let response = bench.engine.serve_stream(bench.now, PEER.parse().unwrap(), &table);
+        assert_eq!(bench.engine.record_of("other").is_some(), is_admitted, "{release}");
+        match response {
+            Some(frames) => {
+                assert!(matches!(
+                    first_message(&frames),
+                    Message::SyncResponse { release: RELEASE, .. }
+                ));
+            }
+            None => assert_eq!(
+                reason_to_close(&mut bench).as_deref(),
+                Some(
+                    "other runs version 0.10, and this node 0.8: upgrade all nodes by one release at a time"
+                )
+            ),
+        }
+    }
+}
+
+#[test]
+fn a_member_whose_tag_is_from_before_the_last_release_is_reported() {
+    for (entries, is_reported) in [("chat ; % ~", true), ("chat ; % ~ |", false), (";", false)] {
+        let mut bench = Bench::new();
+        let tags = [&[1, 0, 0, 0, 0, 0, entries.len() as u8, 0][..], entries.as_bytes()].concat();
+        bench.meet(&MemberRecord { tags: Some(tags.into()), ..alive("old") });
+        let report = bench.engine.outdated_node(bench.now);
+        assert_eq!(
+            report.is_some_and(|text| text.contains("0.7.0 first")),
+            is_reported,
+            "{entries}"
+        );
+    }
+}
+
+#[test]
 fn nodes_that_start_together_are_no_cluster() {
     let mut bench = Bench::new();
     let mut twin = alive("twin");
     twin.identity.generation = WALL_MILLIS;
-    let message = Message::SyncRequest { from: twin.identity.short_id(), flags: IS_SUPPORTED };
+    let message =
+        Message::SyncRequest { from: twin.identity.short_id(), flags: IS_SUPPORTED, release: 0 };
     let table = stream(&message, &[Record::Member(twin)]);
     assert!(bench.engine.serve_stream(bench.now, PEER.parse().unwrap(), &table).is_some());
     assert!(!request(&mut bench, "old", 0));

@@ -158,8 +158,9 @@ proptest! {
     fn appended_fields_are_skipped(
         message in any_message(), record in any_record(), more in vec(any::<u8>(), 1..60),
     ) {
-        // These records have an optional last field, for which 0 means that it is absent.
-        let is_open = matches!(record, Record::Beacon { .. } | Record::LeaderAnnouncement(_));
+        // These have an optional last field, for which 0 means that it is absent.
+        let is_open = matches!(record, Record::Beacon { .. } | Record::LeaderAnnouncement(_))
+            || matches!(message, Message::SyncRequest { .. } | Message::SyncResponse { .. });
         let more = [&[0][..usize::from(is_open)], &more].concat();
         let plain = encode(&message, std::slice::from_ref(&record));
         let start = encode(&message, &[]).len();
@@ -258,7 +259,7 @@ fn unknown_answers_and_verdicts_of_an_election_are_rejected() {
 
 #[test]
 fn messages_are_accepted_only_on_their_carrier() {
-    let sync = encode(&Message::SyncRequest { from: 1, flags: 0 }, &[]);
+    let sync = encode(&Message::SyncRequest { from: 1, flags: 0, release: 0 }, &[]);
     assert_eq!(decode(&sync, Carrier::Datagram), Err(DecodeError::BadField("carrier")));
     assert_eq!(decode(&encode(&PING, &[]), Carrier::Stream), Err(DecodeError::BadField("carrier")));
 }
@@ -271,7 +272,7 @@ fn oversized_packets_and_fields_are_rejected() {
     packet.truncate(MAX_DATAGRAM_BYTES);
     // An even number of zeros follows the message. They decode as empty records of an unknown kind.
     assert_eq!(decode(&packet, Carrier::Datagram), Ok((PING, vec![])));
-    let mut frame = encode(&Message::SyncRequest { from: 1, flags: 0 }, &[]);
+    let mut frame = encode(&Message::SyncRequest { from: 1, flags: 0, release: 0 }, &[]);
     frame.resize(MAX_FRAME_BYTES + 1, 0);
     assert_eq!(decode(&frame, Carrier::Stream), Err(DecodeError::Oversized));
 

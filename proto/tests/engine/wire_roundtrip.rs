@@ -108,7 +108,7 @@ proptest! {
         piece in 1..5000_usize,
         behind in 0..5_usize,
     ) {
-        let message = Message::SyncRequest { from, flags };
+        let message = Message::SyncRequest { from, flags, release: 0 };
         let mut stream = stream_of(&message, &records, max_frame_bytes);
         stream.extend(std::iter::repeat_n(0xee, behind));
         let (frames, left) = frames_of(&stream, piece);
@@ -163,7 +163,7 @@ proptest! {
 
 #[test]
 fn a_large_table_is_split_into_frames_of_the_largest_size() {
-    let message = Message::SyncResponse { from: 7, flags: 0 };
+    let message = Message::SyncResponse { from: 7, flags: 0, release: 0 };
     let beacon = Record::Beacon { lighthouse: 1, sequence: 2, age: 3 };
     let records = vec![beacon; 21_000];
     let (frames, left) = frames_of(&stream_of(&message, &records, usize::MAX), 1_000_000);
@@ -181,7 +181,7 @@ fn a_large_table_is_split_into_frames_of_the_largest_size() {
 
 #[test]
 fn a_stream_without_records_has_one_frame() {
-    let message = Message::SyncRequest { from: 7, flags: 3 };
+    let message = Message::SyncRequest { from: 7, flags: 3, release: 0 };
     let (frames, _) = frames_of(&stream_of(&message, &[], 0), 1);
     assert_eq!(frames.len(), 1);
     assert_eq!(decode(&frames[0], Carrier::Stream), Ok((message, vec![])));
@@ -189,7 +189,7 @@ fn a_stream_without_records_has_one_frame() {
 
 #[test]
 fn frames_and_packets_are_filled_to_the_last_byte() {
-    let message = Message::SyncResponse { from: 7, flags: 0 };
+    let message = Message::SyncResponse { from: 7, flags: 0, release: 0 };
     let beacon = Record::Beacon { lighthouse: 1, sequence: 2, age: 3 };
     let fixed = encode(&message, &[]).len();
     let stream = stream_of(&message, &vec![beacon.clone(); 1000], fixed + 8 * 500);

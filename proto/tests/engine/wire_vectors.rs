@@ -52,7 +52,7 @@ fn packet(name: &str, bytes: &[u8], message: &Message, records: &[Record]) -> Va
 }
 
 fn stream() -> Value {
-    let message = Message::SyncResponse { from: 2, flags: 0 };
+    let message = Message::SyncResponse { from: 2, flags: 0, release: 0 };
     let large = Record::Broadcast(broadcast(&[1; 1000]));
     let records = [large.clone(), large, Record::Member(typical())];
     let mut bytes = Vec::new();

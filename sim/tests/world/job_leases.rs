@@ -2,7 +2,6 @@
 
 #![allow(clippy::expect_used)] // in the helpers of tests
 
-use std::ops::Range;
 use std::time::Duration;
 
 use crate::steps::Steps;
@@ -13,8 +12,6 @@ use seafoam_sim::World;
 const NODES: usize = 6;
 const JOB: &str = "mailer";
 const GOAL: Duration = millis(3500);
-/// Time until the first job begins if the voters have no stored term.
-const FIRST_START: Range<Duration> = seconds(10)..millis(10_500);
 
 fn config() -> Config {
     listing(0..3)
@@ -88,31 +85,22 @@ fn a_job_moves_within_a_lease_after_a_crash_even_if_its_holder_led() {
     }
 }
 
-/// Voters without a stored term cannot rule out that they have just served a leader with plain permits.
 #[test]
-fn the_first_job_begins_a_lease_after_the_start_only_if_the_voters_have_a_stored_term() {
+fn the_first_job_begins_a_lease_after_the_start() {
     for has_disks in [false, true] {
         let mut world = start(1, has_disks);
         for has_term in [false, has_disks, has_disks] {
             (0..NODES).for_each(|node| world.want_job(node, JOB));
             let first = time_to_holder(&mut world, JOB, 0);
-            let expected = if has_term { seconds(3)..millis(4500) } else { FIRST_START };
-            assert!(expected.contains(&first), "disks {has_disks}, term {has_term}: {first:?}");
+            assert!(
+                (seconds(3)..millis(4500)).contains(&first),
+                "disks {has_disks}, term {has_term}: {first:?}"
+            );
             world.run(seconds(2));
             (0..NODES).for_each(|node| world.crash(node));
             (0..NODES).for_each(|node| world.restart(node, &[0]));
         }
     }
-}
-
-#[test]
-fn voters_that_restart_during_their_first_wait_begin_it_again() {
-    let mut world = start(1, true);
-    world.run_until(seconds(5), has_leader);
-    (0..NODES).for_each(|node| world.restart(node, &[0]));
-    (0..NODES).for_each(|node| world.want_job(node, JOB));
-    let first = time_to_holder(&mut world, JOB, 0);
-    assert!(FIRST_START.contains(&first), "{first:?}");
 }
 
 #[test]

@@ -35,6 +35,7 @@ mod hints;
 mod instances;
 mod isolated;
 mod job_leases;
+mod job_record;
 mod joining;
 mod large_tables;
 mod leaders;

@@ -117,8 +117,8 @@ pub fn message(source: &mut Source<'_>, known: &Overheard, streams: bool) -> Mes
     if streams {
         let flags = source.any();
         return match source.below(4) {
-            0 => Message::SyncRequest { from, flags },
-            1 => Message::SyncResponse { from, flags },
+            0 => Message::SyncRequest { from, flags, release: 0 },
+            1 => Message::SyncResponse { from, flags, release: 0 },
             2 => Message::DirectStream { sequence: number, from, to },
             _ => Message::DirectStreamAck { sequence: number, from },
         };

@@ -22,7 +22,6 @@ mod directory;
 mod election;
 mod explore;
 mod job_leases;
-mod job_locks;
 mod maps;
 mod registers;
 mod small;
@@ -41,7 +40,6 @@ pub use directory::{
 pub use election::{Election, Fate, Step};
 pub use explore::{Found, explore};
 pub use job_leases::{BrokenJobRule, JobLeases, JobLeasesState, JobLeasesStep};
-pub use job_locks::{BrokenUpgradeRule, JobLocks, JobLocksState, JobLocksStep};
 pub use maps::{BrokenMapRule, Maps, MapsState, MapsStep};
 pub use registers::{BrokenRegisterRule, Registers, RegistersState, RegistersStep};
 pub use seafoam_proto::election::rules::Flaws;

@@ -216,11 +216,6 @@ impl<V: Clone + Eq> Contender<V> {
         self.hold.as_ref().is_some_and(|hold| hold.is_ended)
     }
 
-    /// Returns whether a write is unconfirmed that replaces a missing or stale record.
-    pub(super) fn is_blind(&self) -> bool {
-        self.hold.as_ref().is_some_and(|hold| hold.is_blind)
-    }
-
     /// Returns when the permits of all earlier holders have expired.
     pub(super) fn inherited_permits(&self) -> Time {
         self.hold.as_ref().map_or(Time::NEVER, |hold| hold.inherited.permits)

@@ -15,7 +15,7 @@ use super::{Arbiter, ArbiterConditions, SUCCEEDS};
 use crate::context::Context;
 use crate::coordination::lead::clock_term;
 use crate::coordination::work::assignment::TERM_STEP;
-use crate::coordination::work::{is_note_for_locks, term_of_note};
+use crate::coordination::work::term_of_note;
 use crate::limits::TERMS_PER_MILLI;
 use crate::membership::members::SELF;
 use crate::time::Time;
@@ -30,7 +30,7 @@ const MACHINE_POLL: Duration = Duration::from_millis(100);
 const MIN_CONFIRMATION_TURNS: u32 = 100;
 
 /// The time for which this node leaves the record to its holder after a restart of the store, so that the holder can
-/// continue its tenure. A successor would state no terms for a lease, which stops the jobs in the store.
+/// continue its tenure. A successor would have to wait for a lease before it leads.
 #[derive(Default)]
 pub(super) struct HolderPrecedence {
     until: Option<Time>,
@@ -41,7 +41,6 @@ impl HolderPrecedence {
     pub(super) fn begin(&mut self, ctx: &Context, sent: Time, record: Option<&LeaderRecord>) {
         if let Some(record) = record
             && record.entry.owner.is_some()
-            && record.jobs.is_some()
             && record.short_id != ctx.short_id()
         {
             self.until.get_or_insert(sent + record.entry.waits.authority);
@@ -136,7 +135,7 @@ impl Arbiter {
             Some(at) if self.shares_keys && may_lead && now >= self.valid_until() => at + lease,
             Some(_) | None => Time::NEVER,
         };
-        let poll = poll.min(self.job_view.next_read(lease));
+        let poll = poll.min(self.job_view.next_read(lease, self.announcements.term()));
         // A takeover counts its pause from the last read, so polls stop shortly before it.
         // Otherwise they could postpone it forever.
         let next_read =
@@ -220,7 +219,7 @@ impl Arbiter {
         (first + step * rank, pause.unwrap_or_default())
     }
 
-    /// Begins to take the record, and inherits its handover note and its terms for jobs. The write follows in `hold`.
+    /// Begins to take the record, and inherits its handover note and its field `jobs`. The write follows in `hold`.
     fn take(&mut self, ctx: &mut Context, now: Time) {
         if self.record.is_none() {
             let lease = self.announcements.lease();
@@ -242,10 +241,7 @@ impl Arbiter {
             }
             Some(_) | None => Some(&record.note),
         });
-        let terms = self.record.as_ref().and_then(|record| record.jobs);
-        self.job_policy.inherit(self.record.as_ref());
-        // A note for locks is valid only together with the terms.
-        let note = note.filter(|note| terms.is_some() || !is_note_for_locks(note));
+        self.job_tokens.inherit(self.record.as_ref());
         let is_transfer = self
             .record
             .as_ref()

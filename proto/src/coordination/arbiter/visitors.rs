@@ -1,5 +1,5 @@
 //! Nodes of the cluster that reach the store, but not the holder of its record. They leave a mark in the
-//! record, by which the holder reports them, passes the lead on, or lets locks decide jobs.
+//! record, by which the holder reports them or passes the lead on.
 //! Exclusion does not depend on anything here.
 //!
 //! A visitor rewrites the record with the same entry and the field `visitor`. The holder repeats
@@ -7,11 +7,10 @@
 //!
 //! - A holder without members whose application does not wait for the lead states `yields`. It
 //!   releases the record to a visitor that does wait.
-//! - A visitor that wants a job asks for locks. Only a holder of 0.6.0 without `defaults` needs that request.
 //! - A leader without members also states `alone`. A visitor with exclusive keys then asks for the
 //!   lead if it has members, or if the holder has no keys. It does not take the lead from an
 //!   application that waits for it, unless its own waits too.
-//! - A node without peers marks the record only to ask for the lead or for locks.
+//! - A node without peers marks the record only to ask for the lead.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -80,7 +79,6 @@ impl Visitors {
         ctx: &Context,
         now: Time,
         record: &LeaderRecord,
-        demands_locks: bool,
         shares_keys: bool,
         (label, has_peers): (Arc<str>, bool),
     ) -> Option<Visitor> {
@@ -88,18 +86,15 @@ impl Visitors {
         let is_awaited = record.yields? && ctx.me().candidacy.seeks;
         let needs_keys = shares_keys && does_more_work(ctx, record);
         let seeks = (is_awaited || needs_keys) && ctx.settings.leader_eligible;
-        // Each mark costs the holder a conflict, so it replaces another one only to ask for more.
-        // A request for the lead counts as more than one for locks. A visitor with peers also marks
-        // a record without asking for anything, so that the holder reports it.
+        // Each mark costs the holder a conflict, so it replaces another one only to ask for the lead.
+        // A visitor with peers also marks a record without asking, so that the holder reports it.
         let is_news = match &record.visitor {
-            Some(mark) => {
-                (seeks && !mark.seeks) || (demands_locks && !mark.demands_locks && !mark.seeks)
-            }
-            None => seeks || demands_locks || has_peers,
+            Some(mark) => seeks && !mark.seeks,
+            None => seeks || has_peers,
         };
         (is_news && now >= self.next_mark).then(|| {
             self.next_mark = now + ctx.lease() / 5;
-            Visitor { label, short_id: ctx.short_id(), has_peers, seeks, demands_locks, needs_keys }
+            Visitor { label, short_id: ctx.short_id(), has_peers, seeks, needs_keys }
         })
     }
 }

@@ -284,9 +284,6 @@ impl Keeper {
             {
                 Some(self.page(io, from, round, start, STREAM_ROWS)?.encode())
             }
-            RowsRequest::Push(rows, registers) if is_member => {
-                Some(vec![self.kept.accept_handover(io, &rows, &registers).into()])
-            }
             // A copy counts only under the same voter list. An operator's request names none.
             RowsRequest::Registers { voters, start }
                 if is_member && voters.is_none_or(|digest| digest == io.voters.digest) =>
@@ -305,7 +302,6 @@ impl Keeper {
                 Some(millis.to_le_bytes().into())
             }
             RowsRequest::Pull { .. }
-            | RowsRequest::Push(..)
             | RowsRequest::Registers { .. }
             | RowsRequest::Claim { .. } => None,
         }

@@ -103,21 +103,6 @@ impl KeptRows {
         })
     }
 
-    /// Stores the rows of a member that leaves. Returns false if this node will not keep them.
-    ///
-    /// Only 0.6.0 hands rows over: a sole voter without a disk, or a member without voters. This is how
-    /// their claims reach the voters that replace them.
-    pub(super) fn accept_handover(
-        &mut self,
-        io: &ClaimIo<'_>,
-        rows: &[ClaimRow],
-        registers: &[RegisterRow],
-    ) -> bool {
-        self.is_keeper(io.voters)
-            && self.merge_copied(io, rows)
-            && self.merge_registers(io.now, registers)
-    }
-
     /// Returns up to [`STREAM_ROWS`] registers from `start` on.
     pub(super) fn register_page(&self, now: Time, start: ClaimKey) -> Vec<RegisterRow> {
         self.table.registers.rows_from(now, start).take(STREAM_ROWS).collect()

@@ -8,7 +8,7 @@ use super::keepers::healthy;
 use super::kept_rows::KeptRows;
 use crate::context::Context;
 use crate::support::sorted::SortedMap;
-use crate::wire::claims::{HAS_REGISTERS, KeeperPage, SERVES_STREAMS};
+use crate::wire::claims::{HAS_REGISTERS, KeeperPage};
 use crate::wire::{ClaimMessage, ClaimRow, MAX_PIECE_BYTES, Message, RowId};
 
 /// Number of offers to a voter that requests nothing. It may have no disk, or another list.
@@ -37,10 +37,8 @@ pub(super) struct Offers {
 impl Offers {
     /// Offers the rows to keepers that are new, and retries earlier offers.
     pub(super) fn send_offers(&mut self, io: &mut ClaimIo<'_>, kept: &KeptRows) {
-        // With nothing to offer, `known` is cleared, so that all keepers count as new later. A
-        // voter that is not blank offers even an empty table, which makes a voter of 0.6.0 without a
-        // disk begin its copies after a restart.
-        if kept.table.is_empty() && kept.is_blank() {
+        // With nothing to offer, `known` is cleared, so that all keepers count as new later.
+        if kept.table.is_empty() {
             self.known.clear();
             return;
         }
@@ -125,7 +123,7 @@ pub(super) fn send_page(ctx: &mut Context, to: SocketAddr, nonce: u64, page: Kee
     let KeeperPage { rows, next, blank, founder, has_registers } = page;
     let mut piece = Vec::new();
     rows.iter().for_each(|row| row.put(&mut piece));
-    piece.push(SERVES_STREAMS | if has_registers { HAS_REGISTERS } else { 0 });
+    piece.push(if has_registers { HAS_REGISTERS } else { 0 });
     let message = ClaimMessage::Page { nonce, rows: rows.len() as u8, next, blank, founder };
     // `datagram_rows` has limited the rows to what fits.
     ctx.send_piece(to, &Message::Claim { from: ctx.short_id(), message }, piece);

@@ -83,8 +83,8 @@ impl IgnoredMessages {
             ),
             None => format!(
                 "{name} takes part in an election with another configuration (lighthouses, leader_scope \
-                 or leader_lease_millis), or runs version 0.6.0 without job_leases: the two nodes \
-                 ignore each other's votes; give all nodes the same settings and version"
+                 or leader_lease_millis): the two nodes ignore each other's votes; give all nodes the same \
+                 settings"
             ),
         };
         io.ctx.log(if is_safe_change { LogLevel::Info } else { LogLevel::Warn }, text);

@@ -19,7 +19,7 @@ fn term_of(note: &[u8]) -> Option<u64> {
 #[derive(Default)]
 pub(super) struct EarlierPermits {
     note: Arc<[u8]>,
-    /// When the permits have expired that a leader with a longer lease or plain permits may have given.
+    /// When the permits have expired that a leader with a longer lease may have given.
     pub(super) longer_permits: Time,
 }
 
@@ -48,7 +48,7 @@ impl EarlierPermits {
 pub(crate) struct Inheritance {
     /// The note of the last leader, if no other node can have led since.
     pub(crate) note: Option<Arc<[u8]>>,
-    /// Time for which the permits of a leader with a longer lease, or plain permits, can be valid.
+    /// Time for which the permits of a leader with a longer lease can be valid.
     pub(crate) longer_permits: Duration,
 }
 

@@ -56,13 +56,6 @@ pub enum StoredTerm {
 }
 
 impl TermFile {
-    /// Returns the file as a voter must read it if it may have voted since without writing it, as a voter of
-    /// 0.6.0 without `state_dir` does after a rollback. New leaders then wait for the permits of that time.
-    #[must_use]
-    pub fn possibly_outdated(self) -> Self {
-        Self { silence: self.silence + SILENCE_EXCESS, ..self }
-    }
-
     /// Returns the text of the file.
     #[must_use]
     pub fn render(&self) -> String {

@@ -32,7 +32,7 @@ pub enum VoteState {
     NotAskedYet,
     /// It has another voter list.
     OtherList,
-    /// It has the same list, but another lease or scope, or runs 0.6.0 without `job_leases`.
+    /// It has the same list, but another lease or scope.
     OtherSettings,
     /// It is not a healthy member.
     Unreachable,
@@ -107,11 +107,9 @@ impl VoteState {
             Self::Unreported => ("unreported", "does not report whether it votes"),
             Self::NotAskedYet => ("not_asked_yet", "has not reported yet whether it votes"),
             Self::OtherList => ("other_list", "has another voter list"),
-            Self::OtherSettings => (
-                "other_settings",
-                "has another leader_lease_millis or leader_scope, or runs version 0.6.0 without \
-                 job_leases",
-            ),
+            Self::OtherSettings => {
+                ("other_settings", "has another leader_lease_millis or leader_scope")
+            }
             Self::Unreachable => ("unreachable", "is not a healthy member"),
         }
     }
@@ -129,10 +127,7 @@ impl VoteState {
             Self::DiskError => "free or repair the disk of the voter's state_dir",
             Self::ListConflict | Self::OtherList => "restart the nodes with the same lighthouses",
             Self::NameInDoubt => "stop the other process that has the voter's name",
-            Self::OtherSettings => {
-                "give all nodes the same leader_lease_millis and leader_scope, and upgrade the voters \
-                 that run 0.6.0"
-            }
+            Self::OtherSettings => "give all nodes the same leader_lease_millis and leader_scope",
             Self::Leaving | Self::Unreachable => "start the voter, or repair its network",
             Self::Ready
             | Self::Silent

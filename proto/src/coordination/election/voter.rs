@@ -12,8 +12,6 @@
 //!   silent for that lease from its start, and makes new leaders wait for the permits. Members send it the
 //!   last announcement, which states leases above 3 s. If only the digest of a voter or the leader shows
 //!   another lease, it assumes 3 s, or its own lease in whole seconds if that is longer.
-//! - A voter that starts without a file of the present configuration makes new leaders wait for
-//!   [plain permits](crate::coordination::job_leases#leaders-of-060).
 //! - A voter that has lost its file `term` asks the others: see [`recovery`](super::recovery).
 
 use std::time::Duration;
@@ -159,38 +157,16 @@ impl Voter {
                 if file.silence > timing.silence {
                     timing.silence = file.silence;
                     self.longer_silence = file.silence;
+                    self.expect_permits(now + file.silence + hold_of(file.silence));
                 }
                 Some(file.floor)
             }
         };
-        self.expect_permits_of_other_configuration(now, voters, stored);
         self.has_disk = highest.is_some();
         self.acceptor = Acceptor::new(now, &timing, highest);
     }
 
-    /// Makes the next leaders wait for earlier permits, unless the file `term` shows that the configuration is
-    /// unchanged. This voter may have elected a leader with a longer lease, or one of 0.6.0 without `job_leases`,
-    /// whose permits can outlast its lease.
-    fn expect_permits_of_other_configuration(
-        &mut self,
-        now: Time,
-        voters: &VoterList,
-        stored: StoredTerm,
-    ) {
-        let is_unchanged = matches!(stored, StoredTerm::Found(file)
-            if file.configuration == voters.configuration && file.silence <= self.timing.silence);
-        if !is_unchanged {
-            let silence = match stored {
-                StoredTerm::Found(file) => file.silence,
-                StoredTerm::NoDisk | StoredTerm::Missing | StoredTerm::Unused => {
-                    self.timing.silence
-                }
-            };
-            self.expect_permits(now + silence + hold_of(silence));
-        }
-    }
-
-    /// Makes the next leaders wait for permits that a leader with another configuration may have given.
+    /// Makes the next leaders wait for permits that a leader with a longer lease may have given.
     /// Until then, the file has a longer silence than `timing`, so that a restart does not end the wait.
     fn expect_permits(&mut self, until: Time) {
         self.earlier_permits.longer_permits = self.earlier_permits.longer_permits.max(until);

@@ -128,10 +128,8 @@ impl VoterList {
         version: u32,
         digest: u64,
     ) -> bool {
-        [false, true].into_iter().any(|for_jobs| {
-            let leases = Leases { millis: ctx.settings.leader_lease_millis, for_jobs };
-            configuration(&ctx.settings, leases, self.scope, names, version) == digest
-        })
+        configuration(&ctx.settings, Leases::of(&ctx.settings), self.scope, names, version)
+            == digest
     }
 
     /// Returns the number of voters that must grant a lease.
@@ -235,8 +233,8 @@ fn names(entries: &[LighthouseEntry]) -> Vec<Arc<str>> {
 #[derive(Clone, Copy)]
 struct Leases {
     millis: u32,
-    /// False in the files and messages of earlier versions without the setting `job_leases`. Their leaders
-    /// give plain permits, so they must not share voters with this version.
+    /// False in files that were stored up to 0.6.0, by voters that gave no leases for jobs. A node with that
+    /// digest lets jobs run without leases, so it must not share voters with this version.
     for_jobs: bool,
 }
 
@@ -259,7 +257,7 @@ fn configuration(
     let scope = scope.to_string();
     let change = format!("change {version}"); // no name has a space
     let first = [settings.cluster_name.as_str(), &scope, &lease];
-    // The digest is stored in the file `term`, and must equal that of 0.6.0, so these texts cannot change.
+    // The digest is stored in the file `term`, and all releases must agree on it, so these texts cannot change.
     let last = (version > 0).then_some(&*change).into_iter();
     let last = last.chain(leases.for_jobs.then_some("job leases"));
     hash::configuration(first.into_iter().chain(voters.iter().map(AsRef::as_ref)).chain(last))

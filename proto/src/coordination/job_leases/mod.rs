@@ -20,20 +20,7 @@
 //! had reached them before, it continues to do so for one lease after the outage. That outage may have hit
 //! the holder too, which needs the time to reach the voters again if its work has not stopped.
 //!
-//! # Leaders of 0.6.0
-//!
-//! Without its setting `job_leases`, a leader of 0.6.0 gives *plain permits*, under which a job runs without
-//! a lease. Such a node has another digest of the election's configuration, so a voter must restart between
-//! a vote for that leader and the grant of a job's lease. Any two majorities have such a voter in common.
-//!
-//! - A worker declines plain permits, and a leader nominates no worker that takes no leases.
-//! - Plain permits can be valid for 10/3 leases after that restart. A voter makes new leaders wait for them
-//!   unless its file `term` has the present configuration. Without a file, it cannot tell an upgrade from a
-//!   first start. A leader with a handover note waits only for what the note lists.
-//! - After a rollback, the voter is silent until its leases for jobs have expired.
-//!
-//! `cargo test -p seafoam-model --test job_leases` explores the rules of voters and holders. The upgrade is
-//! not modelled. `testing/compat/test_jobs.py` performs it with released processes.
+//! `cargo test -p seafoam-model --test job_leases` explores the rules of voters and holders.
 
 pub(crate) mod rules;
 
@@ -61,8 +48,7 @@ const RELEASE_TRANSMITS: u8 = 3;
 /// What a process tells the leader about its lease or lock for a job.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum LeaseStanding {
-    /// It runs 0.6.0 without `job_leases`. This version must not send that: a leader of 0.6.0 with a store
-    /// would return to plain permits.
+    /// It runs 0.6.0 or earlier, and would work without a lease or lock. Leaders reject it.
     Unleased,
     /// It cannot use the store, or a majority of the voters does not respond to it or has only just returned
     /// from an outage.

@@ -80,7 +80,7 @@ impl Coordination {
         self.claims.has_copied(self.list_version())
     }
 
-    /// Responds to a request for rows of claims, or takes the rows of a member of 0.6.0 that leaves.
+    /// Responds to a request for rows of claims.
     pub(crate) fn serve_claims(
         &mut self,
         membership: &mut Membership,

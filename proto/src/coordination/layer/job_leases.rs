@@ -27,20 +27,6 @@ impl Coordination {
         }
     }
 
-    /// Returns the cause and the remedy if this node takes no jobs because the leader gives plain permits.
-    pub(crate) fn plain_leader(&self, ctx: &Context) -> Option<String> {
-        let (id, _) = self.work_leader(ctx).filter(|_| self.work.jobs.has_plain_leader())?;
-        let leader = &ctx.members.get(id)?.identity.name;
-        let (setting, fix) = match self.arbiter {
-            Some(_) => ("defaults = \"0.6\"", "upgrade the remaining nodes"),
-            None => ("job_leases", "upgrade the voters"),
-        };
-        Some(format!(
-            "this node takes no jobs, because the leader {leader} runs version 0.6.0 without \
-             {setting}: {fix}, or restart them with that setting"
-        ))
-    }
-
     /// Sends the requests that are due to the arbiter, or to all voters.
     pub(super) fn job_lease_timer(&mut self, membership: &mut Membership, now: Time) {
         self.update_job_locks(&mut membership.ctx, now);

@@ -10,7 +10,7 @@
 //! - With the store of a machine, each write of the record `leader` has a note, and new permits are
 //!   [withheld](super::withheld) until it lists their holders. So even a leader that is killed leaves one.
 //! - A worker that has reported to a new leader ignores late responses of the old one.
-//! - A note has room for about 170 holders, counted once for each group and job. The successor
+//! - A note has room for about 170 holders, counted once for each group. The successor
 //!   waits for the permits of groups that do not fit.
 //! - A voter that restarts with a shorter lease attaches the time until the longer permits have
 //!   expired.
@@ -32,9 +32,8 @@ const HEAD_BYTES: usize = 16;
 const GROUP_BYTES: usize = 9;
 const HOLDER_BYTES: usize = 5;
 
-/// Last byte of a note that omits the jobs that are held by their locks alone. Such a note is valid only
-/// while the arbiter's record states that locks decide.
-const FOR_LOCKS: u8 = 1;
+/// The byte with which version 0.7.0 ends its notes in a store. It means nothing here.
+const STORE_MARK: u8 = 1;
 
 /// Workers by their short ids, and when their permits have certainly expired.
 pub(super) type Holders = Vec<(u32, Time)>;
@@ -44,10 +43,8 @@ pub(super) type Holders = Vec<(u32, Time)>;
 pub(super) struct Note {
     /// When the permits have expired whose holders are unknown.
     pub(super) ready: Time,
-    /// The holders of each group or job, by the [hash](name_hash) of its name.
+    /// The holders of each group, by the [hash](name_hash) of its name.
     pub(super) groups: Vec<(u64, Holders)>,
-    /// Whether it ends with [`FOR_LOCKS`].
-    pub(super) is_for_locks: bool,
 }
 
 /// Returns the hash under which a note lists a group or job.
@@ -58,11 +55,6 @@ pub(super) fn name_hash(name: &str) -> u64 {
 /// Returns the term of the tenure that an encoded note describes.
 pub(crate) fn term_of_note(mut note: &[u8]) -> Option<u64> {
     take(&mut note).map(u64::from_le_bytes)
-}
-
-/// Returns whether a note counts only for a successor under which jobs need their locks.
-pub(crate) fn is_note_for_locks(note: &[u8]) -> bool {
-    Note::from_bytes(Time::ZERO, note).is_some_and(|note| note.is_for_locks)
 }
 
 impl Note {
@@ -85,7 +77,6 @@ impl Note {
                 bytes.push(u8::try_from(parts).unwrap_or(u8::MAX));
             }
         }
-        bytes.extend(self.is_for_locks.then_some(FOR_LOCKS));
         bytes
     }
 
@@ -96,7 +87,7 @@ impl Note {
         loop {
             let sizes =
                 self.groups.iter().map(|(_, holders)| GROUP_BYTES + HOLDER_BYTES * holders.len());
-            if HEAD_BYTES + sizes.sum::<usize>() + usize::from(self.is_for_locks) <= MAX_BYTES {
+            if HEAD_BYTES + sizes.sum::<usize>() <= MAX_BYTES {
                 return;
             }
             let largest = self
@@ -121,7 +112,7 @@ impl Note {
         take::<8>(&mut bytes)?;
         let (ready, longest) = (duration(take(&mut bytes)?), duration(take(&mut bytes)?));
         let mut note = Self { ready: now + ready, ..Self::default() };
-        while !matches!(bytes, [] | [FOR_LOCKS]) {
+        while !matches!(bytes, [] | [STORE_MARK]) {
             let (name, [count]) = (u64::from_le_bytes(take(&mut bytes)?), take(&mut bytes)?);
             let holders = (0..count).map(|_| {
                 let (id, [parts]) = (u32::from_le_bytes(take(&mut bytes)?), take(&mut bytes)?);
@@ -129,7 +120,6 @@ impl Note {
             });
             note.groups.push((name, holders.collect::<Option<_>>()?));
         }
-        note.is_for_locks = !bytes.is_empty();
         Some(note)
     }
 }
@@ -155,8 +145,7 @@ mod tests {
     }
 
     fn passed_on(groups: Vec<(u64, Holders)>) -> Note {
-        let bytes = Note { ready: NOW + Duration::from_micros(1500), groups, is_for_locks: false }
-            .into_bytes(NOW, 7);
+        let bytes = Note { ready: NOW + Duration::from_micros(1500), groups }.into_bytes(NOW, 7);
         assert!(bytes.len() <= MAX_BYTES);
         assert_eq!(Note::from_bytes(NOW, &bytes[..bytes.len() - 1]), None);
         Note::from_bytes(NOW, &bytes).expect("a note")

@@ -106,7 +106,7 @@ impl JobLock {
     /// Returns what this lock needs from the arbiter's record `leader`.
     pub(super) const fn interest(&self) -> Interest {
         match (self.held, self.call) {
-            (Some(held), _) => Interest::Starting(held.since),
+            (Some(held), _) => Interest::Holding(held.since),
             (None, Some(_)) => Interest::Locking,
             (None, None) => Interest::None,
         }

@@ -20,8 +20,7 @@ use super::permit::PermitRenewal;
 use super::wire::WorkResponse;
 use crate::api::error::{Error, Result};
 use crate::context::Context;
-use crate::coordination::arbiter::job_rules::JobTerms;
-use crate::coordination::arbiter::jobs::{Interest, JobView};
+use crate::coordination::arbiter::jobs::{Interest, JobTokens, JobView};
 use crate::coordination::job_leases::rules::{Intent, Lessee};
 use crate::coordination::tasks::{RunId, TaskIo, Tasks};
 use crate::coordination::times::working_part_of;
@@ -62,10 +61,6 @@ pub(super) struct Job {
     /// The version of a lease whose release has not been sent yet.
     released: Option<u64>,
     lock: JobLock,
-    /// The end of the [`Clearance`](crate::coordination::arbiter::job_rules::Clearance) at the last update.
-    cleared_until: Time,
-    /// Whether the last response came from a leader of 0.6.0 whose permits count without a lease or lock.
-    has_plain_leader: bool,
     /// When a leader has last responded, or else when the application began to wait.
     answered_at: Time,
 }
@@ -73,14 +68,7 @@ pub(super) struct Job {
 impl Job {
     /// Returns until when the application may work in the present tenure.
     pub(super) fn until(&self) -> Time {
-        if let Some(lease) = &self.lease {
-            return lease.held_until();
-        }
-        // A lock does not exclude a worker of 0.6.0 with a plain permit. The store's record or a nomination
-        // must show that no leader gives one.
-        let nominated_until =
-            if self.is_nominated() { self.permit.worker.until() } else { Time::ZERO };
-        self.lock.until().min(self.cleared_until.max(nominated_until))
+        self.lease.as_ref().map_or_else(|| self.lock.until(), Lessee::held_until)
     }
 
     /// Returns whether the leader has chosen this node to request the lease or lock.
@@ -163,9 +151,7 @@ impl Job {
         term: Option<u64>,
     ) -> Option<Ask> {
         self.expire(ctx, out, now);
-        // Otherwise that leader would keep choosing this node, which declines each time.
-        let weight = u8::from(!self.has_plain_leader);
-        let mut ask = self.permit.ask(ctx, now, term, Offer { weight, ..Offer::default() })?;
+        let mut ask = self.permit.ask(ctx, now, term, Offer { weight: 1, ..Offer::default() })?;
         // The leader must learn of running work, whether or not it has nominated this node.
         if self.tenure.is_some() {
             ask.keys = KeySet::of_slots([JOB_SLOT]);
@@ -184,21 +170,16 @@ impl Job {
         response: &WorkResponse,
     ) {
         self.expire(ctx, out, now);
-        let (before, answer) = (self.until(), &response.assignment);
+        let answer = &response.assignment;
         if !self.permit.worker.accepts(now, answer) {
             return;
         }
         let has_changed = self.permit.on_answer(ctx, now, answer, 0).is_some();
-        let is_plain = !response.needs_lease;
         self.answered_at = now;
-        if std::mem::replace(&mut self.has_plain_leader, is_plain) != is_plain {
-            self.permit.hurry(ctx, now); // the weight has changed
-        }
         for id in response.exited.iter() {
             ctx.note_exit(*id);
         }
-        // The leader that gives a plain permit may give the next one to a worker that takes no lease or lock.
-        if is_plain || !self.is_nominated() {
+        if !self.is_nominated() {
             self.end_nomination(ctx, now);
         } else if has_changed && !self.permit.has_arbiter && !self.is_working() {
             let length = working_part_of(ctx.lease());
@@ -207,7 +188,6 @@ impl Job {
         if has_changed {
             ctx.timers.arm(now, CoordinationTimer::JobLeases);
         }
-        self.report_new_end(ctx, out, now, before);
     }
 
     /// Ends or extends the tenure if its end is no longer `before`.
@@ -258,23 +238,26 @@ impl Job {
         if view.is_failing && self.lock.waited(now) > io.ctx.lease() * 2 {
             self.end_nomination(io.ctx, now); // another nominee may be able to write
         }
+        if view.outdated_leader.is_some() {
+            self.end_tenure(io.ctx, out, now);
+        }
         let before = self.until();
-        self.cleared_until = view.clearance.until();
         let lacks_leader = view.policy.lacks_peers || now >= self.answered_at + io.ctx.lease();
-        let is_cleared = now < self.cleared_until && view.terms.is_some();
         // Running work keeps its lock, and a candidate that no leader serves needs no nomination.
         let is_wanted = match self.is_working() {
             true => self.lock.held.is_some(),
-            false => self.is_nominated() || (lacks_leader && is_cleared),
+            false if view.outdated_leader.is_some() => false,
+            false => self.is_nominated() || (lacks_leader && view.tokens.is_some()),
         };
-        let least_token = view.terms.map_or(0, JobTerms::least_lock_token);
+        let least_token = view.tokens.map_or(0, JobTokens::least_lock_token);
         self.lock.update(tasks, io, job_of(&self.name).unwrap_or_default(), is_wanted, least_token);
         if self.is_working() {
             self.report_new_end(io.ctx, out, now, before);
         } else {
             self.begin_under_lock(tasks, io, out, view);
         }
-        self.lock.interest().max(if lacks_leader { Interest::Waiting } else { Interest::None })
+        let is_unserved = lacks_leader || view.outdated_leader.is_some();
+        self.lock.interest().max(if is_unserved { Interest::Waiting } else { Interest::None })
     }
 
     /// Begins a tenure if this node has the lock and a token for it. Without a token, it gives the lock up
@@ -286,7 +269,7 @@ impl Job {
         out: &mut WorkOutputs,
         view: &JobView,
     ) {
-        // A holder of 0.6.0 may have exchanged the lock for a plain permit. Only a later read rules that out.
+        // The previous holder may have used a higher offset than this node knew. Only a later read rules that out.
         let Some(held) = self.lock.held.filter(|held| held.since <= view.as_of) else { return };
         match view.token(held.token).filter(|_| io.now < self.until()) {
             Some(token) => {
@@ -353,8 +336,6 @@ impl Jobs {
             lease: None,
             released: None,
             lock: JobLock::default(),
-            cleared_until: Time::ZERO,
-            has_plain_leader: false,
             answered_at: now,
         };
         self.jobs.insert(id, job);
@@ -404,11 +385,6 @@ impl Jobs {
 
     pub(crate) const fn is_empty(&self) -> bool {
         self.jobs.is_empty()
-    }
-
-    /// Returns whether the leader offers plain permits, which this node declines.
-    pub(crate) fn has_plain_leader(&self) -> bool {
-        self.jobs.values().any(|job| job.has_plain_leader)
     }
 
     /// Returns the request for each lease with the present end of that lease, and the new releases. A lease

@@ -8,7 +8,7 @@ use crate::api::error::{Error, Result};
 use crate::context::Context;
 use crate::ids::GroupId;
 use crate::membership::members::{MemberId, SELF};
-use crate::membership::owners::{Key, Placement, Scoring};
+use crate::membership::owners::{Key, Placement};
 use crate::membership::roles::{GroupMember, Role};
 
 /// The placement of a group as of the last lookup.
@@ -86,7 +86,7 @@ impl GroupPlacement {
         let described = candidates
             .iter()
             .map(|(member, weight, _)| (&member.identity.name, *weight, member.datacenter));
-        let placement = Placement::new(scoring_of(others), described);
+        let placement = Placement::new(described);
         // Most changes of a member leave the candidates as they are, and their table stays valid.
         let earlier = outdated.map(|outdated| outdated.placement).filter(|old| *old == placement);
         let members: Vec<_> = candidates.into_iter().map(|(.., member)| member).collect();
@@ -115,12 +115,6 @@ fn candidates(readers: &[(MemberId, Role)]) -> impl Iterator<Item = (MemberId, u
     };
     let weighted = readers.iter().map(move |(id, role)| (*id, weight_of(*role), role.list));
     weighted.filter(|(_, weight, _)| *weight > 0)
-}
-
-/// Returns the scores that all these members compute.
-pub(super) fn scoring_of(members: &[GroupMember]) -> Scoring {
-    let has_old_member = members.iter().any(|member| member.role.scores_by_key);
-    if has_old_member { Scoring::ByKey } else { Scoring::BySlot }
 }
 
 /// Returns whether the list with this digest has the key, or is unknown.

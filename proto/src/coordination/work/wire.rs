@@ -9,7 +9,7 @@
 //! | 39 | WORK_TELL | from u32, to u32, time u64 of the request, version u64; a piece follows: slots 128 bytes of the receiver, name of the group |
 //!
 //! **WORK_DETAILS** of a WORK_ASK: term u64 of the leader that it is for, flags u8 (bit 0: the
-//! sender accepts exceptions; bits 1 and 2: it runs 0.6.0 and takes no leases for jobs 0, reaches no majority of the voters 1,
+//! sender accepts exceptions; bits 1 and 2: it takes no leases for jobs and gets none 0, reaches no majority of the voters 1,
 //! reaches one 2, holds the job 3), the exceptions of its two sets of slots, and optionally the slots
 //! (128 bytes) and exceptions that it declines. Of a WORK_TELL: duration of the permit in
 //! milliseconds u32, the exceptions of its slots, and the byte 1 if the permit counts only with a lease
@@ -63,8 +63,8 @@ pub(crate) struct WorkRequest {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct WorkResponse {
     pub(crate) assignment: Assignment,
-    /// Whether the permit only nominates the worker for a lease from the voters, or a lock in the store. A
-    /// leader of 0.6.0 can omit this for a job, and its permit is then *plain*.
+    /// Whether the permit only nominates the worker for a lease from the voters, or a lock in the store. That
+    /// holds for each job. Workers of 0.7.0 decline a nomination without this flag.
     pub(crate) needs_lease: bool,
     /// Short ids of the last processes that have certainly exited. Their locks are free.
     pub(crate) exited: Arc<[u32]>,

@@ -152,11 +152,9 @@ impl Engine {
         self.with_layers(|membership, layers| membership.set_name_doubt(layers, now, reason));
     }
 
-    /// Describes a node before version 0.6.0 that is a member, or has recently tried to become one, or a
-    /// leader of 0.6.0 from which this node takes no jobs.
+    /// Describes a node of an incompatible release that is a member, or has recently tried to become one.
     pub fn outdated_node(&self, now: Time) -> Option<Arc<str>> {
-        let leader = || self.coordination.plain_leader(&self.membership.ctx).map(Arc::from);
-        self.membership.outdated_node(now).or_else(leader)
+        self.membership.outdated_node(now)
     }
 
     /// Returns whether the last response from this address came from another process with this name.

@@ -35,8 +35,7 @@ impl Engine {
     /// A stream has one such notice for each part, and ends with one of [`Closed`](crate::GroupEvent::Closed).
     ///
     /// # Errors
-    /// Those of [`send_to_group`](Self::send_to_group); for a stream, `invalid_config` without a member, and
-    /// `not_available` for a member of 0.6.0.
+    /// Those of [`send_to_group`](Self::send_to_group); for a stream, `invalid_config` without a member.
     pub fn request_in_group(
         &mut self,
         now: Time,

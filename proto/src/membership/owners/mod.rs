@@ -12,7 +12,7 @@ use std::sync::{Arc, OnceLock};
 use crate::api::node::{DATACENTER_NONE, Node};
 use score::SLOTS;
 
-pub(crate) use score::{Candidate, Key, Scoring};
+pub(crate) use score::{Candidate, Key};
 
 /// Maximum number of tables of one [`TableBudget`]. Each takes 512 KiB.
 const MAX_TABLES: usize = 16;
@@ -37,7 +37,6 @@ struct Table {
 pub(crate) struct Placement {
     /// Sorted by name, each with its datacenter.
     candidates: Vec<(Candidate, u8)>,
-    scoring: Scoring,
     table: OnceLock<Table>,
 }
 
@@ -49,13 +48,10 @@ impl PartialEq for Placement {
 
 impl Placement {
     /// `members` are the name, the weight and the datacenter of each, sorted by name. No weight may be 0.
-    pub(crate) fn new<'a>(
-        scoring: Scoring,
-        members: impl Iterator<Item = (&'a Arc<str>, u8, u8)>,
-    ) -> Self {
-        let candidates = members
-            .map(|(name, weight, datacenter)| (Candidate::new(scoring, name, weight), datacenter));
-        Self { candidates: candidates.collect(), scoring, table: OnceLock::new() }
+    pub(crate) fn new<'a>(members: impl Iterator<Item = (&'a Arc<str>, u8, u8)>) -> Self {
+        let candidates =
+            members.map(|(name, weight, datacenter)| (Candidate::new(name, weight), datacenter));
+        Self { candidates: candidates.collect(), table: OnceLock::new() }
     }
 
     /// Returns what [`choose`](Self::choose) returns for all members, from the table if possible.
@@ -114,8 +110,8 @@ impl Placement {
     /// Returns the table, which it creates if that pays and the budget allows it.
     fn table(&self, budget: &TableBudget) -> Option<&Table> {
         self.table.get().or_else(|| {
-            let is_useful = self.scoring == Scoring::BySlot
-                && (FEW_CANDIDATES + 1..usize::from(u16::MAX)).contains(&self.candidates.len());
+            let is_useful =
+                (FEW_CANDIDATES + 1..usize::from(u16::MAX)).contains(&self.candidates.len());
             let new = || Table {
                 slots: (0..SLOTS).map(|_| AtomicU64::new(0)).collect(),
                 _budget: budget.clone(),
@@ -142,7 +138,7 @@ impl ClusterPlacement {
             nodes.enumerate().filter(|(_, node)| node.is_healthy() && has_tags(node, tags));
         let (positions, members): (_, Vec<_>) =
             chosen.map(|(position, node)| (position, (&node.name, 1, DATACENTER_NONE))).unzip();
-        Self { placement: Placement::new(Scoring::BySlot, members.into_iter()), positions }
+        Self { placement: Placement::new(members.into_iter()), positions }
     }
 
     /// Returns the positions of the first `count` owners among the nodes. With a `budget`, it remembers them.

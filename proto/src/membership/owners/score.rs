@@ -17,10 +17,6 @@
 //! For example, the key `user:17` has the slot 13210, and the name `b` with the weight 1 has the slot score
 //! 18433165542152994815. In a group, each further owner has the highest slot score among the members whose
 //! datacenters have the fewest owners so far.
-//!
-//! A group with a member of 0.6.0 uses `score` instead, as that version does. A member with the weight w then has the
-//! highest score among w names: its own name, and that name with each of the suffixes ` 1` to ` w-1`. The key
-//! `user:17` and the name `b` score 578389831892065411.
 
 use std::sync::Arc;
 
@@ -28,16 +24,6 @@ use crate::hash;
 
 /// Keys with the same slot have the same owners. Each of 30 members then has its share within about 5 %.
 pub(super) const SLOTS: usize = 1 << 16;
-
-/// How the members of a group compute their scores.
-#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
-pub(crate) enum Scoring {
-    #[default]
-    BySlot,
-    /// The scores of 0.6.0. A group uses them while it has a member of that version, or some shared keys would
-    /// have no worker.
-    ByKey,
-}
 
 /// A key with its hash.
 #[derive(Clone, Copy)]
@@ -60,48 +46,24 @@ impl<'a> Key<'a> {
 #[derive(Clone, PartialEq, Eq)]
 pub(crate) struct Candidate {
     pub(crate) name: Arc<str>,
-    inputs: Inputs,
-}
-
-#[derive(Clone, PartialEq, Eq)]
-enum Inputs {
-    BySlot {
-        name_hash: u64,
-        inverse_weight: u64,
-    },
-    /// One name for each unit of the weight after the first.
-    ByKey {
-        aliases: Vec<String>,
-    },
+    name_hash: u64,
+    inverse_weight: u64,
 }
 
 impl Candidate {
     /// The weight must not be 0.
-    pub(crate) fn new(scoring: Scoring, name: &Arc<str>, weight: u8) -> Self {
-        let inputs = match scoring {
-            Scoring::BySlot => Inputs::BySlot {
-                name_hash: hash::score(&[], name),
-                inverse_weight: (1 << 24) / u64::from(weight.max(1)),
-            },
-            Scoring::ByKey => Inputs::ByKey {
-                aliases: (1..weight).map(|unit| format!("{name} {unit}")).collect(),
-            },
-        };
-        Self { name: Arc::clone(name), inputs }
+    pub(crate) fn new(name: &Arc<str>, weight: u8) -> Self {
+        Self {
+            name: Arc::clone(name),
+            name_hash: hash::score(&[], name),
+            inverse_weight: (1 << 24) / u64::from(weight.max(1)),
+        }
     }
 
-    pub(crate) fn score(&self, key: Key<'_>) -> u64 {
-        match &self.inputs {
-            // The negative logarithm of a uniform number, divided by the weight, is the lowest for a member
-            // with a probability in proportion to its weight.
-            Inputs::BySlot { name_hash, inverse_weight } => {
-                !(negative_log2(draw(*name_hash, key.slot())) * inverse_weight)
-            }
-            Inputs::ByKey { aliases } => {
-                let score = hash::scorer(key.bytes);
-                aliases.iter().map(|alias| score(alias)).fold(score(&self.name), u64::max)
-            }
-        }
+    pub(crate) const fn score(&self, key: Key<'_>) -> u64 {
+        // The negative logarithm of a uniform number, divided by the weight, is the lowest for a member
+        // with a probability in proportion to its weight.
+        !(negative_log2(draw(self.name_hash, key.slot())) * self.inverse_weight)
     }
 }
 
@@ -155,12 +117,9 @@ mod tests {
     /// The numbers come from an independent implementation of this module's description.
     #[test]
     fn scores_never_change() {
-        let score = |scoring, weight| {
-            Candidate::new(scoring, &"b".into(), weight).score(Key::new(b"user:17"))
-        };
+        let score = |weight| Candidate::new(&"b".into(), weight).score(Key::new(b"user:17"));
         assert_eq!(Key::new(b"user:17").slot(), 13_210);
-        assert_eq!(score(Scoring::BySlot, 1), 18_433_165_542_152_994_815);
-        assert_eq!(score(Scoring::BySlot, 3), 18_442_217_896_793_813_865);
-        assert_eq!(score(Scoring::ByKey, 1), 578_389_831_892_065_411);
+        assert_eq!(score(1), 18_433_165_542_152_994_815);
+        assert_eq!(score(3), 18_442_217_896_793_813_865);
     }
 }

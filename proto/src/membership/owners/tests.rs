@@ -5,7 +5,7 @@ fn placement(prefix: &str, weights: &[u8]) -> Placement {
     let names: Vec<Arc<str>> =
         (0..weights.len()).map(|number| format!("{prefix}-{number:03}").into()).collect();
     let members = names.iter().zip(weights).zip((0..3).cycle());
-    Placement::new(Scoring::BySlot, members.map(|((name, weight), zone)| (name, *weight, zone)))
+    Placement::new(members.map(|((name, weight), zone)| (name, *weight, zone)))
 }
 
 fn key_in(slot: usize) -> Key<'static> {

@@ -6,8 +6,7 @@
 //! If the handler still responds, the node sends a rejection instead, so a stream that was cut short never looks
 //! complete.
 //!
-//! A request carries its remaining time, and whether the caller reads a stream. A member of 0.6.0 gets neither, so it
-//! learns of no cancellation, and a request for a stream from it fails before anything is sent.
+//! A request carries its remaining time, and whether the caller reads a stream.
 
 use std::time::Duration;
 

@@ -17,20 +17,13 @@ pub(super) struct Finishing {
     is_left: bool,
 }
 
-/// Members of 0.6.0 do not know this step, and would continue to send requests.
-fn is_understood(group: &Group) -> bool {
-    group.peers.values().all(|peer| !peer.role.scores_by_key)
-}
-
 pub(crate) fn can_begin(group: &Group) -> bool {
-    group.is_served && group.finishing.is_none() && !group.is_leaving() && is_understood(group)
+    group.is_served && group.finishing.is_none() && !group.is_leaving()
 }
 
 /// Returns whether the leave must begin with this step, or stay in it.
 pub(crate) fn is_needed(group: &Group, io: &GroupIo<'_>) -> bool {
-    let has_time = |finishing: Finishing| {
-        is_running(group) && io.now < finishing.work_deadline && is_understood(group)
-    };
+    let has_time = |finishing: Finishing| is_running(group) && io.now < finishing.work_deadline;
     if !can_begin(group) && !group.finishing.is_some_and(has_time) {
         return false;
     }

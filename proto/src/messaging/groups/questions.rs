@@ -40,7 +40,7 @@ pub(super) struct GroupQuestion {
     pub(super) peer: PeerRef,
     pub(super) purpose: Purpose,
     pub(super) caller: Caller,
-    /// Only requests of applications have terms, except those from 0.6.0.
+    /// Only requests of applications have terms.
     pub(super) terms: Option<RequestTerms>,
 }
 

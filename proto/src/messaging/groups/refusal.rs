@@ -32,13 +32,12 @@ impl<'a> Refusal<'a> {
         }
     }
 
-    /// A request without terms comes from 0.6.0, which would show the mark as a part of the reason.
-    pub(super) fn encode(self, has_terms: bool) -> Arc<[u8]> {
+    pub(super) fn encode(self) -> Arc<[u8]> {
         match self {
-            Self::NotStarted(reason) if has_terms => {
+            Self::NotStarted(reason) => {
                 std::iter::once(NOT_STARTED).chain(reason.bytes()).collect()
             }
-            Self::NotStarted(reason) | Self::Rejected(reason) => reason.as_bytes().into(),
+            Self::Rejected(reason) => reason.as_bytes().into(),
         }
     }
 

@@ -21,7 +21,7 @@ impl Group {
     /// `busy` if the member reads too slowly. The application can then retry.
     pub(super) fn reply(&mut self, io: &mut GroupIo<'_>, id: u64, reply: Reply<'_>) -> Result<()> {
         let question = io.questions.get(id).invariant("the caller has found the question");
-        let Some(GroupQuestion { peer, purpose, caller, terms, .. }) = question else {
+        let Some(GroupQuestion { peer, purpose, caller, .. }) = question else {
             return Ok(());
         };
         match purpose {
@@ -39,7 +39,7 @@ impl Group {
                 let is_cancelled = caller == Caller::Cancelled;
                 let reply = if is_cancelled { Err(Refusal::Rejected(ABANDONED)) } else { reply };
                 self.known_peer(peer.member)
-                    .map_or(Ok(()), |peer| peer.respond(io, number, reply, terms.is_some()))?;
+                    .map_or(Ok(()), |peer| peer.respond(io, number, reply))?;
             }
             Purpose::State => {
                 self.inbox.reads += 1; // a newcomer may have read nothing else when it leaves
@@ -65,13 +65,10 @@ impl Peer {
         io: &mut GroupIo<'_>,
         number: u64,
         reply: Reply<'_>,
-        has_terms: bool,
     ) -> Result<()> {
         let response = match reply {
             Ok(payload) => GroupFrame::new(GroupFrameKind::Answer, number, payload),
-            Err(refusal) => {
-                GroupFrame::new(GroupFrameKind::Refusal, number, refusal.encode(has_terms))
-            }
+            Err(refusal) => GroupFrame::new(GroupFrameKind::Refusal, number, refusal.encode()),
         };
         if self.channel.respond(io.transport, io.ctx, io.now, response) {
             return Ok(());

@@ -41,7 +41,7 @@ pub(crate) fn reply_parts(
     }
     if !terms.is_some_and(|terms| terms.is_stream) {
         match group.peers.get_mut(&peer.member) {
-            Some(caller) => caller.respond(io, number, Err(NEEDS_STREAM), terms.is_some())?,
+            Some(caller) => caller.respond(io, number, Err(NEEDS_STREAM))?,
             None => local_requests::respond(io, Ticket(number), Err(NEEDS_STREAM)),
         }
         abandon(group, io, id, Caller::Gone);
@@ -107,7 +107,7 @@ pub(super) fn on_feedback(
         (Feedback::Release, None) => peer.channel.receiving.note_release(number),
         // The caller has got parts that this node no longer knows, for example because it has regarded the caller as
         // dead. The feedback is repeated, so a refusal that does not fit needs no retry.
-        (Feedback::Read(_), None) if !has_stream => _ = peer.respond(io, number, Err(LOST), true),
+        (Feedback::Read(_), None) if !has_stream => _ = peer.respond(io, number, Err(LOST)),
         (Feedback::Read(_), Some(id))
             if was_full && peer.channel.receiving.streams.credit(number) > 0 =>
         {

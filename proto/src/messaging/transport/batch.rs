@@ -32,7 +32,6 @@ fn message(kind: GroupFrameKind, payload: &[u8]) -> Option<(Option<&str>, &[u8])
     match Extension::decode(payload).filter(|_| kind == Extension::KIND)? {
         Extension::Message { subject, bytes } => Some((Some(subject), bytes)),
         Extension::Request { .. }
-        | Extension::TimedRequest { .. }
         | Extension::Release { .. }
         | Extension::Update(_)
         | Extension::Start { .. }

@@ -38,7 +38,7 @@ use crate::wire::DecodeError;
 pub enum GroupFrameKind {
     /// A message.
     Message = 1,
-    /// A request, to which the receiver responds.
+    /// A received request to a member, with its terms split off. On the wire, each request is an extension.
     Request = 2,
     /// The receiver's application has capacity for everything up to this number.
     Ack = 3,
@@ -154,8 +154,8 @@ impl GroupFrameHead {
     /// Adds the payload. A request with terms becomes a plain one, so that the application gets this copy.
     #[must_use]
     pub fn with_payload(self, payload: &[u8]) -> GroupFrame {
-        if self.kind.is_timed_request(payload)
-            && let Some(Extension::TimedRequest { terms, subject: "", bytes }) =
+        if self.kind.has_terms(payload)
+            && let Some(Extension::Request { terms, subject: "", bytes }) =
                 Extension::decode(payload)
         {
             let request = GroupFrame::new(GroupFrameKind::Request, self.number, bytes.into());

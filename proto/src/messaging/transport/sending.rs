@@ -76,7 +76,7 @@ pub(super) struct UnansweredRequest {
     ticket: Ticket,
     /// When the member is next asked for the response, or sent the number of read parts.
     resend: Retransmit,
-    /// Whether the request carries [`RequestTerms`], such as its deadline. Only then does the member understand a
+    /// Whether the request carries [`RequestTerms`], such as its deadline. Those of the engine have none, and need no
     /// release.
     has_terms: bool,
     pub(super) is_stream: bool,
@@ -232,7 +232,7 @@ impl Sending {
             self.last_awaited = self.next_number();
         }
         if let Some(ticket) = ticket.filter(|_| is_request) {
-            let has_terms = kind.is_timed_request(&payload);
+            let has_terms = kind.has_terms(&payload);
             let is_stream = kind.asks_for_stream(&payload);
             let request = UnansweredRequest { ticket, resend, has_terms, is_stream, read: None };
             self.asked.insert(self.next_number(), request);
@@ -531,9 +531,9 @@ impl Sending {
     fn expire_request(&mut self, number: u64) {
         let index = number.checked_sub(self.acknowledged + 1);
         let item = index.and_then(|index| self.queue.get_mut(usize::try_from(index).ok()?));
-        if let Some(item) = item.filter(|item| item.kind.is_timed_request(&item.payload)) {
+        if let Some(item) = item.filter(|item| item.kind.has_terms(&item.payload)) {
             let terms = RequestTerms::default();
-            let expired = Extension::TimedRequest { terms, subject: "", bytes: &[] };
+            let expired = Extension::Request { terms, subject: "", bytes: &[] };
             let before = std::mem::replace(&mut item.payload, expired.encode());
             self.cost -= before.len() - item.payload.len();
             self.released = self.released.min(self.cost);
@@ -635,7 +635,7 @@ mod tests {
     fn a_queued_request_loses_its_time_and_its_payload_when_it_expires() {
         let timed = |remaining, bytes| {
             let terms = RequestTerms { remaining, ..RequestTerms::default() };
-            Extension::TimedRequest { terms, subject: "", bytes }
+            Extension::Request { terms, subject: "", bytes }
         };
         let mut sending = Sending::new(1);
         push(&mut sending, Extension::KIND, timed(Duration::from_secs(5), &b"x"[..]).encode(), 1);

@@ -147,7 +147,8 @@ impl Bench {
     ) {
         let records: Vec<_> = members.iter().cloned().map(Record::Member).collect();
         let flags = flags | IS_SUPPORTED;
-        let response = stream(&Message::SyncResponse { from: from.short_id(), flags }, &records);
+        let response =
+            stream(&Message::SyncResponse { from: from.short_id(), flags, release: 0 }, &records);
         self.engine.handle_stream(self.now, token, Ok(response));
         self.drain();
     }

@@ -166,8 +166,8 @@ fn messages() -> Vec<Case> {
         let target = target.parse().unwrap();
         Message::PingReq { sequence: u32::MAX, from, to: 0, target }
     };
-    let sync_request = Message::SyncRequest { from, flags: 1 };
-    let sync_response = Message::SyncResponse { from: to, flags: 0 };
+    let sync_request = Message::SyncRequest { from, flags: 1, release: 8 };
+    let sync_response = Message::SyncResponse { from: to, flags: 0, release: 0 };
     let typical = vec![Record::Member(typical())];
     vec![
         ("ping", PING, vec![]),

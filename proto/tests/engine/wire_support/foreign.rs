@@ -74,7 +74,7 @@ fn refused_starts() -> Vec<Refused> {
         bytes[place] = byte;
         bytes
     };
-    let sync = encode(&Message::SyncRequest { from: 1, flags: 0 }, &[]);
+    let sync = encode(&Message::SyncRequest { from: 1, flags: 0, release: 0 }, &[]);
     let carrier = BadField("carrier");
     let stream = ("datagram message in a stream", Carrier::Stream, gossip.clone(), carrier);
     let datagrams = [

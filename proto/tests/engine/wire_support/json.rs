@@ -64,8 +64,8 @@ pub fn message(message: &Message) -> Value {
         Message::KeysTell { sequence, from, ids } => json!({
             "kind": "keys_tell", "sequence": sequence, "from": from, "ids": ids.as_slice(),
         }),
-        Message::SyncRequest { from, flags } => {
-            json!({ "kind": "sync_request", "from": from, "flags": flags })
+        Message::SyncRequest { from, flags, release } => {
+            json!({ "kind": "sync_request", "from": from, "flags": flags, "release": release })
         }
         Message::Elect { from, configuration, word } => elect(*from, *configuration, word),
         Message::Direct { sequence, from, to } => {
@@ -118,8 +118,8 @@ pub fn message(message: &Message) -> Value {
             "kind": "group_copied", "from": from, "to": to, "epoch": epoch.to_string(),
             "delivered": delivered.to_string(),
         }),
-        Message::SyncResponse { from, flags } => {
-            json!({ "kind": "sync_response", "from": from, "flags": flags })
+        Message::SyncResponse { from, flags, release } => {
+            json!({ "kind": "sync_response", "from": from, "flags": flags, "release": release })
         }
     }
 }

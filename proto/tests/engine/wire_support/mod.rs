@@ -178,7 +178,7 @@ pub fn any_message() -> impl Strategy<Value = Message> {
             3 => Message::Nack { sequence, from },
             4 => Message::Gossip { from },
             5 => Message::Announce {},
-            6 => Message::SyncRequest { from, flags },
+            6 => Message::SyncRequest { from, flags, release: 0 },
             7 => Message::Direct { sequence, from, to },
             8 => Message::DirectAck { sequence, from },
             9 => Message::DirectStream { sequence, from, to },
@@ -227,7 +227,7 @@ pub fn any_message() -> impl Strategy<Value = Message> {
                 epoch: u64::from(sequence),
                 delivered: 1 << (flags % 64),
             },
-            _ => Message::SyncResponse { from, flags },
+            _ => Message::SyncResponse { from, flags, release: 0 },
         },
     )
 }

@@ -54,6 +54,8 @@ pub struct Store {
     pub clock_step_millis: i64,
     /// Whether it rounds its clock down to seconds, as Kubernetes does.
     pub has_whole_seconds: bool,
+    /// Fields that it removes from each write of the record `leader`, as if an earlier release had written it.
+    pub dropped_fields: &'static [&'static str],
     records: BTreeMap<Arc<str>, Record>,
     /// The records at the last call of [`replicate`](Self::replicate).
     standby: BTreeMap<Arc<str>, Record>,
@@ -214,7 +216,7 @@ impl Store {
         clock: Duration,
     ) -> StoreResponse {
         let record = self.records.get(&name);
-        let Some(write) = write else {
+        let Some(mut write) = write else {
             let (clock, clock_resolution) = match self.has_whole_seconds {
                 true => (Duration::from_secs(clock.as_secs()), Duration::from_secs(1)),
                 false => (clock, Duration::from_millis(1)),
@@ -230,6 +232,15 @@ impl Store {
             return StoreResponse::Conflict;
         }
         if *name == *LEADER {
+            let is_dropped = |pair: &&str| {
+                pair.split_once('=').is_some_and(|(name, _)| self.dropped_fields.contains(&name))
+            };
+            write.value = write
+                .value
+                .split(' ')
+                .filter(|pair| !is_dropped(pair))
+                .collect::<Vec<_>>()
+                .join(" ");
             self.history.drain(..self.history.len().saturating_sub(HISTORY));
             self.history.push_back(write.value.clone());
         }
