@@ -18,7 +18,7 @@ DEMO_READY := $(if $(wildcard $(VENV)/.ready),,$(DEMO)/.ready)
 PYTHON_READY := $(VENV)/.ready
 NODE_READY := $(if $(wildcard node/package.json),node/node_modules/.ready)
 
-.PHONY: help setup system build check test unit release-check nightly weekly model fuzz demo from-source lab rig soak gate bench bench-bindings bench-frameworks bench-wide bench-peers bench-rivals bench-requests sim seeds traces docs lint deny compat fmt header bless key names packages wheels install uninstall clean
+.PHONY: help setup system build check test unit release-check nightly weekly model fuzz demo from-source lab rig soak gate bench bench-bindings bench-frameworks bench-wide bench-peers bench-rivals bench-requests sim seeds traces docs lint deny compat fmt bless key names packages wheels install uninstall clean
 
 help: ## List the targets
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  make %-14s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
@@ -171,8 +171,6 @@ fmt: setup ## Rewrite the sources in the project's format
 	@ruff format .
 	@$(PYTHON) tools/checks/c_format.py --fix
 	@if $(PYTHON) tools/jdk.py >/dev/null; then $(MAKE) --no-print-directory -C java fmt; fi
-
-header: bless ## The same as bless
 
 bless: ## Rewrite what is generated and committed: manifest, headers, wrappers, comments of calls, tables of the pages
 	@$(PYTHON) tools/generate.py --rust

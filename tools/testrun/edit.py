@@ -13,12 +13,13 @@ import bindings
 
 from testrun import choice
 from testrun.counts import cargo, plain, pytest
-from testrun.model import EACH_PUSH, Step
+from testrun.model import EACH_PUSH, Step, Tier
 
 # Its table names the tests of each rule of the engine.
 ARCHITECTURE = Path("docs", "internals", "architecture.md")
 
-# The steps for a file. The first pattern that matches counts.
+# The steps for a file. The first pattern that matches counts. Any other file gets the tests that
+# cover it, from the first of `make test`, the release check and the explorations that has any.
 CLOSEST = {
     "*Cargo.toml": ("libraries",),
     "Cargo.lock": ("libraries",),
@@ -43,10 +44,14 @@ CLOSEST = {
     "node/*": ("node",),
     "go/*": ("go",),
     "java/src/*": ("java",),
+    "java/spring/*": ("spring starter",),
+    "java/tck/*": ("reactive streams tck",),
     "testing/agents/*[Ll]istener*": ("each way of listening",),
     "testing/agents/*[Mm]ember*": ("make demo",),
     "testing/agents/*load*": ("make demo",),
     "testing/agents/*": ("each ending of work",),
+    "testing/bench/*.rs": ("allocations",),
+    "testing/bench/*": (),  # the other benchmarks have no tests
     "testing/calls/*": ("careless calls",),
     "testing/fuzz/*": ("fuzz",),
     "testing/lab/*": ("lab",),
@@ -58,6 +63,8 @@ CLOSEST = {
     ".github/*": ("tools",),
 }
 
+# For a file of the engine that has no row in the architecture.
+_WHOLE_ENGINE = ("engine", "simulator")
 # Without optimisation, the engine compiles several times faster, which outweighs a few slow tests.
 _QUICK_TEST = f"cargo test --locked --no-fail-fast --profile quick {bindings.TESTED}"
 _TEST_MODULE = re.compile(r"(?:proto|sim)/tests/((?:engine|world)/\w+)\.rs")
@@ -65,7 +72,6 @@ _TEST_MODULE = re.compile(r"(?:proto|sim)/tests/((?:engine|world)/\w+)\.rs")
 
 def steps_for(tree: Path, steps: Sequence[Step], files: Sequence[str]) -> list[Step]:
     """Return the steps that check an edit of these files, without their builds."""
-    quick = {step.name: step for step in steps if step.part == EACH_PUSH}
     modules: set[str] = set()
     closest: dict[str, list[str]] = {}
     for file in files:
@@ -73,12 +79,36 @@ def steps_for(tree: Path, steps: Sequence[Step], files: Sequence[str]) -> list[S
         if module := _own_tests(tree, file):
             modules.add(module)
         elif not file.endswith(".md"):
-            names = next((it for key, it in CLOSEST.items() if choice.matches(file, [key])), ())
-            for name in names:
+            for name in closest_steps(tree, steps, file):
                 closest.setdefault(name, []).append(file)
-    linters = [step for step in quick.values() if _lints(step, files)]
-    tests = [_narrowed(tree, quick[name], its_files) for name, its_files in closest.items()]
+    if closest.keys() >= set(_WHOLE_ENGINE):
+        modules.clear()
+    linters = [step for step in steps if step.part == EACH_PUSH and _lints(step, files)]
+    # Without its part, a slow step uses the builds of `make test`.
+    tests = [
+        _narrowed(tree, replace(step, part=EACH_PUSH), closest[step.name])
+        for step in steps
+        if step.name in closest
+    ]
     return [*linters, *tests, *_in_virtual_time(modules)]
+
+
+def closest_steps(tree: Path, steps: Sequence[Step], file: str) -> Sequence[str]:
+    """Return the names of the steps that test a file."""
+    if file.startswith("proto/src/") and not named_tests(tree, file):
+        return ("proto", *_WHOLE_ENGINE)
+    for pattern, names in CLOSEST.items():
+        if choice.matches(file, [pattern]):
+            return names
+    tests = [step for step in steps if step.room != "lint" and _covers_by_name(step, file)]
+    quick = [step for step in tests if not step.is_slow]
+    release = [step for step in tests if step.tier is Tier.RELEASE]
+    return [step.name for step in quick or release or tests]
+
+
+def _covers_by_name(step: Step, file: str) -> bool:
+    """Return whether a step covers a file by its directory or name, and not just by its suffix."""
+    return choice.matches(file, (it for it in step.covers if not it.startswith("*")))
 
 
 def named_tests(tree: Path, file: str) -> set[str]:
@@ -89,8 +119,8 @@ def named_tests(tree: Path, file: str) -> set[str]:
     for row in (tree / ARCHITECTURE).read_text(encoding="utf-8").splitlines():
         if row.startswith("|"):
             *_, sources, tests, _ = ["", *row.split("|")]
-            paths = [f"proto/src/{path}" for path in re.findall(r"`(.+?)`", sources)]
-            if choice.matches(file, (f"{it}*" if it.endswith("/") else it for it in paths)):
+            paths = tuple(f"proto/src/{path}" for path in re.findall(r"`(.+?)`", sources))
+            if file.startswith(paths):
                 found |= set(re.findall(r"`((?:engine|world)/\w+)", tests))
     return found
 

@@ -1,6 +1,7 @@
 """`make test CHANGED=1` runs the steps that a change can affect, and `make check` the closest."""
 
 import io
+import re
 import subprocess
 from collections.abc import Callable
 from fnmatch import fnmatchcase
@@ -96,6 +97,9 @@ def test_an_edit_of_the_engine_runs_the_tests_that_the_architecture_names() -> N
         ("core/src/events/mod.rs", {"libraries", "engine on sockets"}),
         ("sim/tests/world/locks.rs", {"tests of the rules"}),
         ("sim/tests/world/main.rs", {"simulator"}),
+        ("proto/src/maps/primary.rs", {"proto", "tests of the rules"}),
+        ("proto/src/new/rule.rs", {"proto", "engine", "simulator"}),
+        ("testing/model/src/maps.rs", {"tests of the models"}),
     ],
 )
 def test_an_edit_runs_the_closest_tests(file: str, tests: set[str]) -> None:
@@ -111,6 +115,22 @@ def test_an_edit_of_a_python_test_runs_that_file_and_the_types_of_no_other_tree(
     assert [name for name in found if name.startswith("types")] == ["types of py/python"]
 
 
-def test_the_closest_steps_belong_to_make_test() -> None:
+def test_the_closest_steps_exist() -> None:
     named = {name for names in edit.CLOSEST.values() for name in names}
-    assert named <= {step.name for step in STEPS if not step.is_slow}
+    assert named <= {step.name for step in STEPS}
+
+
+def test_each_source_file_gets_a_test_and_each_file_of_the_engine_a_simulation() -> None:
+    suffixes = {".rs", ".py", ".go", ".java", ".c", ".h", ".cpp", ".hpp", ".js", ".mjs", ".ts"}
+    files = [path.as_posix() for path in Tree(cli.TREE).files if path.suffix in suffixes]
+    tests = {file: edit.closest_steps(cli.TREE, STEPS, file) for file in files}
+    assert [it for it in files if not tests[it] and not it.startswith("testing/bench/")] == []
+    engine = [it for it in files if it.startswith("proto/src/") and "simulator" not in tests[it]]
+    assert [it for it in engine if not edit.named_tests(cli.TREE, it)] == []
+
+
+def test_each_module_that_the_architecture_names_has_tests() -> None:
+    text = (cli.TREE / edit.ARCHITECTURE).read_text()
+    for program, module in re.findall(r"`(engine|world)/(\w+)`", text):
+        crate = "proto" if program == "engine" else "sim"
+        assert "#[test]" in (cli.TREE / crate / "tests" / program / f"{module}.rs").read_text()
