@@ -50,7 +50,7 @@ node/node_modules/.ready: node/package.json node/package-lock.json
 	@touch $@
 
 build: ## Build the engine and every binding, as the tests use them
-	@$(RUN) --only builds/
+	@$(RUN) --again --only builds/
 
 # CHANGED=1 compares the working tree with HEAD. Any other value is a commit, such as CHANGED=main.
 CHOICE = $(if $(CHANGED),--changed '$(if $(filter 1,$(CHANGED)),HEAD,$(CHANGED))') $(ARGS)
@@ -62,7 +62,7 @@ PARTS = $(if $(PART),--part $(PART)) $(if $(SEED),--seed $(SEED))
 check: ## Check an edit: the linters and the closest tests of the uncommitted changes; CHANGED=main compares with a branch
 	@$(CHECKS) --edit '$(or $(filter-out 1,$(CHANGED)),HEAD)' $(ARGS)
 
-test: ## Run the checks of each push; CHANGED=1 only those that your changes can affect; ARGS='--only PATTERN', ARGS=--list
+test: ## Run the checks of each push that have not yet passed with this content; ARGS=--again, ARGS='--only PATTERN', ARGS=--list, CHANGED=1
 	@$(CHECKS) $(CHOICE)
 
 unit: ## Run the unit tests of proto/ without optimisation; ARGS=tasks:: chooses

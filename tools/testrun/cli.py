@@ -11,9 +11,9 @@ from functools import partial
 from pathlib import Path
 from typing import TextIO
 
-from testrun import choice, edit, report
+from testrun import choice, edit, notes, report
 from testrun.counts import Counts
-from testrun.model import EACH_PUSH, MINUTE, Outcome, Result, Step, Tier
+from testrun.model import EACH_PUSH, Outcome, Result, Step, Tier
 from testrun.passes import Passes
 from testrun.runner import LOG_FOLDER, Run, step_environment
 from testrun.steps import EXPECTED_SKIPS, STEPS
@@ -57,9 +57,9 @@ def parser() -> argparse.ArgumentParser:
     reuse.add_argument(
         "--resume",
         action="store_true",
-        help="leave out the steps that have passed with this content, as --release does by default",
+        help="reuse the passes of explorations too",
     )
-    reuse.add_argument("--again", action="store_true", help="also run the steps that have passed")
+    reuse.add_argument("--again", action="store_true", help="reuse no earlier pass")
     made.add_argument("--list", action="store_true", help="name the steps and stop")
     return made
 
@@ -123,15 +123,19 @@ def _plan(steps: Sequence[Step], options: argparse.Namespace, tree: Path) -> Pla
     plan = Plan(steps, chosen(steps, options, tree))
     if options.edit:
         plan.steps = list({step.name: step for step in (*steps, *plan.asked)}.values())
-    is_long = options.release or options.resume or any(step.is_slow for step in plan.asked)
-    # A service that judges a commit must run each check itself.
-    if is_long and not options.edit and not os.environ.get("CI"):
+    # A service that judges a commit must run each check itself. Only git can list the inputs.
+    elif not os.environ.get("CI") and (tree / ".git").exists():
         plan.passes = Passes(tree, steps, os.environ)
-        if options.resume or (options.release and not options.again):
+        explores = not options.release and any(step.is_slow for step in plan.asked)
+        if options.resume or not (explores or options.again):
             found = filter(None, map(plan.passes.find, plan.asked))
-            # The machine may now have what the skipped tests lacked.
-            plan.reused = {it.step.name: it for it in found if not _unexpected_skips(it)}
+            plan.reused = {it.step.name: it for it in found if not _lacked_a_tool(it)}
     return plan
+
+
+def _lacked_a_tool(result: Result) -> bool:
+    """Return whether a skipped test may be able to run now. The user is part of a pass."""
+    return not all(map(notes.lacks_root, _unexpected_skips(result)))
 
 
 def _unexpected_skips(result: Result) -> list[str]:
@@ -171,7 +175,7 @@ def main(
     findings += [f"failed: {text}" for text in failures]
     if options.release and not (options.part or options.only or options.changed or options.edit):
         findings.append(f"the release check has {'not passed' if counts.failed else 'passed'}")
-    say(f"\n{(time.monotonic() - started) / MINUTE:.1f} minutes")
+    say(f"\n{report.totals(time.monotonic() - started, results, _count_reused(plan, results))}")
     say("\n".join([*lines, *findings, counts.line()]))
     return 1 if counts.failed else 0
 
@@ -238,13 +242,16 @@ def _results_of(asked: Sequence[Step], results: Sequence[Result]) -> list[Result
     return [by_name[step.name] for step in asked]
 
 
+def _count_reused(plan: Plan, results: Sequence[Result]) -> int:
+    return sum(result is plan.reused.get(result.step.name) for result in results)
+
+
 def _part_lines(plan: Plan, results: Sequence[Result]) -> list[str]:
     lines = []
     for part, asked in plan.parts.items():
         if part != EACH_PUSH:
             own = _results_of(asked, results)
-            reused = sum(result is plan.reused.get(result.step.name) for result in own)
-            lines.append(report.part(part, own, reused))
+            lines.append(report.part(part, own, _count_reused(plan, own)))
     return lines
 
 

@@ -19,23 +19,31 @@ from dataclasses import asdict, replace
 from pathlib import Path
 from typing import Any
 
+import jdk
+
 from testrun import choice
 from testrun.counts import Counts
 from testrun.model import Outcome, Result, Step
 
 # Names another directory for the passes.
 VARIABLE = "PASSES_DIR"
-# The hash omits the system's packages, such as PostgreSQL, so a pass must not last forever.
+# The hash omits most of the system's packages, so a pass must not last forever.
 KEPT_S = 14 * 24 * 3600
 _SUFFIX = ".pass"
 
-_TOOLCHAINS = ("rustc --version", "cc --version", "node --version", "go version")
+_TOOLCHAINS = (
+    *("rustc --version", "cc --version", "c++ --version", "clang-22 --version"),
+    *("node --version", "go version"),
+    "dpkg-query --show libc6 postgresql* pgbouncer redis-server chromium abigail-tools valgrind",
+)
 # The variables of compilers and test runners, and those with which our Makefiles and tests choose.
 _VARIABLES = re.compile(
-    r"(CARGO_|RUST|PYTEST_|SEAFOAM|NODE_|GO|CGO_|JAVA_|LD_).*|.*FLAGS|CC|CXX"
-    r"|ARGS|LIBRARY_DIR|LONG|MINUTES|NEEDS_ROOT|ONLY|POSTGRES_BIN|.*SEEDS?|SLOW_TESTS|STORIES|TESTS"
+    r"(CARGO_|RUST|CLIPPY_|PROPTEST_|PYTEST_|PYTHON|MYPY|RUFF_|NODE_|GO|CGO_|JAVA_|JDK_|LD_|PG).*"
+    r"|.*FLAGS|CC|CXX|PATH|LANG|LC_.*|TMPDIR|TZ|(SEAFOAM|CALLS_|RIG_|TEST_).*|.*SEEDS?"
+    r"|ARGS|BLESS|LIBRARY_DIR|LONG|MINUTES|NEEDS_ROOT|ONLY|POSTGRES_BIN|SIMULATOR|SLOW_TESTS"
+    r"|STORIES|TESTS"
 )
-# Cargo reads these files even if git ignores them.
+# Cargo reads these files even if git ignores them, and those of the same names in its home.
 _LOCAL_FILES = (".cargo/config", ".cargo/config.toml")
 
 
@@ -50,7 +58,7 @@ class Passes:
 
     def __init__(self, tree: Path, steps: Sequence[Step], env: Mapping[str, str]) -> None:
         """Read all files of the tree. Raises `ValueError` if git does not know it."""
-        self._tree, self._steps, self._directory = tree, steps, directory(env)
+        self._tree, self._steps, self._env, self._directory = tree, steps, env, directory(env)
         self._stamps = _stamps(tree)
         self._digests = {file: _digest(tree / file) for file in sorted(self._stamps)}
         self._machine = _machine(tree, env)
@@ -84,6 +92,8 @@ class Passes:
         """
         if changed := self.changed_inputs([result.step]):
             raise ValueError(f"{changed[0]} has changed since the run began")
+        if result.step.name == "setup":  # it installs missing tools
+            self._machine = _machine(self._tree, self._env)
         # A step whose build has failed ends without running.
         has_failed = result.outcome is Outcome.FAILED and result.seconds > 0
         record = {
@@ -176,6 +186,11 @@ def _machine(tree: Path, env: Mapping[str, str]) -> list[str]:
             found.append(os.fsdecode(done.stdout))
         except OSError:
             found.append(f"no {command}")
+    cargo = Path(env.get("CARGO_HOME") or Path.home() / ".cargo")
+    files = [cargo / Path(name).name for name in _LOCAL_FILES]
+    if java := jdk.find(env):
+        files.append(java / "release")
+    found += [_digest(file.resolve()) for file in files if file.is_file()]
     # Make sets MAKEFLAGS and MFLAGS to its own options, and the steps do not inherit them.
     names = sorted(set(filter(_VARIABLES.fullmatch, env)) - {"MAKEFLAGS", "MFLAGS"})
     return found + [f"{name}={env[name]}" for name in names]

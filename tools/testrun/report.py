@@ -39,6 +39,13 @@ def summary(seconds: float, ended: int, steps: int, running: Mapping[str, float]
     return f"     ...  {seconds / MINUTE:.0f} min, {ended} of {steps} steps ended; running: {names}"
 
 
+def totals(seconds: float, results: Sequence[Result], reused: int) -> str:
+    """Return the line of a whole run. Its retries include those of the `reused` earlier passes."""
+    retries = sum(len(each.flaky) + len(each.retries) for each in results)
+    steps = f"steps: {len(results)}, reused passes: {reused}, retries: {retries}"
+    return f"{seconds / MINUTE:.1f} minutes; {steps}"
+
+
 def part(name: str, results: Sequence[Result], reused: int) -> str:
     """Return the line of a part. Its times include those of the `reused` earlier passes."""
     minutes = sum(each.seconds for each in results) / MINUTE

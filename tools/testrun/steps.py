@@ -76,6 +76,11 @@ _SUITES = (
     *("testing/bench/*.rs", "testing/bench/*.py", "testing/bench/*.md", "testing/bench/gate.json"),
     *("tools/packaging/tests/*", "tools/packaging/trial/*", "tools/packaging/builder/*"),
 )
+# A step of `make test` that reads the sources of a binding must cover them.
+_OF_THE_BINDINGS = (
+    *("py/python/*", "py/src/*", "node/lib/*", "node/src/*", "node/types/*"),
+    *("go/*.go", "java/src/*", "ffi-c/src/*", "include/*.hpp"),
+)
 # The simulator and the models depend on no other crate of the workspace than the engine.
 _ABOVE_THE_ENGINE = (
     *("core/src/*", "core/os/src/*", "core/stores/src/*", "core/tests/*", "cli/src/*"),
@@ -330,7 +335,7 @@ _WITHOUT_BUILDS = (
         "unit",
         "pytest testing/pods/test_history.py",
         pytest,
-        ("testing/pods/*", "testing/lab/harness/*"),
+        ("testing/pods/*", "testing/lab/harness/*", "py/python/*", "py/src/*"),
         _BINDINGS,
     ),
     Step("page", "unit", f"npm --prefix {_PAGE} test", node, _PAGE_FILES, _SETUP),
@@ -385,7 +390,7 @@ _ON_SOCKETS = (
         "network",
         "pytest -n 4 --dist loadgroup cli/tests --ignore cli/tests/test_kubernetes.py",
         pytest,
-        (*_COMMAND, *_MANUAL, "testing/lab/*"),
+        (*_COMMAND, *_MANUAL, "py/python/*", "py/src/*", "testing/lab/*"),
         _COMPILED,
     ),
     Step(
@@ -448,7 +453,7 @@ _HOSTS = (
         "bindings",
         "pytest tools/packaging/tests/test_launcher.py",
         pytest,
-        (*_COMMAND, "tools/packaging/*"),
+        (*_COMMAND, "py/python/*", "py/src/*", "tools/packaging/*"),
         _BINDINGS,
     ),
     Step("go", "bindings", _make("go", "check"), go, _GO, _BINDINGS, needs=_GO_NEEDS),
@@ -483,7 +488,7 @@ _HOSTS = (
         "network",
         "pytest examples/mixed/test_first_try.py",
         pytest,
-        (*_PYTHON, "README.md", "docs/guide/*", "examples/*", "testing/lab/*"),
+        (*_PYTHON, *_NODE, "README.md", "docs/guide/*", "examples/*", "testing/lab/*"),
         _BINDINGS,
     ),
     _as_on_macos("README", _page_example("README", "readme")),
@@ -994,9 +999,11 @@ _WEEKLY = (
 
 
 def _declared(step: Step, tier: Tier = Tier.RELEASE) -> Step:
-    """Complete a step. Builds, linters and the tests of the tools can read any file."""
-    reads_all = step.room in ("builds", "lint") or step.name == "tools"
-    return replace(step, tier=tier, ignores=() if reads_all else (*step.ignores, *_NOTES, *_SUITES))
+    """Complete a step. Builds and the tests of the tools can read any file."""
+    if step.room == "builds" or step.name == "tools":
+        return replace(step, tier=tier)
+    ignores = () if step.room == "lint" else (*step.ignores, *_NOTES, *_SUITES)
+    return replace(step, tier=tier, ignores=(*ignores, *(() if step.is_slow else _OF_THE_BINDINGS)))
 
 
 # A step comes after the steps that it uses.

@@ -5,13 +5,15 @@ from collections.abc import Callable
 from pathlib import Path
 
 import pytest
+from testrun import passes
 
 
 @pytest.fixture(autouse=True)
 def _own_passes(tmp_path_factory: pytest.TempPathFactory, monkeypatch: pytest.MonkeyPatch) -> None:
-    """Keep the runner from the user's passes, and let it behave as outside of CI."""
+    """Keep the runner from the user's passes and toolchains, and let it behave as outside of CI."""
     monkeypatch.setenv("PASSES_DIR", str(tmp_path_factory.mktemp("passes")))
     monkeypatch.delenv("CI", raising=False)
+    monkeypatch.setattr(passes, "_TOOLCHAINS", ("printenv COMPILER",))
 
 
 @pytest.fixture

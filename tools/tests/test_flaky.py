@@ -171,4 +171,5 @@ def test_the_second_try_decides(
     lines = out.getvalue().splitlines()
     assert (status, lines[-1]) == (int("1 failed" in last), last)
     assert said in lines
+    assert f"retries: {tries - 1}\n" in out.getvalue()
     assert len((tree / "tries").read_text()) == tries

@@ -30,7 +30,7 @@ def noting(*lines: str) -> Step:
 def report(tree: Path, *steps: Step) -> list[str]:
     out = io.StringIO()
     status = cli.main((), steps=steps, tree=tree, out=out)
-    lines = out.getvalue().rpartition(" minutes\n")[2].splitlines()
+    lines = out.getvalue().rpartition(" minutes; ")[2].splitlines()[1:]
     assert status == int(" 0 failed" not in lines[-1])
     return lines
 

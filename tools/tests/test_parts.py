@@ -25,11 +25,6 @@ GATE = Step("gate", "unit", "true", part="gate", tier=Tier.RELEASE, ignores=("no
 FILES = [path.as_posix() for path in Tree(cli.TREE).files]
 
 
-@pytest.fixture(autouse=True)
-def _one_toolchain(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(passes, "_TOOLCHAINS", ("printenv COMPILER",))
-
-
 def git(tree: Path, *words: str) -> str:
     command = ["git", "-c", "user.name=test", "-c", "user.email=test@example.com", *words]
     return subprocess.run(command, cwd=tree, check=True, capture_output=True, text=True).stdout
@@ -121,7 +116,7 @@ def test_a_changed_source_voids_a_pass(tree: Path, change: str) -> None:
     assert ran(tree, [GATE], "--release") == []
 
 
-@pytest.mark.parametrize("name", ["COMPILER", "RUSTFLAGS", "PYTEST_ADDOPTS", "ONLY"])
+@pytest.mark.parametrize("name", ["COMPILER", "RUSTFLAGS", "PYTEST_ADDOPTS", "ONLY", "TZ", "BLESS"])
 def test_another_toolchain_or_variable_voids_a_pass(
     tree: Path, name: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -225,11 +220,45 @@ def test_an_interrupted_run_resumes_with_the_step_that_was_running(tree: Path) -
     assert ran(tree, steps, "--release") == ["long", "last"]
 
 
-def test_ci_and_make_test_neither_use_nor_store_passes(
+def test_make_test_reuses_passes_and_counts_them(tree: Path) -> None:
+    steps = [QUICK, replace(GATE, part=EACH_PUSH)]
+    assert run(tree, steps)[1].endswith("reused passes: 0, retries: 0\n2 passed, 0 failed\n")
+    assert run(tree, steps)[1].endswith("reused passes: 2, retries: 0\n2 passed, 0 failed\n")
+    (tree / "notes" / "untracked.md").touch()
+    assert ran(tree, steps) == ["quick"]
+    assert ran(tree, steps, "--again") == ["quick", "gate"]
+
+
+def test_a_tool_that_the_setup_installs_belongs_to_the_passes_of_that_run(
     tree: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    run(tree, [QUICK], "--release")
+    monkeypatch.setattr(passes, "_TOOLCHAINS", ("cat build/tool",))
+    steps = [Step("setup", "builds", "sh -c 'echo 1 >build/tool'"), QUICK]
+    assert ran(tree, steps) == ["setup", "quick"]
+    assert ran(tree, steps) == []
+    (tree / "build" / "tool").unlink()
+    assert ran(tree, steps) == ["setup", "quick"]
+
+
+def test_the_configuration_in_the_home_of_cargo_voids_a_pass(
+    tree: Path, tmp_path_factory: pytest.TempPathFactory, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    home = tmp_path_factory.mktemp("cargo")
+    monkeypatch.setenv("CARGO_HOME", str(home))
+    run(tree, [QUICK])
+    (home / "config.toml").touch()
     assert ran(tree, [QUICK]) == ["quick"]
+
+
+def test_a_pass_without_root_counts_for_the_same_user_but_not_for_a_release(tree: Path) -> None:
+    command = "printf 'SKIP: needs root\\n1 passed, 0 failed, 1 skipped\\n'"
+    steps = [replace(QUICK, command=command, reads=plain)]
+    assert (ran(tree, steps), ran(tree, steps)) == (["quick"], [])
+    assert run(tree, steps, "--release")[0] == 1
+
+
+def test_ci_neither_uses_nor_stores_passes(tree: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    run(tree, [QUICK], "--release")
     monkeypatch.setenv("CI", "true")
     for options in ([], ["--resume"], ["--release"]):
         assert ran(tree, [QUICK], *options) == ["quick"]
@@ -288,9 +317,13 @@ def test_the_release_check_has_fixed_seeds_and_rigs_with_default_leases() -> Non
 
 
 @pytest.mark.parametrize(
-    "file", ["proto/src/lib.rs", "Cargo.lock", "core/Cargo.toml", "Makefile", "tools/bindings.py"]
+    "file",
+    [
+        *("proto/src/lib.rs", "Cargo.lock", "core/Cargo.toml", "Makefile", "tools/bindings.py"),
+        *("tools/testrun/judge.py", "unknown"),
+    ],
 )
-def test_the_engine_and_the_build_are_inputs_of_all_steps(file: str) -> None:
+def test_the_engine_the_build_and_the_runner_are_inputs_of_all_steps(file: str) -> None:
     assert voided(file) == {step.name for step in RELEASE}
 
 
@@ -299,6 +332,10 @@ def test_the_engine_and_the_build_are_inputs_of_all_steps(file: str) -> None:
     [
         ("core/src/lib.rs", {"go", "rig with default leases"}, {"long tests", "seeds of swarm"}),
         ("py/python/seafoam/__init__.py", {"command", "faults in the lab"}, {"long tests"}),
+        ("py/src/group.rs", {"python", "command", "launcher", "stubs", "clippy"}, {"node", "c"}),
+        ("node/lib/group.js", {"node", "first try", "careless calls"}, {"command", "simulator"}),
+        ("go/groups.go", {"go", "make demo", "generated sources"}, {"java", "engine on sockets"}),
+        ("ffi-c/src/group.rs", {"c", "c++", "go", "java", "stored data"}, {"python", "command"}),
         ("go/task_test.go", {"go", "go, with slow tests"}, {"python", "rig with default leases"}),
         ("sim/src/lib.rs", {"seeds of swarm", "histories of a map", "python"}, set()),
         ("docs/reference/node.md", {"node", "programs of the pages"}, {"long tests"}),
