@@ -66,7 +66,7 @@ test: ## Run the checks of each push that have not yet passed with this content;
 	@$(CHECKS) $(CHOICE)
 
 unit: ## Run the unit tests of proto/ without optimisation; ARGS=tasks:: chooses
-	@RUSTC_WORKSPACE_WRAPPER=clippy-driver cargo test --locked --profile quick -p seafoam-proto --features ring --lib $(ARGS)
+	@RUSTC_WORKSPACE_WRAPPER='$(CURDIR)/tools/rustc_for_tests.sh' cargo test --locked --profile quick -p seafoam-proto --features ring --lib $(ARGS)
 
 release-check: ## Run all that a release must pass, including `make test`, and resume by itself (root; docs/internals/testing.md); PART='go lab', ARGS=--list, ARGS=--again
 	@$(CHECKS) --release $(PARTS) $(CHOICE)

@@ -24,8 +24,7 @@ TESTED = (
 FOR_TESTS = f"{TESTED} --lib --bins --test parity"
 # With the stable ABI, PyO3 needs no interpreter, so another search path causes no new build.
 VARIABLES = {"PYO3_NO_PYTHON": "1", "PYO3_BUILD_EXTENSION_MODULE": "1"}
-# Clippy is the compiler of `make test`, because a separate run would check each crate again.
-LINTING = {**VARIABLES, "RUSTC_WORKSPACE_WRAPPER": "clippy-driver"}
+LINTING = {**VARIABLES, "RUSTC_WORKSPACE_WRAPPER": str(TREE / "tools" / "rustc_for_tests.sh")}
 # Has the file of each Rust library, for programs that are compiled without cargo.
 CRATES_FILE = "crates.json"
 # The directory in which rustc finds the dependencies of those libraries.

@@ -71,7 +71,7 @@ java: library
 
 # With the packages and features of the tests, cargo does not compile the engine again.
 rust:
-	@cd $(TOP)/tools && RUSTC_WORKSPACE_WRAPPER=clippy-driver cargo build --quiet --locked --example crawler $$(python3 -c 'import bindings; print(bindings.TESTED)')
+	@cd $(TOP)/tools && RUSTC_WORKSPACE_WRAPPER=$(TOP)/tools/rustc_for_tests.sh cargo build --quiet --locked --example crawler $$(python3 -c 'import bindings; print(bindings.TESTED)')
 	@mkdir -p $(OUT) && ln -sf ../debug/examples/crawler $(OUT)/crawler-rust
 
 library:

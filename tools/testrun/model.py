@@ -19,7 +19,7 @@ MINUTE = 60.0
 # Values of `Step.part` that name no part.
 EACH_PUSH = ""
 ON_DEMAND = "-"
-"""A build that runs only if a chosen step uses it."""
+"""A step that runs only if a chosen step uses it, or `make check` chooses it."""
 COMPUTING = ("simulations", "compilers")
 """The lanes of the parts that have no time limits. They use the time for which the others wait."""
 QUIET = "quiet"

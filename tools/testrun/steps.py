@@ -113,9 +113,6 @@ _INSTALL_NEEDS = (_GXX, tool("cmake"), tool("pkg-config"))
 _TEST = "cargo test --locked --no-fail-fast"
 # All steps name the same packages and features, so cargo compiles the engine once.
 _CARGO_TEST = f"{_TEST} {bindings.TESTED}"
-# The unit tests of proto/ contain the engine, and take longer to optimise than to run.
-_UNIT_TESTS = "--lib --exclude seafoam-proto"
-_PROTO_TESTS = "cargo test --locked --profile quick -p seafoam-proto --features ring --lib"
 # Keeps a step from calling cargo for what earlier steps have built.
 _BUILT = {"BUILT": "1"}
 
@@ -237,8 +234,7 @@ _JAR = Step(
 _COMPILERS = (
     f"cargo build --locked {bindings.FOR_TESTS} --test * "
     + " ".join(f"--example {it.stem}" for it in sorted(bindings.TREE.glob("sim/examples/*.rs"))),
-    f"{_CARGO_TEST} {_UNIT_TESTS} --no-run",
-    f"{_PROTO_TESTS} --no-run",
+    f"{_CARGO_TEST} --lib --no-run",
 )
 
 # These use what the earlier steps of their lane have compiled.
@@ -362,7 +358,7 @@ _IN_VIRTUAL_TIME = (
     _rust("generated files", "lint", "--test header --test manifest", (*_C, *_PAGES, "core/*")),
     _rust("engine", "unit", "--test engine --test parity", (*_C, "proto/*")),
     *_on_linux(
-        _rust("libraries", "unit", _UNIT_TESTS, (*_COMMAND, *_C, "core/*", "testing/fuzz/*"))
+        _rust("libraries", "unit", "--lib", (*_COMMAND, *_C, "proto/*", "core/*", "testing/fuzz/*"))
     ),
     _rust("fuzz", "unit", "--test corpus", (*_ENGINE, "testing/fuzz/*")),
     _rust("doc examples", "unit", "--doc", (*_RUST, *_PAGES)),
@@ -502,9 +498,6 @@ _QUICK = (
     *_lane("engine", *_IN_VIRTUAL_TIME, *_RUST_LINT),
     *_lane("hosts", _JAR, *_on_linux(*_HOSTS)),
     *_lane("hosts", Step("make demo", "network", "make demo", None, _AGENTS, _WITH_JAR)),
-    *_lane(
-        "sockets", Step("proto", "unit", _PROTO_TESTS, cargo, ("proto/*",), env=bindings.LINTING)
-    ),
     *_lane("sockets", *_on_linux(*_ON_SOCKETS)),
 )
 
@@ -620,7 +613,17 @@ def _packages(platform: str) -> list[Step]:
     return _part(f"packages-{platform}", step)
 
 
-_FOR_PARTS = (
+_ON_DEMAND = (
+    # For `make check`. The step `libraries` has the same tests, but needs the optimised engine.
+    Step(
+        "proto",
+        "unit",
+        "cargo test --locked --profile quick -p seafoam-proto --features ring --lib",
+        cargo,
+        env=bindings.LINTING,
+        lane="sockets",
+        part=ON_DEMAND,
+    ),
     Step(
         "program seafoam",
         "builds",
@@ -1008,7 +1011,7 @@ def _declared(step: Step, tier: Tier = Tier.RELEASE) -> Step:
 
 # A step comes after the steps that it uses.
 STEPS: tuple[Step, ...] = (
-    *map(_declared, (*_QUICK, *_FOR_PARTS, *_RELEASE)),
+    *map(_declared, (*_QUICK, *_ON_DEMAND, *_RELEASE)),
     *(_declared(step, Tier.NIGHTLY) for step in _NIGHTLY),
     *(_declared(step, Tier.WEEKLY) for step in _WEEKLY),
 )
