@@ -362,7 +362,10 @@ _IN_VIRTUAL_TIME = (
     ),
     _rust("fuzz", "unit", "--test corpus", (*_ENGINE, "testing/fuzz/*")),
     _rust("doc examples", "unit", "--doc", (*_RUST, *_PAGES)),
-    _rust("simulator", "unit", "--test world --test map_copies", _SIMULATOR),
+    replace(
+        _rust("simulator", "unit", "--test world --test map_copies", _SIMULATOR),
+        ignores=_ABOVE_THE_ENGINE,
+    ),
     _histories("histories of a map", "0..10"),
     _histories("history of a map with two primaries", "674..675"),
 )
@@ -652,7 +655,11 @@ _RELEASE = (
         "model-tests",
         *_in_own_directory(_model("tests of the models", f"{_TEST} -p seafoam-model", cargo)),
     ),
-    *_part("simulator", _ignored("long tests", _WITHOUT_REPETITIONS, STORIES="12..100")),
+    *_part(
+        "simulator",
+        *(_slow(name, _PROGRAM) for name in ("simulator", "engine", "fuzz")),
+        _ignored("long tests", _WITHOUT_REPETITIONS, STORIES="12..100"),
+    ),
     *_part("seeds", *(_seeds("seeds", it, "0..100") for it in SCENARIOS)),
     *_part("map-histories", _histories("histories of 360 deployments", "10..70")),
     *_part(

@@ -351,6 +351,12 @@ def test_a_file_voids_the_steps_that_can_read_it(file: str, voids: set, keeps: s
     assert keeps <= {step.name for step in RELEASE} - voided(file)
 
 
+@pytest.mark.parametrize("name", ["simulator", "engine", "fuzz"])
+def test_the_release_check_runs_the_seeds_that_make_test_omits(name: str) -> None:
+    (quick,) = (step for step in STEPS if step.name == name)
+    assert any(step.is_slow and step.command == quick.command for step in RELEASE)
+
+
 def test_a_report_in_the_status_page_keeps_the_passes_of_all_slow_tests() -> None:
     slow = {step.name for step in RELEASE if step.is_slow and step.room not in ("builds", "lint")}
     assert voided("docs/status.md") & slow == set()

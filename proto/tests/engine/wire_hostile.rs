@@ -1,7 +1,7 @@
 //! Packets that no peer of this version writes: truncated, random, hostile, or from a later
 //! version.
 
-use crate::wire_support::{any_message, any_record, cases, decode, encode, tag};
+use crate::wire_support::{any_message, any_record, cases, decode, encode, random_cases, tag};
 use proptest::collection::vec;
 use proptest::prelude::*;
 use seafoam_proto::wire::{
@@ -12,10 +12,6 @@ use seafoam_proto::wire::{
 
 const PING: Message = Message::Ping { sequence: 1, from: 2, to: 3 };
 const GOSSIP: Message = Message::Gossip { from: 2 };
-
-fn config() -> ProptestConfig {
-    ProptestConfig { failure_persistence: None, ..ProptestConfig::with_cases(1000) }
-}
 
 fn member(name: &str) -> MemberRecord {
     MemberRecord {
@@ -97,7 +93,7 @@ fn drain(bytes: &[u8], carrier: Carrier) -> Option<Vec<Record>> {
 }
 
 proptest! {
-    #![proptest_config(config())]
+    #![proptest_config(random_cases(1000))]
 
     #[test]
     fn a_truncated_packet_is_an_error_or_a_shorter_packet(

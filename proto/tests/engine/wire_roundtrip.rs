@@ -1,7 +1,7 @@
 //! Encoded packets and streams decode to the same values and stay within their size limits.
 
 use crate::wire_support::{
-    any_evidence, any_message, any_record, any_witnesses, cases, decode, encode, tag,
+    any_evidence, any_message, any_record, any_witnesses, cases, decode, encode, random_cases, tag,
 };
 use proptest::collection::vec;
 use proptest::prelude::*;
@@ -14,10 +14,6 @@ use seafoam_proto::wire::{
 fn bare_limit(message: &Message) -> usize {
     let elects = matches!(message, Message::Elect { .. });
     if elects { MAX_ELECTION_BYTES } else { MIN_PACKET_BYTES }
-}
-
-fn config() -> ProptestConfig {
-    ProptestConfig { failure_persistence: None, ..ProptestConfig::with_cases(400) }
 }
 
 /// Returns the bytes of one exchange, in frames of at most `max_frame_bytes`.
@@ -58,7 +54,7 @@ fn frames_of(stream: &[u8], piece: usize) -> (Vec<Vec<u8>>, usize) {
 }
 
 proptest! {
-    #![proptest_config(config())]
+    #![proptest_config(random_cases(400))]
 
     #[test]
     fn packets_decode_to_the_encoded_values(message in any_message(), records in vec(any_record(), 0..6)) {

@@ -4,7 +4,9 @@
 use std::collections::BTreeMap;
 
 use crate::steps::Steps;
-use crate::support::{heard, in_some_phase, joined, millis, plain, seconds, split};
+use crate::support::{
+    heard, in_some_phase, joined, millis, plain, seconds, seeds, seeds_of_kinds, split,
+};
 use seafoam_proto::Event;
 use seafoam_sim::World;
 
@@ -32,7 +34,7 @@ fn each(nodes: impl IntoIterator<Item = usize>, missed: &[u64]) -> BTreeMap<usiz
 fn a_member_that_was_cut_off_for_seconds_gets_the_missed_broadcasts() {
     for count in [2, 5, 20] {
         for cut in [2000, 4000, 6000] {
-            for seed in 0..10 {
+            for seed in seeds_of_kinds(2, 0..10) {
                 let mut world = in_some_phase(seed, count);
                 world.isolate(count - 1);
                 world.run(millis(300));
@@ -61,7 +63,7 @@ fn a_member_that_was_cut_off_for_seconds_gets_the_missed_broadcasts() {
 
 #[test]
 fn a_sender_that_exits_behind_a_long_cut_causes_lagged_if_its_side_has_a_survivor() {
-    for seed in 0..10 {
+    for seed in seeds_of_kinds(2, 0..10) {
         for (leaves, restarts) in [(true, false), (false, false), (true, true), (false, true)] {
             let mut world = in_some_phase(seed, 4);
             world.network.partition(&[0, 1], &[2, 3]);
@@ -89,7 +91,7 @@ fn a_sender_that_exits_behind_a_long_cut_causes_lagged_if_its_side_has_a_survivo
 
 #[test]
 fn a_paused_member_gets_the_missed_broadcasts() {
-    for seed in 0..10 {
+    for seed in seeds_of_kinds(2, 0..10) {
         let mut world = in_some_phase(seed, 5);
         world.pause(4, seconds(6));
         world.run(millis(300));
@@ -158,7 +160,7 @@ fn both_sides_of_a_partition_learn_that_they_missed_broadcasts() {
 
 #[test]
 fn a_member_learns_of_its_absence_if_a_newcomer_reaches_it_first() {
-    for seed in 0..5 {
+    for seed in seeds_of_kinds(2, 0..5) {
         let mut world = in_some_phase(seed, 4);
         world.isolate(3);
         world.run(seconds(12));
@@ -172,7 +174,7 @@ fn a_member_learns_of_its_absence_if_a_newcomer_reaches_it_first() {
 
 #[test]
 fn loss_restarts_and_a_new_member_cause_no_report() {
-    for seed in 0..10 {
+    for seed in seeds(0..10) {
         let mut world = joined(seed, plain(), 8);
         world.network.loss_permille = 200;
         for round in 0..20 {
@@ -194,7 +196,7 @@ fn loss_restarts_and_a_new_member_cause_no_report() {
 /// A member alone cannot know whether a broadcast reached anybody. Its next one has a later index.
 #[test]
 fn the_others_learn_that_they_missed_the_broadcasts_of_a_member_that_was_cut_off() {
-    for seed in 0..10 {
+    for seed in seeds_of_kinds(2, 0..10) {
         let mut world = in_some_phase(seed, 5);
         world.broadcast(4, "first");
         world.run(seconds(20));
@@ -214,7 +216,7 @@ fn the_others_learn_that_they_missed_the_broadcasts_of_a_member_that_was_cut_off
 
 #[test]
 fn members_learn_of_missed_broadcasts_although_a_newcomer_reached_both_sides() {
-    for seed in 0..5 {
+    for seed in seeds_of_kinds(2, 0..5) {
         let mut world = in_some_phase(seed, 6);
         world.network.partition(&[4, 5], &[0, 1, 2, 3]);
         world.broadcast(0, "first");
@@ -249,7 +251,7 @@ fn members_learn_of_the_last_broadcast_of_one_that_was_cut_off() {
 /// A paused origin answers the PINGs of a process that has been replaced since.
 #[test]
 fn a_new_process_ignores_the_tally_for_its_predecessor() {
-    for seed in 0..5 {
+    for seed in seeds(0..5) {
         let mut world = joined(seed, plain(), 3);
         world.broadcast(0, "before");
         world.run(seconds(1));

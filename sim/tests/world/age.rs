@@ -30,7 +30,9 @@ use seafoam_proto::{Config, EventKind, NodeStatus};
 use seafoam_sim::{Age, Delay, World};
 
 use crate::steps::Steps;
-use crate::support::{encrypted, has_leader, heard, listing, millis, name_of, plain, seconds};
+use crate::support::{
+    encrypted, has_leader, heard, listing, millis, name_of, plain, seconds, seeds, seeds_of_kinds,
+};
 
 fn aged(seed: u64, config: Config, age: Age, count: usize) -> World {
     let mut world = World::new(seed, config);
@@ -103,7 +105,7 @@ fn elections_begin_again_when_the_ballot_counters_are_used_up() {
 /// With the third voter gone, one that kept its high promise would pass it on to each new candidate.
 #[test]
 fn one_restart_of_the_ballot_counters_reaches_all_running_voters() {
-    for seed in 0..12 {
+    for seed in seeds(0..12) {
         let age = Age { count: u32::MAX - 30, ..Age::of_days(3650) };
         let mut world = aged(seed, listing(0..3), age, 4);
         world.watch_election();
@@ -234,8 +236,8 @@ fn a_member_that_died_long_ago_adds_little_to_the_traffic_at_rest() {
 #[test]
 fn the_sides_of_a_long_partition_meet_within_seconds() {
     let sides: Vec<_> = (0..20).collect();
-    for (seed, minority) in [1, 2, 10].into_iter().cycle().take(12).enumerate() {
-        let mut world = without_seeds(seed as u64, Age::default(), 20);
+    for (seed, minority) in seeds_of_kinds(3, 0..12).zip([1, 2, 10].into_iter().cycle()) {
+        let mut world = without_seeds(seed, Age::default(), 20);
         world.network.partition(&sides[..minority], &sides[minority..]);
         world.run(seconds(700));
         assert_eq!(world.healthy(0), minority);

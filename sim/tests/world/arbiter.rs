@@ -6,7 +6,7 @@ use seafoam_proto::{Config, Time, ValidityState};
 use seafoam_sim::World;
 
 use crate::steps::Steps;
-use crate::support::{has_leader, listing, millis, plain, seconds, started};
+use crate::support::{has_leader, listing, millis, plain, seconds, seeds, started};
 
 pub const LEASE: Duration = seconds(5);
 pub const JOB: &str = "mailer";
@@ -101,7 +101,7 @@ fn an_idle_leader_yields_to_each_of_several_scripts_in_a_row() {
 
 #[test]
 fn the_lead_and_the_job_of_a_node_that_leaves_move_immediately() {
-    for seed in 0..4 {
+    for seed in seeds(0..4) {
         let mut world = running(seed, 4);
         for _ in 0..3 {
             let (old, began) = (leader(&world).unwrap(), world.now);
@@ -116,7 +116,7 @@ fn the_lead_and_the_job_of_a_node_that_leaves_move_immediately() {
 
 #[test]
 fn after_a_crash_the_work_of_the_leader_moves_within_a_lease_and_other_work_continues() {
-    for seed in 0..8 {
+    for seed in seeds(0..8) {
         let mut world = running(seed, 4);
         let (old, other) = (leader(&world).unwrap(), (leader(&world).unwrap() + 1) % 4);
         let want = |world: &mut World, node, job| {
@@ -176,7 +176,7 @@ fn the_load_on_the_store_does_not_grow_with_the_cluster() {
 /// The last renewal can be a fifth of a lease old, and the tenure ends a fifth early so that its work can stop.
 #[test]
 fn the_leader_outlasts_a_stall_of_55_percent_of_its_lease_and_a_deleted_record() {
-    for seed in 0..8 {
+    for seed in seeds(0..8) {
         let mut world = running(seed, 3);
         world.store().stalls_until = world.now + LEASE * 55 / 100;
         world.run(LEASE * 2);

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use crate::broadcast_checker::{Checked, Verdict};
 use crate::steps::Steps;
-use crate::support::{millis, plain, seconds};
+use crate::support::{millis, plain, seconds, seeds, seeds_of_kinds};
 use seafoam_proto::{Notice, Time};
 use seafoam_sim::{Age, Delay, Random, World, parallel};
 
@@ -54,7 +54,7 @@ fn cut_at_full_rate(seed: u64, nodes: usize, length: usize, cut: u64) -> Verdict
 #[test]
 fn a_member_catches_up_after_a_cut_at_the_documented_rate() {
     for (nodes, length, cut) in [(3, 40, 5), (3, 40, 7), (3, 256, 5), (6, 100, 7)] {
-        for seed in 0..3 {
+        for seed in seeds(0..3) {
             let verdict = cut_at_full_rate(seed, nodes, length, cut);
             assert_eq!(verdict.lost, 0, "seed {seed}, {nodes} nodes, {length} bytes, {cut} s");
         }
@@ -84,7 +84,7 @@ fn after_an_unheard_broadcast(seed: u64) -> Checked {
 
 #[test]
 fn members_that_never_probe_the_origin_learn_of_a_loss() {
-    for seed in 0..3 {
+    for seed in seeds(0..3) {
         let verdict = after_an_unheard_broadcast(seed).conclude();
         assert_eq!((verdict.lost, verdict.silent), (11, [].into()), "seed {seed}");
     }
@@ -92,7 +92,7 @@ fn members_that_never_probe_the_origin_learn_of_a_loss() {
 
 #[test]
 fn broadcasts_after_a_leave_are_delivered_by_close() {
-    for seed in 0..5 {
+    for seed in seeds_of_kinds(2, 0..5) {
         let mut checked = formed(seed, &[1, 1, 1, 2, 2], Age::default());
         checked.leave(1);
         checked.run(millis(seed * 700));
@@ -396,7 +396,7 @@ fn check_stories(seeds: Range<u64>) {
 
 #[test]
 fn each_broadcast_arrives_or_is_reported() {
-    check_stories(0..12);
+    check_stories(seeds_of_kinds(3, 0..12));
 }
 
 #[test]

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use crate::steps::Steps;
-use crate::support::{heard, joined, millis, name_of, plain, total};
+use crate::support::{heard, joined, millis, name_of, plain, seeds, total};
 use seafoam_proto::{ErrorCode, Event, Notice, limits};
 use seafoam_sim::World;
 
@@ -43,7 +43,7 @@ fn a_broadcast_right_after_a_mass_join_reaches_all() {
 
 #[test]
 fn a_member_that_was_isolated_receives_the_broadcast_afterwards() {
-    for seed in 0..10 {
+    for seed in seeds(0..10) {
         let mut world = joined(seed, plain(), 20);
         world.run(millis(3000));
         (0..19).for_each(|other| world.network.cut_one_way(other, 19));
@@ -91,7 +91,7 @@ fn a_newcomer_does_not_receive_earlier_broadcasts() {
 
 #[test]
 fn a_newcomer_does_not_receive_a_broadcast_that_is_still_spreading() {
-    for seed in 0..10 {
+    for seed in seeds(0..10) {
         let mut world = joined(seed, plain(), 2);
         world.run(millis(3000));
         world.broadcast(0, "before");

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use crate::steps::Steps;
-use crate::support::{listing, millis, plain, seconds, started, wait_for_leader};
+use crate::support::{listing, millis, plain, seconds, seeds, started, wait_for_leader};
 use crate::task_calls::{Call, running, timed};
 use seafoam_proto::{ErrorCode, LogLevel, Result, limits};
 use seafoam_sim::cluster::Ticket;
@@ -532,7 +532,7 @@ fn a_cluster_without_claims_sends_nothing_about_them() {
 
 #[test]
 fn no_fault_gives_a_name_a_second_winner() {
-    for seed in 0..8 {
+    for seed in seeds(0..8) {
         let outcome = swarm_claims::run(seed);
         assert!(outcome.violations.is_empty() && outcome.counts[0].1 > 0, "{seed}: {outcome:?}");
     }

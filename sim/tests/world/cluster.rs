@@ -4,7 +4,7 @@
 use crate::steps::Steps;
 use crate::support::{
     assert_crash_is_reported, assert_repeats, cluster, deaths, heard, is_death, joined, millis,
-    name_of, plain, restart_unnoticed, seconds, split, started, status_events, traffic,
+    name_of, plain, restart_unnoticed, seconds, seeds, split, started, status_events, traffic,
 };
 use seafoam_proto::{Event, EventKind, NodeStatus};
 use seafoam_sim::{Bursts, World};
@@ -26,7 +26,7 @@ fn the_same_seed_gives_the_same_world() {
 #[test]
 fn a_crash_is_reported_by_all_within_three_seconds() {
     for (count, runs) in [(2, 20), (3, 20), (6, 20), (20, 5), (100, 2)] {
-        for seed in 0..runs {
+        for seed in seeds(0..runs) {
             assert_crash_is_reported(cluster(seed, count));
         }
     }
@@ -44,7 +44,7 @@ fn packet_loss_causes_no_false_deaths() {
 
 #[test]
 fn a_process_paused_for_a_second_is_not_declared_dead() {
-    for seed in 0..10 {
+    for seed in seeds(0..10) {
         let mut world = cluster(seed, 12);
         world.pause(5, seconds(1));
         world.run(seconds(10));

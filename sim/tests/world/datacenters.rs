@@ -4,8 +4,8 @@ use std::collections::BTreeSet;
 
 use crate::steps::Steps;
 use crate::support::{
-    deaths, has_leader, millis, name_of, names_of, plain, plain_or_encrypted, seconds, split,
-    started,
+    deaths, has_leader, millis, name_of, names_of, plain, plain_or_encrypted, seconds, seeds,
+    seeds_of_kinds, split, started,
 };
 use seafoam_proto::{Config, Event, EventKind, NodeStatus};
 use seafoam_sim::{Delay, World, swarm_regions};
@@ -78,7 +78,7 @@ fn traffic_between_datacenters_at_rest_does_not_grow_with_their_size() {
 
 #[test]
 fn both_datacenters_report_a_death_within_three_seconds() {
-    for seed in 0..4 {
+    for seed in seeds(0..4) {
         let mut world = world_of(seed, &[20, 20]);
         for victim in [5, 25] {
             world.seen.clear();
@@ -91,7 +91,7 @@ fn both_datacenters_report_a_death_within_three_seconds() {
 
 #[test]
 fn an_isolated_datacenter_is_reported_once_and_before_its_members() {
-    for seed in 0..4 {
+    for seed in seeds(0..4) {
         let mut world = world_of(seed, &[20, 20]);
         let (left, right) = split(40, 20);
         world.network.partition(&left, &right);
@@ -141,7 +141,7 @@ fn broadcasts_reach_all_members_over_a_slow_lossy_link() {
 
 #[test]
 fn a_datacenter_is_not_lost_if_all_its_bridges_fail_at_once() {
-    for seed in 0..3 {
+    for seed in seeds(0..3) {
         let mut world = world_of(seed, &[12, 12]);
         let number = 1;
         let mut names: Vec<_> = (12..24).collect();
@@ -163,7 +163,7 @@ fn a_datacenter_is_not_lost_if_all_its_bridges_fail_at_once() {
 
 #[test]
 fn a_datacenter_is_lost_if_all_its_processes_die_and_back_after_their_restart() {
-    for seed in 0..3 {
+    for seed in seeds(0..3) {
         let mut world = world_of(seed, &[6, 6]);
         for node in 6..12 {
             world.crash(node);
@@ -190,7 +190,7 @@ fn a_datacenter_is_lost_if_all_its_processes_die_and_back_after_their_restart() 
 /// of its own datacenter. It must not list the silent members as healthy forever.
 #[test]
 fn a_newcomer_does_not_keep_a_datacenter_that_fails_while_it_joins() {
-    for seed in 0..20 {
+    for seed in seeds(0..20) {
         let silent = || {
             let mut world = world_of(seed, &[3, 2]);
             world.vanish(3);
@@ -218,7 +218,7 @@ fn a_newcomer_does_not_keep_a_datacenter_that_fails_while_it_joins() {
 /// the other datacenter must detect its death.
 #[test]
 fn another_datacenter_detects_the_death_of_a_member_that_its_own_removed() {
-    for seed in 0..5 {
+    for seed in seeds(0..5) {
         let mut world = world_of(seed, &[2, 3]);
         let name = name_of(2);
         remove(&mut world, 3..5, &name);
@@ -234,7 +234,7 @@ fn another_datacenter_detects_the_death_of_a_member_that_its_own_removed() {
 /// large enough to judge alone, so the other datacenter waits for a verdict that never arrives.
 #[test]
 fn another_datacenter_detects_a_death_after_a_removal_during_the_suspicion() {
-    for seed in 0..5 {
+    for seed in seeds(0..5) {
         let mut world = world_of(seed, &[6, 6]);
         let (gone, name) = (11, name_of(11));
         world.crash(gone);
@@ -253,7 +253,7 @@ fn another_datacenter_detects_a_death_after_a_removal_during_the_suspicion() {
 /// receives no update about its death, only tables that do not list it.
 #[test]
 fn another_datacenter_detects_a_death_after_a_removal_by_a_large_datacenter() {
-    for seed in 0..5 {
+    for seed in seeds(0..5) {
         let mut world = world_of(seed, &[6, 6]);
         let (gone, name) = (11, name_of(11));
         remove(&mut world, 6..11, &name);
@@ -273,7 +273,7 @@ fn remove(world: &mut World, by: std::ops::Range<usize>, name: &str) {
 
 #[test]
 fn the_death_of_the_only_node_of_a_datacenter_is_reported_for_the_node() {
-    for seed in 0..5 {
+    for seed in seeds(0..5) {
         let mut world = world_of(seed, &[8, 1]);
         world.vanish(8);
         world.wait_until_dead(8, seconds(6));
@@ -353,7 +353,7 @@ fn valid(world: &World) -> Vec<usize> {
 
 #[test]
 fn a_datacenter_that_cannot_send_loses_its_quorum() {
-    for seed in 0..4 {
+    for seed in seeds_of_kinds(2, 0..4) {
         let mut world = with_voters(seed, plain_or_encrypted(seed), &[5, 5, 5]);
         for from in 0..5 {
             (5..15).for_each(|to| world.network.cut_one_way(from, to));
@@ -369,7 +369,7 @@ fn a_datacenter_that_cannot_send_loses_its_quorum() {
 
 #[test]
 fn a_datacenter_is_not_lost_if_most_of_its_members_fail_together() {
-    for seed in 0..4 {
+    for seed in seeds(0..4) {
         let mut world = world_of(seed, &[6, 30]);
         (6..31).for_each(|node| world.vanish(node));
         world.run(seconds(40));
@@ -401,7 +401,7 @@ fn a_reaped_datacenter_returns_through_the_seeds() {
 
 #[test]
 fn a_leader_follows_as_soon_as_the_preferred_datacenter_is_lost() {
-    for seed in 0..3 {
+    for seed in seeds(0..3) {
         let mut world = with_voters(seed, plain().prefer_datacenters(vec![1_u8, 2]), &[60, 2, 1]);
         assert!(world.leader() < 60);
         (0..60).for_each(|node| world.vanish(node));
@@ -413,7 +413,7 @@ fn a_leader_follows_as_soon_as_the_preferred_datacenter_is_lost() {
 
 #[test]
 fn each_promise_holds_while_random_regions_fail() {
-    for seed in 0..6 {
+    for seed in seeds(0..6) {
         let outcome = swarm_regions::run(seed);
         assert_eq!(outcome.violations, [""; 0], "seed {seed}: {}", outcome.drawn);
     }
@@ -498,7 +498,7 @@ fn leader_of(world: &World, side: &[usize]) -> Option<usize> {
 
 #[test]
 fn datacenters_keep_and_replace_their_leaders_during_a_cut_but_decide_no_claims() {
-    for seed in 0..4 {
+    for seed in seeds(0..4) {
         let mut world = with_two_leaders(seed);
         let tenures = world.tenures().len();
         world.network.partition(&SIDES[0], &SIDES[1]);

@@ -3,7 +3,9 @@
 use std::time::Duration;
 
 use crate::steps::Steps;
-use crate::support::{deaths, in_some_phase, millis, plain, seconds, split, status_events, whole};
+use crate::support::{
+    deaths, in_some_phase, millis, plain, seconds, seeds_of_kinds, split, status_events, whole,
+};
 use seafoam_proto::{Event, NodeStatus, TcpProbeResult};
 use seafoam_sim::{Delay, World};
 
@@ -62,7 +64,7 @@ fn both_sides_of_a_partition_report_the_other_within_the_documented_times() {
 #[test]
 fn a_briefly_isolated_node_declares_nobody_dead() {
     for (count, cut) in [(3, 10), (5, 20)] {
-        for seed in 0..10 {
+        for seed in seeds_of_kinds(2, 0..10) {
             let mut world = in_some_phase(seed, count);
             world.network.silence(0, true);
             world.run(seconds(cut));
@@ -183,7 +185,7 @@ fn pauses_deaths_and_partitions_cause_no_udp_warning() {
 /// All TCP probes of one node get forged refusals while another process is paused.
 #[test]
 fn a_paused_process_is_not_declared_dead_because_of_forged_refusals() {
-    for seed in 0..20 {
+    for seed in seeds_of_kinds(2, 0..20) {
         let mut world = in_some_phase(seed, 3);
         world.pause(1, millis(1100));
         for _ in 0..1100 {
@@ -269,7 +271,7 @@ fn nodes_that_all_lack_processor_time_report_a_death_and_no_other() {
 
 #[test]
 fn regularly_paused_nodes_report_a_crash_and_their_overload() {
-    for seed in 0..5 {
+    for seed in seeds_of_kinds(2, 0..5) {
         let mut world = in_some_phase(seed, 5);
         let (others, gone) = split(5, 4);
         for round in 0..12 {
@@ -294,7 +296,7 @@ fn regularly_paused_nodes_report_a_crash_and_their_overload() {
 #[test]
 fn a_node_that_lacks_processor_time_suspects_nobody() {
     for period in [200, 500, 1000, 2500] {
-        for seed in 0..3 {
+        for seed in seeds_of_kinds(2, 0..3) {
             let mut world = in_some_phase(seed, 5);
             starve(&mut world, &[0], (period, seconds(120)), |_| false);
             let raised = world.stats(0).map(|stats| stats.suspicions_raised);
@@ -307,7 +309,7 @@ fn a_node_that_lacks_processor_time_suspects_nobody() {
 #[test]
 fn a_link_that_becomes_slow_is_learned_after_a_few_pings() {
     for delay in [150, 300, 600] {
-        for seed in 0..10 {
+        for seed in seeds_of_kinds(2, 0..10) {
             let mut world = in_some_phase(seed, 5);
             world.network.delay = Delay::Uniform(millis(delay), millis(delay + delay / 10));
             world.run(seconds(30));

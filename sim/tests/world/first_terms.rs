@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use crate::steps::Steps;
-use crate::support::{has_leader, listing, millis, seconds};
+use crate::support::{has_leader, listing, millis, seconds, seeds};
 use seafoam_sim::World;
 
 /// Starts lighthouses with empty disks one after the other, then two more nodes. Returns the time from the
@@ -52,7 +52,7 @@ fn the_first_leader_of_a_new_cluster_keeps_its_term() {
 
 #[test]
 fn a_lighthouse_that_lost_its_disk_does_not_end_the_term() {
-    for seed in 0..20 {
+    for seed in seeds(0..20) {
         let mut world = World::new(seed, listing(0..3));
         begin(&mut world, 3, millis);
         world.run(seconds(10));
@@ -71,7 +71,7 @@ fn a_lighthouse_that_lost_its_disk_does_not_end_the_term() {
 /// After a change of the list, each lighthouse asks for the highest known term, at different times.
 #[test]
 fn the_first_leader_after_a_change_of_the_list_keeps_its_term() {
-    for seed in 0..20 {
+    for seed in seeds(0..20) {
         let mut world = World::new(seed, listing(0..3));
         begin(&mut world, 3, millis);
         world.run(seconds(10));

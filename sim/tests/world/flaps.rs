@@ -4,7 +4,7 @@ use seafoam_proto::{Event, NodeStatus};
 use seafoam_sim::World;
 
 use crate::steps::Steps;
-use crate::support::{name_of, plain, seconds, started};
+use crate::support::{name_of, plain, seconds, seeds, started};
 
 const NODES: usize = 40;
 const GRAY: usize = NODES - 1;
@@ -30,7 +30,7 @@ fn told(world: &World, wanted: NodeStatus) -> Vec<String> {
 
 #[test]
 fn a_host_with_heavy_outbound_loss_causes_little_traffic() {
-    for seed in 0..3 {
+    for seed in seeds(0..3) {
         let mut world = cluster(seed);
         let minute = |world: &mut World| {
             let before = world.datagrams;
@@ -52,7 +52,7 @@ fn a_host_with_heavy_outbound_loss_causes_little_traffic() {
 
 #[test]
 fn a_flapping_host_that_dies_is_declared_dead() {
-    for seed in 0..3 {
+    for seed in seeds(0..3) {
         let mut world = cluster(seed);
         world.network.spoil(GRAY, 800, 0);
         world.run(seconds(60));
@@ -65,7 +65,7 @@ fn a_flapping_host_that_dies_is_declared_dead() {
 /// next 20 seconds, repeatedly.
 #[test]
 fn each_outage_causes_one_dead_event_at_each_other_member() {
-    for seed in 0..3 {
+    for seed in seeds(0..3) {
         let mut world = cluster(seed);
         for _ in 0..3 {
             world.network.spoil(GRAY, 0, 1000);

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use crate::reachability::CUTS;
 use crate::steps::Steps;
-use crate::support::{millis, name_of, plain, seconds};
+use crate::support::{millis, name_of, plain, seconds, seeds, seeds_of_kinds};
 use seafoam_proto::{GroupEvent, Notice};
 use seafoam_sim::{Delay, Random, World};
 
@@ -178,7 +178,7 @@ fn a_newcomer_asks_a_member_that_leaves_for_the_last_entries() {
 
 #[test]
 fn processes_that_start_together_are_ready_at_once() {
-    for seed in 0..50 {
+    for seed in seeds(0..50) {
         let mut all = Programs::start(seed, 12);
         for (node, state) in (0..).zip(&mut all.states) {
             state.insert(node);
@@ -206,7 +206,7 @@ fn a_process_that_was_alone_exchanges_its_state_when_it_finds_others() {
 
 #[test]
 fn a_newcomer_asks_another_member_if_the_first_one_hangs() {
-    for seed in 0..20 {
+    for seed in seeds_of_kinds(3, 0..20) {
         let mut all = Programs::start(seed, 3);
         all.run(seconds(5));
         all.states.iter_mut().for_each(|state| _ = state.insert(5));
@@ -245,7 +245,7 @@ fn few_members_of_a_large_group_exchange_their_state_with_a_newcomer() {
 
 #[test]
 fn a_newcomer_gets_what_is_published_while_it_joins() {
-    for seed in 0..20 {
+    for seed in seeds(0..20) {
         let mut all = Programs::start(seed, 4);
         all.run(seconds(4));
         all.world.network.delay = Delay::Uniform(millis(1), millis(40));
@@ -385,7 +385,7 @@ fn calls_do_not_wait_for_a_member_that_sends_after_it_has_left() {
 
 #[test]
 fn parts_that_began_separately_exchange_their_state_when_they_meet() {
-    for seed in 0..3 {
+    for seed in seeds(0..3) {
         let mut all = Programs::start(seed, 0);
         for _ in 0..3 {
             let founder = all.add(&[]);

@@ -7,7 +7,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use crate::steps::Steps;
-use crate::support::{listing, millis, plain, seconds};
+use crate::support::{listing, millis, plain, seconds, seeds};
 use seafoam_proto::{Config, ErrorCode, GroupEvent};
 use seafoam_sim::World;
 
@@ -173,7 +173,7 @@ impl Workers {
 
 #[test]
 fn no_key_is_without_a_worker_when_others_start() {
-    for seed in 0..20 {
+    for seed in seeds(0..20) {
         let mut all = Workers::start(seed, 3);
         all.run(seconds(5));
         all.assert_divided(KEYS);
@@ -192,7 +192,7 @@ fn no_key_is_without_a_worker_when_others_start() {
 
 #[test]
 fn processes_that_start_together_begin_with_their_own_keys() {
-    for seed in 0..20 {
+    for seed in seeds(0..20) {
         let mut all = Workers::new(seed, plain());
         for _ in 0..5 {
             all.add_worker();
@@ -249,7 +249,7 @@ fn a_key_goes_to_a_worker_that_lists_it() {
 
 #[test]
 fn the_owner_of_a_key_is_its_worker_on_every_member() {
-    for seed in 0..5 {
+    for seed in seeds(0..5) {
         let mut all = Workers::new(seed, plain());
         for weight in [1, 2, 4] {
             let node = all.add();

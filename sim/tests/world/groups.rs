@@ -8,7 +8,7 @@ use seafoam_proto::{Config, GroupEvent, NodeStatus, Notice};
 use seafoam_sim::{Delay, Random, World};
 
 use crate::steps::Steps;
-use crate::support::{joined, millis, name_of, node_named, seconds};
+use crate::support::{joined, millis, name_of, node_named, seconds, seeds};
 
 const LONG: Duration = seconds(20);
 
@@ -110,7 +110,7 @@ fn messages_of_any_size_arrive_in_order() {
 /// and has every message that the sender was told is delivered.
 #[test]
 fn no_fault_loses_a_confirmed_message_or_changes_the_order() {
-    for seed in 0..40 {
+    for seed in seeds(0..40) {
         let mut random = Random::new(seed);
         let (mut world, mut groups) = chat(seed, 5);
         world.network.loss_permille = random.below(100);

@@ -1,7 +1,7 @@
 //! Heartbeats between members at rest.
 
 use crate::steps::Steps;
-use crate::support::{deaths, listing, millis, plain, seconds, traffic, whole};
+use crate::support::{deaths, listing, millis, plain, seconds, seeds, traffic, whole};
 use seafoam_proto::{Config, Event};
 use seafoam_sim::World;
 
@@ -41,7 +41,7 @@ fn a_cluster_at_rest_detects_a_silent_host_and_no_other() {
 /// probes often.
 #[test]
 fn the_probe_interval_may_differ_between_members() {
-    for seed in 0..10 {
+    for seed in seeds(0..10) {
         let mut world = at_rest(seed, 6);
         for node in [1, 3] {
             let settings = plain()

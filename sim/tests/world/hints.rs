@@ -2,13 +2,13 @@
 //! ones are not reported.
 
 use crate::steps::Steps;
-use crate::support::{deaths, in_some_phase, millis};
+use crate::support::{deaths, in_some_phase, millis, seeds_of_kinds};
 use seafoam_sim::World;
 
 #[test]
 fn a_killed_process_is_declared_dead_by_all_within_two_seconds() {
-    for (count, seeds) in [(2, 40), (3, 40), (5, 40), (30, 20)] {
-        for seed in 0..seeds {
+    for (count, runs) in [(2, 40), (3, 40), (5, 40), (30, 20)] {
+        for seed in seeds_of_kinds(2, 0..runs) {
             let mut world = in_some_phase(seed, count);
             world.crash(count - 1);
             world.wait_until_dead(count - 1, millis(2000));
@@ -32,7 +32,7 @@ fn a_process_paused_for_up_to_eight_seconds_is_not_declared_dead() {
 
 #[test]
 fn a_hung_process_is_declared_dead_after_the_suspicion_timeout_and_rejoins() {
-    for seed in 0..5 {
+    for seed in seeds_of_kinds(2, 0..5) {
         let mut world = in_some_phase(seed, 10);
         world.pause(4, millis(30_000));
         let spared = world.run_until(millis(9_500), |world| deaths(world) > 0);
@@ -44,7 +44,7 @@ fn a_hung_process_is_declared_dead_after_the_suspicion_timeout_and_rejoins() {
 
 #[test]
 fn a_briefly_isolated_host_is_not_declared_dead() {
-    for seed in 0..20 {
+    for seed in seeds_of_kinds(2, 0..20) {
         let mut world = in_some_phase(seed, 20);
         world.isolate(19);
         world.run(millis(1400));
@@ -57,7 +57,7 @@ fn a_briefly_isolated_host_is_not_declared_dead() {
 
 #[test]
 fn a_vanished_host_is_declared_dead_by_all_within_three_seconds() {
-    for seed in 0..20 {
+    for seed in seeds_of_kinds(2, 0..20) {
         let mut world = in_some_phase(seed, 20);
         world.vanish(19);
         world.wait_until_dead(19, millis(3000));

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use crate::steps::Steps;
 use crate::support::{
-    cluster, millis, name_of, plain, plain_or_encrypted, seconds, started, whole,
+    cluster, millis, name_of, plain, plain_or_encrypted, seconds, seeds_of_kinds, started, whole,
 };
 use crate::task_calls::{Call, one_machine, running};
 use seafoam_proto::api::task::LockOptions;
@@ -68,7 +68,7 @@ fn changes(world: &World, except: usize) -> usize {
 /// gone.
 #[test]
 fn a_killed_process_is_declared_dead_although_a_new_one_has_its_address() {
-    for seed in 0..60 {
+    for seed in seeds_of_kinds(3, 0..60) {
         let others = 2 + (seed as usize % 3) * 4;
         let mut world = cluster(seed, others);
         let node = start_named(&mut world, "old", &[0], 0);
@@ -88,7 +88,7 @@ fn a_killed_process_is_declared_dead_although_a_new_one_has_its_address() {
 
 #[test]
 fn a_newcomer_closes_if_a_running_process_has_its_name() {
-    for seed in 0..120 {
+    for seed in seeds_of_kinds(12, 0..120) {
         let mut world = whole(seed, plain_or_encrypted(seed), 1 + seed as usize % 6);
         let first = start_named(&mut world, TWIN, &[0], 0);
         world.run(seconds(5));
@@ -113,7 +113,7 @@ fn a_newcomer_closes_if_a_running_process_has_its_name() {
 
 #[test]
 fn the_members_do_not_notice_a_newcomer_that_changes_its_record_while_it_checks_its_name() {
-    for seed in 0..8 {
+    for seed in seeds_of_kinds(2, 0..8) {
         let mut world = whole(seed, plain_or_encrypted(seed), 3);
         let first = start_named(&mut world, TWIN, &[0], 0);
         world.run(seconds(5));
@@ -132,7 +132,7 @@ fn the_members_do_not_notice_a_newcomer_that_changes_its_record_while_it_checks_
 #[test]
 fn a_process_that_restarts_on_another_host_keeps_its_name() {
     let mut longest = [Duration::ZERO; 2];
-    for seed in 0..120 {
+    for seed in seeds_of_kinds(12, 0..120) {
         let mut world = whole(seed, plain_or_encrypted(seed), 5);
         let first = start_named(&mut world, TWIN, &[0], 0);
         world.run(seconds(5));
@@ -157,7 +157,7 @@ fn a_process_that_restarts_on_another_host_keeps_its_name() {
 
 #[test]
 fn one_of_two_processes_that_start_together_with_one_name_stays() {
-    for seed in 0..300 {
+    for seed in seeds_of_kinds(12, 0..300) {
         let mut world = whole(seed, plain_or_encrypted(seed), 1 + seed as usize % 4);
         let there = world.nodes();
         let apart = [0, 100, 700, 3000, 20_000, 200_000, 1_000_000][seed as usize % 7];
@@ -191,7 +191,7 @@ fn a_lone_new_node_keeps_its_name_against_a_later_one_whichever_makes_the_contac
 
 #[test]
 fn workers_that_inherit_a_name_yield_to_its_holder_although_they_meet_each_other_first() {
-    for seed in 0..16 {
+    for seed in seeds_of_kinds(2, 0..16) {
         let mut world = World::new(seed, plain_or_encrypted(seed));
         let holder = start_named(&mut world, TWIN, &[], 0);
         world.run(seconds(5));
@@ -234,7 +234,7 @@ fn a_node_begins_no_work_before_it_knows_that_its_name_is_free() {
 /// The members find the new process by their pings to the old one.
 #[test]
 fn a_restarted_member_without_seeds_is_alive_with_its_metadata() {
-    for seed in 0..20 {
+    for seed in seeds_of_kinds(2, 0..20) {
         let mut world = whole(seed, plain_or_encrypted(seed), 4);
         world.configure(plain_or_encrypted(seed).meta("zone-a"));
         let node = start_named(&mut world, TWIN, &[0], 0);
@@ -328,7 +328,7 @@ fn successor_that_meets_the_cluster_late(seed: u64) -> World {
 
 #[test]
 fn a_successor_that_has_met_another_new_process_still_waits_for_its_name() {
-    for seed in 0..24 {
+    for seed in seeds_of_kinds(6, 0..24) {
         let mut world = successor_that_meets_the_cluster_late(seed);
         let (from, to) = [(4, 0), (4, 1), (5, 0), (5, 1), (0, 4), (1, 5)][seed as usize % 6];
         world.contact(from, &[to]);
@@ -347,7 +347,7 @@ fn a_successor_that_has_met_another_new_process_still_waits_for_its_name() {
 
 #[test]
 fn a_successor_is_outside_until_it_has_the_table_of_the_cluster() {
-    for seed in 0..4 {
+    for seed in seeds_of_kinds(2, 0..4) {
         let mut world = replicas(seed, plain_or_encrypted(seed));
         start_replica(&mut world, 4, &[1]);
         world.run(seconds(2));

@@ -8,7 +8,7 @@ use crate::arbiter::{
     trouble, worker,
 };
 use crate::steps::Steps;
-use crate::support::{millis, seconds};
+use crate::support::{millis, seconds, seeds};
 use crate::task_calls::{Call, leased, postgres};
 
 /// Returns a world in which node 0 leads, and wants nothing.
@@ -41,7 +41,7 @@ fn an_isolated_worker_gets_its_job_and_both_sides_report_it() {
 
 #[test]
 fn a_holder_keeps_its_job_through_a_partition() {
-    for seed in 0..4 {
+    for seed in seeds(0..4) {
         let mut world = running(seed, 3);
         let holder = worker(&world).unwrap();
         let token = term_of_job(&world, holder, JOB);
@@ -88,7 +88,7 @@ fn candidates_that_cannot_write_do_not_block_the_job() {
 
 #[test]
 fn without_peers_a_job_outlasts_its_leader_and_moves_after_its_holder() {
-    for seed in 0..8 {
+    for seed in seeds(0..8) {
         let mut world = with_web_process(seed, false);
         for _ in 0..3 {
             start(&mut world);
@@ -118,7 +118,7 @@ fn without_peers_a_job_outlasts_its_leader_and_moves_after_its_holder() {
 
 #[test]
 fn without_peers_the_lead_goes_to_an_application_that_waits_for_it() {
-    for seed in 0..8 {
+    for seed in seeds(0..8) {
         let mut world = with_web_process(seed, false);
         for _ in 0..2 {
             let node = world.start(&[]);

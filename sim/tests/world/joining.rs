@@ -7,13 +7,13 @@ use seafoam_proto::{Config, LogLevel, NodeStatus};
 use seafoam_sim::World;
 
 use crate::steps::Steps;
-use crate::support::{deaths, millis, name_of, plain, seconds, status_events};
+use crate::support::{deaths, millis, name_of, plain, seconds, seeds, status_events};
 
 /// A newcomer with a configured name lists the node that it joined through before that node lists
 /// the newcomer.
 #[test]
 fn a_node_that_leaves_right_after_another_joined_is_reported_as_left() {
-    for seed in 0..50 {
+    for seed in seeds(0..50) {
         let mut world = World::new(seed, plain());
         let (first, second) = (world.start(&[]), world.start(&[]));
         world.start_as(first, "first", &[]);
@@ -28,7 +28,7 @@ fn a_node_that_leaves_right_after_another_joined_is_reported_as_left() {
 
 #[test]
 fn a_node_that_is_refused_because_tables_are_full_learns_it() {
-    for seed in 0..10 {
+    for seed in seeds(0..10) {
         let mut world = World::new(seed, plain().max_members(3_u32));
         world.watch();
         world.start_many(3);
@@ -127,7 +127,7 @@ fn tables_that_share_their_entries_behave_like_separate_ones() {
 
 #[test]
 fn replicas_whose_seed_is_a_load_balancer_form_one_cluster() {
-    for seed in 0..200 {
+    for seed in seeds(0..200) {
         let mut world = World::new(seed, plain());
         let balancer = world.add_balancer();
         // Their first attempts fail, so all become reachable together.

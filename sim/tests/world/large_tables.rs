@@ -14,7 +14,7 @@ use seafoam_sim::{Delay, Random};
 use crate::groups::join;
 use crate::steps::Steps;
 use crate::subjects::{Chat, LONG, MOMENT};
-use crate::support::{millis, seconds};
+use crate::support::{millis, seconds, seeds_of_kinds};
 
 /// The key of an entry and the name of its member.
 type Entry = (Arc<str>, Arc<str>);
@@ -153,7 +153,7 @@ fn no_step_is_long_with_400_000_entries() {
 
 #[test]
 fn events_stay_exact_if_the_table_changes_between_slices() {
-    for seed in 0..6 {
+    for seed in seeds_of_kinds(2, 0..6) {
         let (mut chat, mut random) = (Chat::new(2), Random::new(seed));
         (0..2).for_each(|node| chat.fill(node, 0..3000, 0));
         chat.world.run(LONG);

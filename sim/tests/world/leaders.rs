@@ -3,7 +3,9 @@
 use std::time::Duration;
 
 use crate::steps::Steps;
-use crate::support::{has_leader, listing, millis, name_of, plain, seconds, started, with_disks};
+use crate::support::{
+    has_leader, listing, millis, name_of, plain, seconds, seeds, started, with_disks,
+};
 use seafoam_proto::unstable::HoldKey;
 use seafoam_proto::{Event, EventKind, NodeRank};
 use seafoam_sim::{Random, Tenure, World};
@@ -30,7 +32,7 @@ fn hand_over(world: &mut World, leader: usize, heir: usize) {
 
 #[test]
 fn all_nodes_agree_on_one_leader() {
-    for seed in 0..10 {
+    for seed in seeds(0..10) {
         let (mut world, leader) = led(seed, 7);
         let name = name_of(leader);
         world.run(seconds(2));
@@ -62,7 +64,7 @@ fn no_node_reports_the_loss_of_a_leader_at_rest() {
 
 #[test]
 fn a_killed_leader_is_replaced_after_its_lease() {
-    for seed in 0..20 {
+    for seed in seeds(0..20) {
         let (mut world, leader) = led(seed, 7);
         world.run(millis(1000 + 137 * seed));
         world.crash(leader);
@@ -78,7 +80,7 @@ fn a_killed_leader_is_replaced_after_its_lease() {
 
 #[test]
 fn a_leader_that_resigns_is_replaced_at_once() {
-    for seed in 0..20 {
+    for seed in seeds(0..20) {
         let (mut world, leader) = led(seed, 7);
         world.run(seconds(3));
         world.resign(leader, None, 9).unwrap().unwrap();
@@ -91,7 +93,7 @@ fn a_leader_that_resigns_is_replaced_at_once() {
 
 #[test]
 fn leadership_is_transferred_to_the_chosen_node() {
-    for seed in 0..20 {
+    for seed in seeds(0..20) {
         let (mut world, leader) = led(seed, 7);
         world.run(seconds(3));
         let heir = (leader + 3) % 7;
@@ -111,7 +113,7 @@ fn seek(world: &mut World, node: usize, seeks: bool) {
 /// the leader transfers it to that node. If both programs wait, the leader keeps it.
 #[test]
 fn a_node_that_wants_leadership_gets_it_from_one_that_does_not() {
-    for seed in 0..20 {
+    for seed in seeds(0..20) {
         let (mut world, leader) = led(seed, 7);
         world.run(seconds(5));
         let heir = (leader + 3) % 7;
@@ -192,7 +194,7 @@ fn pauses_below_the_lease_rarely_depose_a_leader() {
 
 #[test]
 fn a_paused_leader_does_not_lead_when_it_resumes() {
-    for seed in 0..10 {
+    for seed in seeds(0..10) {
         let (mut world, leader) = led(seed, 7);
         world.run(seconds(2));
         world.pause(leader, seconds(6));
@@ -208,7 +210,7 @@ fn a_paused_leader_does_not_lead_when_it_resumes() {
 
 #[test]
 fn a_minority_has_no_leader() {
-    for seed in 0..10 {
+    for seed in seeds(0..10) {
         let (mut world, leader) = led(seed, 7);
         world.run(seconds(2));
         // The leader's side of the partition has one lighthouse.
@@ -230,7 +232,7 @@ fn a_minority_has_no_leader() {
 
 #[test]
 fn packet_loss_does_not_depose_a_leader() {
-    for seed in 0..4 {
+    for seed in seeds(0..4) {
         let (mut world, leader) = led(seed, 7);
         world.network.loss_permille = 100;
         world.run(seconds(600));
@@ -242,7 +244,7 @@ fn packet_loss_does_not_depose_a_leader() {
 
 #[test]
 fn a_rolling_restart_of_the_lighthouses_keeps_the_leader() {
-    for seed in 0..6 {
+    for seed in seeds(0..6) {
         let (mut world, leader) = led(seed, 7);
         for node in (0..3).filter(|node| *node != leader) {
             world.run(seconds(6));
@@ -256,7 +258,7 @@ fn a_rolling_restart_of_the_lighthouses_keeps_the_leader() {
 
 #[test]
 fn the_loss_of_leadership_is_reported_before_the_next_leader() {
-    for seed in 0..10 {
+    for seed in seeds(0..10) {
         let (mut world, leader) = led(seed, 5);
         world.run(seconds(2));
         world.seen.clear();
@@ -278,7 +280,7 @@ fn the_loss_of_leadership_is_reported_before_the_next_leader() {
 /// Random faults, then a healed network. `seafoam-sim run --scenario leaders` tries more seeds.
 #[test]
 fn random_faults_cause_neither_two_leaders_nor_a_repeated_term() {
-    for seed in 0..60 {
+    for seed in seeds(0..60) {
         let outcome = seafoam_sim::swarm_leaders::run(seed, seconds(60));
         assert_eq!(outcome.violations, [] as [String; 0], "seed {seed}: {}", outcome.drawn);
     }
@@ -291,7 +293,7 @@ fn a_waiting_node_gets_the_lead_after_changes_of_the_voters() {
 
 #[test]
 fn a_lighthouse_with_another_configuration_is_ignored() {
-    for seed in 0..4 {
+    for seed in seeds(0..4) {
         let mut world = World::new(seed, listing(0..3).leader_lease_millis(2000_u32));
         world.start(&[0]);
         world.configure(listing(0..3));
@@ -308,7 +310,7 @@ fn a_lighthouse_with_another_configuration_is_ignored() {
 
 #[test]
 fn candidates_that_reach_one_lighthouse_do_not_disturb_the_leader() {
-    for seed in 0..4 {
+    for seed in seeds(0..4) {
         let (mut world, leader) = led(seed, 9);
         world.run(seconds(2));
         for node in (3..9).filter(|node| *node != leader) {
@@ -324,7 +326,7 @@ fn candidates_that_reach_one_lighthouse_do_not_disturb_the_leader() {
 
 #[test]
 fn elections_continue_while_lighthouses_get_disks_one_by_one() {
-    for seed in 0..4 {
+    for seed in seeds(0..4) {
         let mut world = started(seed, listing(0..3), 5);
         world.wait_for_leader(seconds(20));
         for node in 0..3 {
@@ -343,7 +345,7 @@ fn elections_continue_while_lighthouses_get_disks_one_by_one() {
 /// for the record.
 #[test]
 fn a_leader_that_missed_the_update_learns_that_a_node_is_eligible() {
-    for seed in 0..30 {
+    for seed in seeds(0..30) {
         let (mut world, leader) = led(seed, 5);
         let configured = |eligible: bool| {
             let config = listing(0..3).without_env().multicast_enabled(false);
@@ -368,7 +370,7 @@ fn a_leader_that_missed_the_update_learns_that_a_node_is_eligible() {
 #[test]
 fn a_node_whose_clock_is_years_behind_learns_of_the_leader() {
     const YEARS_MILLIS: i64 = 50 * 365 * 24 * 3_600_000;
-    for seed in 0..4 {
+    for seed in seeds(0..4) {
         let (mut world, leader) = led(seed, 5);
         let late = (leader + 1) % 5;
         world.crash(late);

@@ -10,7 +10,7 @@ use seafoam_sim::{Happening, World};
 
 use crate::map_calls::Shared;
 use crate::steps::Steps;
-use crate::support::{cluster, deaths, millis, plain, seconds, status_events};
+use crate::support::{cluster, deaths, millis, plain, seconds, seeds, status_events};
 use crate::task_calls::{Call, deciding, leased, one_machine, postgres, running, voters};
 
 #[test]
@@ -56,7 +56,7 @@ fn all_nodes_can_leave_at_the_same_time() {
 
 #[test]
 fn a_node_that_leaves_while_it_joins_is_reported_as_left() {
-    for seed in 0..20 {
+    for seed in seeds(0..20) {
         let mut world = cluster(seed, 3);
         let newcomer = world.start(&[0]);
         let alive = |world: &World| world.status(newcomer, 0) == Some(NodeStatus::Alive);
@@ -72,7 +72,7 @@ fn a_node_that_leaves_while_it_joins_is_reported_as_left() {
 
 #[test]
 fn a_leave_completes_while_other_nodes_join() {
-    for seed in 0..60 {
+    for seed in seeds(0..60) {
         let mut world = cluster(seed, 2);
         world.start(&[0]);
         world.run(Duration::from_micros(seed * 100));

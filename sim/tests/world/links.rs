@@ -4,7 +4,7 @@
 use std::time::Duration;
 
 use crate::steps::Steps;
-use crate::support::{deaths, in_some_phase, millis, name_of};
+use crate::support::{deaths, in_some_phase, millis, name_of, seeds_of_kinds};
 use seafoam_proto::{Event, Hint, LinkDirection, NodeStatus};
 use seafoam_sim::World;
 
@@ -27,8 +27,8 @@ fn within(count: usize) -> Duration {
 #[test]
 fn both_ends_report_the_start_and_the_end_of_a_one_way_link_once() {
     let mut spans = Vec::new();
-    for (count, seeds) in [(3, 20), (5, 20), (30, 12)] {
-        for seed in 0..seeds {
+    for (count, runs) in [(3, 20), (5, 20), (30, 12)] {
+        for seed in seeds_of_kinds(2, 0..runs) {
             let mut world = in_some_phase(seed, count);
             world.network.cut_one_way(1, 2); // what 1 sends does not reach 2
             let told = |world: &World| links(world).len() >= 2;
@@ -78,7 +78,7 @@ fn a_changed_direction_is_reported_again() {
 #[test]
 fn packet_loss_is_not_reported_as_a_one_way_link() {
     for permille in [50, 200] {
-        for seed in 0..4 {
+        for seed in seeds_of_kinds(2, 0..4) {
             let mut world = in_some_phase(seed, 30);
             world.network.loss_permille = permille;
             world.network.stream_loss_permille = permille;

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use crate::groups::{chat, join};
 use crate::steps::Steps;
-use crate::support::{millis, plain, seconds};
+use crate::support::{millis, plain, seconds, seeds};
 use seafoam_proto::{EventKind, GroupEvent};
 use seafoam_sim::{Random, World};
 
@@ -35,7 +35,7 @@ fn leave_and_exit(world: &mut World, node: usize) {
 /// The first long silence can count as a cut in which a sender departed.
 #[test]
 fn members_that_lack_processor_time_do_not_keep_reporting_losses() {
-    for seed in 0..5 {
+    for seed in seeds(0..5) {
         let (mut world, groups) = chat(seed, 2);
         (0..2).for_each(|node| post(&mut world, node, groups[node], 1, 10));
         world.run(seconds(6));
@@ -129,7 +129,7 @@ fn a_leave_waits_for_a_busy_reader_until_its_timeout() {
 
 #[test]
 fn a_script_runs_while_a_member_is_cut_off() {
-    for seed in 0..5 {
+    for seed in seeds(0..5) {
         let (mut world, _) = chat(seed, 3);
         world.network.silence(2, true);
         world.wait_until(seconds(10), |world| world.healthy(0) == 2);
@@ -281,7 +281,7 @@ fn start_ready(world: &mut World, seed: usize) -> (usize, u64) {
 
 #[test]
 fn five_hundred_newcomers_get_everything_after_ready_and_no_lagged() {
-    for seed in 0..50 {
+    for seed in seeds(0..50) {
         let (mut world, groups) = chat(seed, 6);
         let mut members = VecDeque::from_iter(groups.into_iter().enumerate());
         let send = |world: &mut World, &(node, group): &(usize, u64)| {
@@ -340,7 +340,7 @@ fn a_sender_that_is_found_just_after_ready_causes_lagged() {
 
 #[test]
 fn a_member_whose_message_overtakes_its_tag_learns_what_it_has_missed() {
-    for seed in 0..10 {
+    for seed in seeds(0..10) {
         let mut world = crate::support::cluster(seed, 2);
         let first = join(&mut world, 0);
         world.run(seconds(1));

@@ -10,7 +10,7 @@ use seafoam_proto::{Config, GroupEvent};
 use seafoam_sim::World;
 
 use crate::steps::Steps;
-use crate::support::{millis, seconds};
+use crate::support::{millis, seconds, seeds};
 use crate::task_calls::{deciding, one_machine};
 
 const KEYS: usize = 40;
@@ -109,7 +109,7 @@ impl Machine {
 
 #[test]
 fn the_keys_of_a_killed_leader_move_while_its_custodian_is_delayed() {
-    for seed in 0..4 {
+    for seed in seeds(0..4) {
         let (mut machine, leader) = Machine::new(seed, long_lease(), true, 1);
         machine.add_worker();
         machine.run(seconds(3));
@@ -135,7 +135,7 @@ fn the_keys_of_a_killed_leader_move_although_dormant_members_rank_first() {
 
 #[test]
 fn the_keys_of_a_leader_that_has_no_custodian_yet_move() {
-    for seed in 0..4 {
+    for seed in seeds(0..4) {
         let (mut machine, leader) = Machine::new(seed, long_lease(), true, 0);
         machine.add_worker();
         machine.divide_keys();

@@ -1,7 +1,7 @@
 //! Tags, and messages to single nodes, in virtual time.
 
 use crate::steps::Steps;
-use crate::support::{encrypted, joined, millis, name_of, plain, seconds};
+use crate::support::{encrypted, joined, millis, name_of, plain, seconds, seeds};
 use seafoam_proto::{Event, EventKind, NodeStatus, Notice, Settings};
 use seafoam_sim::World;
 
@@ -24,7 +24,7 @@ fn all_see(world: &World, of: usize, wanted: &str) -> bool {
 
 #[test]
 fn the_last_tags_of_a_member_precede_its_departure() {
-    for seed in 0..10 {
+    for seed in seeds(0..10) {
         let mut world = joined(seed, plain(), 8);
         tag(&mut world, 3, "state=draining");
         world.leave(3);
@@ -122,7 +122,7 @@ fn tags_that_fit_no_datagram_reach_all_members() {
 /// other and to the member itself.
 #[test]
 fn long_tags_do_not_delay_updates_about_the_member() {
-    for seed in 0..5 {
+    for seed in seeds(0..5) {
         let mut world = joined(seed, plain().max_datagram_bytes(508_u32), 30);
         let long = format!("a={}", "x".repeat(480));
         tag(&mut world, 3, &long);

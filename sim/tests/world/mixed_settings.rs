@@ -2,7 +2,7 @@
 //! not on its own configuration.
 
 use crate::steps::Steps;
-use crate::support::{listing, millis, plain, seconds, started};
+use crate::support::{listing, millis, plain, seconds, seeds, started};
 use seafoam_proto::{Config, Event, EventKind, NodeRank, NodeStatus, ValidityState};
 use seafoam_sim::World;
 
@@ -53,7 +53,7 @@ fn a_node_stays_valid_whatever_its_probe_interval_is() {
 
 #[test]
 fn a_slow_node_notices_a_cut_as_soon_as_the_others() {
-    for seed in 0..4 {
+    for seed in seeds(0..4) {
         let mut world = mixed(seed, listed(), listed().heartbeat_millis(10_000_u32));
         assert!(is_valid(&world, ODD), "seed {seed}");
         world.isolate(ODD);

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use crate::steps::Steps;
-use crate::support::{deaths, plain_or_encrypted, seconds, whole};
+use crate::support::{deaths, plain_or_encrypted, seconds, seeds_of_kinds, whole};
 use seafoam_proto::NodeStatus;
 use seafoam_sim::World;
 
@@ -23,7 +23,7 @@ fn all_follow(world: &World) -> bool {
 
 #[test]
 fn a_node_that_detects_its_new_address_at_once_is_never_declared_dead() {
-    for seed in 0..20 {
+    for seed in seeds_of_kinds(2, 0..20) {
         let mut world = whole(seed, plain_or_encrypted(seed), 10);
         for turn in 0..3 {
             world.move_host(MOVED, Duration::ZERO);
@@ -37,7 +37,7 @@ fn a_node_that_detects_its_new_address_at_once_is_never_declared_dead() {
 
 #[test]
 fn a_node_that_detects_its_new_address_late_is_soon_alive_again() {
-    for seed in 0..20 {
+    for seed in seeds_of_kinds(2, 0..20) {
         let mut world = whole(seed, plain_or_encrypted(seed), 10);
         world.move_host(MOVED, seconds(30));
         world.run(seconds(30));

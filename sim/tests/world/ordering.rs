@@ -4,7 +4,7 @@ use seafoam_proto::{Event, NodeStatus};
 use seafoam_sim::World;
 
 use crate::steps::Steps;
-use crate::support::{joined, millis, name_of, plain, seconds};
+use crate::support::{joined, millis, name_of, plain, seconds, seeds};
 
 /// The node that broadcasts and leaves.
 const LEAVER: usize = 1;
@@ -37,8 +37,8 @@ fn assert_in_order(world: &World, count: usize, broadcasts: usize, what: &str) {
 
 #[test]
 fn a_broadcast_arrives_before_the_leave_that_follows_it() {
-    for (count, seeds) in [(2, 100), (3, 50), (5, 50), (8, 50), (13, 20), (30, 10)] {
-        for seed in 0..seeds {
+    for (count, runs) in [(2, 100), (3, 50), (5, 50), (8, 50), (13, 20), (30, 10)] {
+        for seed in seeds(0..runs) {
             for pause in [0, 5, 30] {
                 let mut world = joined(seed, plain(), count);
                 world.broadcast(LEAVER, "last words");
@@ -73,7 +73,7 @@ fn many_broadcasts_arrive_before_the_leave_that_follows_them() {
 #[test]
 fn the_order_is_kept_under_packet_loss() {
     for count in [2, 5, 12] {
-        for seed in 0..30 {
+        for seed in seeds(0..30) {
             let mut world = joined(seed, plain(), count);
             world.network.loss_permille = 100;
             world.broadcast(LEAVER, "last words");

@@ -11,7 +11,9 @@ use seafoam_sim::{Network, World};
 
 use crate::groups::join;
 use crate::steps::Steps;
-use crate::support::{deaths, millis, name_of, names_of, plain, seconds, status_events};
+use crate::support::{
+    deaths, millis, name_of, names_of, plain, seconds, seeds, seeds_of_kinds, status_events,
+};
 use crate::task_calls::{self, deciding, leased, voters};
 
 /// The node that makes the calls, and the one behind the cut.
@@ -131,7 +133,7 @@ fn count_at_far(world: &World, kind: &str) -> usize {
 #[test]
 fn each_call_ends_within_its_bound_under_each_lasting_cut() {
     let mut late = Vec::new();
-    for seed in 0..4 {
+    for seed in seeds_of_kinds(2, 0..4) {
         for (cut_name, cut, _) in CUTS {
             for (name, bound, call) in CALLS {
                 let (mut world, group) =
@@ -177,7 +179,7 @@ fn a_lock_and_a_leave_end_within_their_timeouts_under_each_lasting_cut() {
 
 #[test]
 fn each_cut_is_reported_until_it_heals_and_loses_no_message() {
-    for seed in 0..4 {
+    for seed in seeds(0..4) {
         for (name, cut, fault) in CUTS {
             let (mut world, group) = three(seed);
             cut(&mut world.network);

@@ -9,7 +9,7 @@ mod terms;
 use std::time::Duration;
 
 use crate::steps::Steps;
-use crate::support::{listing, millis, name_of, names_of, seconds, started, with_disks};
+use crate::support::{listing, millis, name_of, names_of, seconds, seeds, started, with_disks};
 use seafoam_proto::ErrorCode;
 use seafoam_sim::{Cluster, Delay, Options, World};
 
@@ -71,7 +71,7 @@ fn all_have(world: &World, nodes: usize, version: u32) -> bool {
 #[test]
 fn a_leader_is_elected_after_a_lighthouse_is_added_or_removed() {
     let mut gaps = Vec::new();
-    for seed in 0..10 {
+    for seed in seeds(0..10) {
         let what = format!("seed {seed}");
         let (mut world, leader) = led(seed, 7);
         let (leader, gap) = change(&mut world, leader, &[0, 1, 2, 3], &what);
@@ -100,7 +100,7 @@ fn a_leader_is_elected_after_a_lighthouse_is_added_or_removed() {
 /// later. A member that was away must get the list when it joins.
 #[test]
 fn a_member_that_was_away_gets_the_new_list_when_it_joins() {
-    for seed in 0..10 {
+    for seed in seeds(0..10) {
         let what = format!("seed {seed}");
         let mut world = with_disks(seed, listing(0..1), 4);
         world.run(seconds(10));
@@ -150,7 +150,7 @@ fn the_list_cannot_change_without_disks() {
 
 #[test]
 fn a_change_is_rejected_until_all_lighthouses_have_the_previous_one() {
-    for seed in 0..4 {
+    for seed in seeds(0..4) {
         let what = format!("seed {seed}");
         let (mut world, leader) = led(seed, 7);
         let late = (0..3).find(|node| *node != leader).unwrap();
@@ -215,7 +215,7 @@ fn the_list_on_disk_survives_a_restart_of_all_nodes() {
 
 #[test]
 fn a_dead_lighthouse_can_be_replaced() {
-    for seed in 0..4 {
+    for seed in seeds(0..4) {
         let what = format!("seed {seed}");
         let (mut world, leader) = led(seed, 7);
         let dead = (0..3).find(|node| *node != leader).unwrap();
@@ -253,7 +253,7 @@ fn slow_disks_delay_only_votes_during_a_change_of_the_list() {
 /// does not notice, because the other lighthouses answer first.
 #[test]
 fn a_distant_lighthouse_that_refuses_the_leader_does_not_block_a_change() {
-    for seed in 0..4 {
+    for seed in seeds(0..4) {
         let what = format!("seed {seed}");
         let (mut world, leader) = led(seed, 4);
         let term = last_term(&world);
@@ -276,7 +276,7 @@ fn a_distant_lighthouse_that_refuses_the_leader_does_not_block_a_change() {
 
 #[test]
 fn lost_lighthouses_can_be_removed_after_an_earlier_change() {
-    for seed in 0..4 {
+    for seed in seeds(0..4) {
         let what = format!("seed {seed}");
         let (mut world, mut leader) = led(seed, 5);
         for list in [&[0, 1, 2, 3][..], &[0, 1, 2, 3, 4]] {

@@ -6,7 +6,7 @@ use crate::groups::{chat, join};
 use crate::messages::tag;
 use crate::steps::Steps;
 use crate::support::{
-    cluster, millis, plain_or_encrypted, seconds, split, status_events, total, whole,
+    cluster, millis, plain_or_encrypted, seconds, seeds, split, status_events, total, whole,
 };
 use seafoam_proto::{Event, GroupEvent, NodeStatus};
 use seafoam_sim::World;
@@ -191,7 +191,7 @@ fn a_member_that_returns_learns_of_a_death_from_a_table() {
 
 #[test]
 fn a_member_that_only_others_reach_is_taken_back_too() {
-    for seed in 0..4 {
+    for seed in seeds(0..4) {
         let mut world = cluster(seed, 12);
         cut_off(&mut world, 1);
         world.network.heal();

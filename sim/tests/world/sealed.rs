@@ -4,7 +4,7 @@
 use crate::steps::Steps;
 use crate::support::{
     assert_crash_is_reported, assert_repeats, deaths, heard, joined, millis, name_of, plain,
-    restart_unnoticed, seconds, started, total, traffic, whole,
+    restart_unnoticed, seconds, seeds, started, total, traffic, whole,
 };
 use seafoam_proto::secure::{Key, KeyId, KeyList, Seeded};
 use seafoam_proto::{Config, Goal, NodeStatus};
@@ -40,7 +40,7 @@ fn an_encrypted_cluster_forms_within_two_seconds() {
 #[test]
 fn a_crash_is_reported_by_all_within_three_seconds() {
     for (count, runs) in [(2, 10), (3, 10), (20, 5), (100, 1)] {
-        for seed in 0..runs {
+        for seed in seeds(0..runs) {
             assert_crash_is_reported(cluster(seed, count));
         }
     }
@@ -220,7 +220,7 @@ fn nodes_with_another_key_or_cluster_are_rejected_and_counted_separately() {
 
 #[test]
 fn a_restart_is_detected_at_once() {
-    for seed in 0..5 {
+    for seed in seeds(0..5) {
         let mut world = cluster(seed, 6);
         restart_unnoticed(&mut world);
         world.wait_until_whole(seconds(1));
@@ -245,7 +245,7 @@ fn key_in_use(world: &World, node: usize) -> KeyId {
 
 #[test]
 fn a_key_rotation_under_packet_loss_loses_no_member() {
-    for seed in 0..5 {
+    for seed in seeds(0..5) {
         let mut world = cluster(seed, 12);
         world.network.loss_permille = 200;
         let (old, new) = (key(1).id(), key(2).id());
@@ -293,7 +293,7 @@ fn a_rotation_waits_for_all_members_and_a_late_key_restores_a_lost_member() {
 /// isolated when it resumes.
 #[test]
 fn a_rotation_waits_for_a_paused_member() {
-    for seed in 0..10 {
+    for seed in seeds(0..10) {
         let mut world = cluster(seed, 5);
         install_second_key(&mut world, 0..4);
         let goal = Goal::Rotate(key(2).id());
@@ -361,7 +361,7 @@ impl seafoam_proto::secure::Entropy for Repeats {
 /// must not count as forged.
 #[test]
 fn restarts_on_a_slow_network_do_not_count_as_forgery() {
-    for seed in 0..10 {
+    for seed in seeds(0..10) {
         let mut world = cluster(seed, 6);
         world.network.delay = Delay::Uniform(millis(10), millis(12));
         for node in 1..6 {

@@ -9,7 +9,7 @@ use crate::arbiter::{
     JOB, LEASE, config, leader, leave, running, start, term_of_job, time_until, trouble, worker,
 };
 use crate::steps::Steps;
-use crate::support::{millis, seconds};
+use crate::support::{millis, seconds, seeds, seeds_of_kinds};
 
 const OTHER_STORE: Option<&str> = Some("A node uses another store");
 const OTHER_KEYS: Option<&str> = Some("Another cluster uses the same arbiter");
@@ -61,7 +61,7 @@ fn nodes_on_a_copy_never_become_members_and_both_sides_report_them() {
 
 #[test]
 fn a_node_of_another_store_at_the_address_of_a_crashed_member_stays_outside() {
-    for seed in 0..4 {
+    for seed in seeds(0..4) {
         let mut world = running(seed, 4);
         world.crash(3);
         world.store().copy_for(&[3]);
@@ -75,7 +75,7 @@ fn a_node_of_another_store_at_the_address_of_a_crashed_member_stays_outside() {
 
 #[test]
 fn a_member_that_leads_by_another_store_is_not_followed() {
-    for seed in 0..4 {
+    for seed in seeds(0..4) {
         let mut world = running(seed, 5);
         let (old, job) = (leader(&world).unwrap(), job_in(&world, 0..5));
         world.store().copy_for(&[5]);
@@ -95,7 +95,7 @@ fn a_member_that_leads_by_another_store_is_not_followed() {
 
 #[test]
 fn a_failover_is_never_mistaken_for_a_copy() {
-    for seed in 0..12 {
+    for seed in seeds_of_kinds(4, 0..12) {
         let mut world = running(seed, 6);
         world.store().down_until = world.now + seconds(seed % 4 * 2);
         world.store().fail_over(seed as usize % 3, true);
@@ -126,7 +126,7 @@ fn a_new_leader_does_not_send_all_members_to_the_store() {
 
 #[test]
 fn a_node_with_another_key_is_reported_and_never_leads_after_a_restart_of_the_store() {
-    for seed in 0..8 {
+    for seed in seeds(0..8) {
         let mut world = production_and(seed, keyed("2"));
         let job = job_in(&world, 0..3);
         world.run(LEASE * 4);

@@ -11,7 +11,7 @@ use seafoam_sim::World;
 use crate::arbiter::{JOB, LEASE, has_worker, start, term_of_job, time_until, worker};
 use crate::map_calls::Shared;
 use crate::steps::Steps;
-use crate::support::{listing, millis, seconds};
+use crate::support::{listing, millis, seconds, seeds};
 use crate::task_calls::{self, Call, deciding, leased, running, timed, voters};
 
 fn postgres() -> Config {
@@ -116,7 +116,7 @@ fn a_node_writes_the_ends_again_that_a_failover_has_lost() {
 
 #[test]
 fn a_near_replica_leaves_the_record_to_a_distant_holder_after_a_restart() {
-    for seed in 0..20 {
+    for seed in seeds(0..20) {
         let world = &mut World::new(seed, postgres());
         world.convert_store(true, 1000).unwrap();
         world.store().distances.insert(0, millis(100));

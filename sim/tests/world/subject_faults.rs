@@ -11,7 +11,7 @@ use seafoam_sim::{Delay, Random, World};
 
 use crate::groups::{chat, join};
 use crate::steps::Steps;
-use crate::support::{millis, name_of, node_named, seconds};
+use crate::support::{millis, name_of, node_named, seconds, seeds};
 
 const NODES: usize = 4;
 const SUBJECTS: [&str; 4] = ["a.x", "a.y", "b.x", "b.x.z"];
@@ -343,18 +343,18 @@ fn check(seeds: std::ops::Range<u64>, faults: Faults) {
 
 #[test]
 fn full_queues_lose_no_message() {
-    check(0..15, Faults::FullQueues);
+    check(seeds(0..15), Faults::FullQueues);
 }
 
 #[test]
 fn deployments_lose_no_message() {
-    check(0..15, Faults::Deployments);
+    check(seeds(0..15), Faults::Deployments);
     check(87..88, Faults::Deployments); // a datagram of a newcomer arrives before its tag
 }
 
 #[test]
 fn each_loss_by_a_network_fault_is_reported() {
-    check(0..15, Faults::Network);
+    check(seeds(0..15), Faults::Network);
 }
 
 #[test]

@@ -1,5 +1,6 @@
 //! Helpers for the tests in virtual time.
 
+use std::ops::Range;
 use std::time::Duration;
 
 use seafoam_proto::{Config, Event, NodeStatus, Stats};
@@ -13,6 +14,19 @@ pub const fn seconds(count: u64) -> Duration {
 
 pub const fn millis(count: u64) -> Duration {
     Duration::from_millis(count)
+}
+
+/// Returns the first of these seeds, or all of them with `SLOW_TESTS=1`, as in the release check.
+///
+/// Not for controls or statistics, which need all their seeds.
+pub fn seeds(all: Range<u64>) -> Range<u64> {
+    seeds_of_kinds(1, all)
+}
+
+/// Like [`seeds`], for a test in which the first `kinds` seeds select different cases.
+pub fn seeds_of_kinds(kinds: u64, all: Range<u64>) -> Range<u64> {
+    let runs_all = std::env::var_os("SLOW_TESTS").is_some_and(|value| value == "1");
+    if runs_all { all } else { all.start..all.end.min(all.start + kinds) }
 }
 
 pub fn plain() -> Config {

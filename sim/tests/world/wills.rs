@@ -16,7 +16,7 @@ use seafoam_sim::World;
 
 use crate::arbiter;
 use crate::steps::Steps;
-use crate::support::{listing, millis, name_of, seconds, total};
+use crate::support::{listing, millis, name_of, seconds, seeds, total};
 use crate::task_calls::{Call, leased, postgres, voters};
 
 const NODES: usize = 6;
@@ -62,7 +62,7 @@ fn share(world: &mut World) -> impl Fn(&World, usize) -> Vec<Arc<str>> + use<> {
 
 #[test]
 fn a_killed_leader_is_succeeded_at_once_if_it_has_a_custodian() {
-    for seed in 0..4 {
+    for seed in seeds(0..4) {
         let (mut world, leader) = led(seed, listing(0..3), 2);
         let with_will: Vec<_> = (0..NODES).filter(|it| world.witness_of(*it).is_some()).collect();
         assert_eq!(with_will, [leader], "the others neither lead nor work");
@@ -126,7 +126,7 @@ fn a_run_or_lock_outlasts_its_process_until_its_lease_has_expired() {
 
 #[test]
 fn without_a_note_the_job_of_an_exited_leader_moves_immediately_and_other_jobs_continue() {
-    for seed in 0..8 {
+    for seed in seeds(0..8) {
         let mut world = arbiter::running_with(seed, 4, arbiter::config().last_will(false));
         let leader = world.leader();
         let other = (leader + 1) % 4;

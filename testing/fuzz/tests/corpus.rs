@@ -43,10 +43,12 @@ fn run(target: &str, play: Target, origin: &str, bytes: &[u8]) {
     }
 }
 
-/// Runs one target. The environment variable `SEAFOAM_FUZZ_RUNS` overrides the number of mutated
-/// inputs.
+/// Runs one target with a tenth of `runs` mutated inputs, or with all if `SLOW_TESTS=1`. The
+/// environment variable `SEAFOAM_FUZZ_RUNS` overrides that number.
 fn target(name: &str, runs: usize) {
     let (_, play) = TARGETS.iter().find(|(other, _)| *other == name).expect("a target");
+    let runs_all = std::env::var_os("SLOW_TESTS").is_some_and(|value| value == "1");
+    let runs = if runs_all { runs } else { runs / 10 };
     let runs =
         std::env::var("SEAFOAM_FUZZ_RUNS").map_or(runs, |text| text.parse().expect("a number"));
     let corpus = corpus(name);

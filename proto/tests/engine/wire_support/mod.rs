@@ -231,3 +231,10 @@ pub fn any_message() -> impl Strategy<Value = Message> {
         },
     )
 }
+
+/// Tries a tenth of this number of cases, or all with `SLOW_TESTS=1`, as in the release check.
+pub fn random_cases(all: u32) -> ProptestConfig {
+    let runs_all = std::env::var_os("SLOW_TESTS").is_some_and(|value| value == "1");
+    let cases = if runs_all { all } else { all / 10 };
+    ProptestConfig { failure_persistence: None, ..ProptestConfig::with_cases(cases) }
+}

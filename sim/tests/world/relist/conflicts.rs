@@ -2,7 +2,7 @@
 
 use super::{change, led, sound};
 use crate::steps::Steps;
-use crate::support::{has_leader, listing, millis, name_of, plain, seconds, started};
+use crate::support::{has_leader, listing, millis, name_of, plain, seconds, seeds, started};
 use seafoam_proto::Engine;
 use seafoam_proto::unstable::{VoteState, VoterReport};
 use seafoam_sim::World;
@@ -31,7 +31,7 @@ fn states(world: &mut World, node: usize) -> Vec<VoteState> {
 
 #[test]
 fn a_replaced_voter_stops_both_lists_until_the_restarts_are_complete() {
-    for seed in 0..12 {
+    for seed in seeds(0..12) {
         let what = format!("seed {seed}");
         let mut world = three_voters(seed, 5);
         world.network.loss_permille = 30;
@@ -134,7 +134,7 @@ fn a_stray_member_with_a_wrong_list_stops_only_itself() {
 
 #[test]
 fn a_change_at_run_time_is_neither_a_conflict_nor_counted() {
-    for seed in 0..6 {
+    for seed in seeds(0..6) {
         let (mut world, mut leader) = led(seed, 8);
         world.network.loss_permille = 30;
         for list in [&[0, 1, 2, 3][..], &[1, 2, 3]] {

@@ -2,7 +2,7 @@
 
 use super::sound;
 use crate::steps::Steps;
-use crate::support::{listing, name_of, plain, seconds, started};
+use crate::support::{listing, name_of, plain, seconds, seeds_of_kinds, started};
 use seafoam_proto::Notice;
 use seafoam_sim::World;
 
@@ -20,7 +20,7 @@ fn cluster(seed: u64) -> World {
 
 #[test]
 fn a_node_that_waits_for_its_name_joins_when_its_predecessor_has_ended() {
-    for seed in 0..9 {
+    for seed in seeds_of_kinds(6, 0..9) {
         let what = format!("seed {seed}");
         let mut world = cluster(seed);
         world.run(seconds(10));

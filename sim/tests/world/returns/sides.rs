@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use crate::steps::Steps;
-use crate::support::{millis, plain_or_encrypted, seconds, split, status_events};
+use crate::support::{millis, plain_or_encrypted, seconds, seeds_of_kinds, split, status_events};
 use seafoam_proto::{DATACENTER_NONE, NodeStatus};
 use seafoam_sim::World;
 
@@ -61,7 +61,7 @@ fn a_side_that_has_lost_another_datacenter_accuses_nobody() {
 
 #[test]
 fn a_real_death_is_found_in_time_while_the_sides_merge() {
-    for seed in 0..4 {
+    for seed in seeds_of_kinds(2, 0..4) {
         for (crashes, limit) in [(true, 1500), (false, 3000)] {
             let mut world = healed(seed, |_| DATACENTER_NONE, 15, seconds(12));
             world.wait_until_whole(seconds(2));
