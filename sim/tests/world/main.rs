@@ -71,6 +71,7 @@ mod subject_faults;
 mod subjects;
 mod swarm;
 mod tasks;
+mod transfers;
 mod turns;
 mod validity;
 mod watches;

@@ -11,9 +11,9 @@ use super::presence::CONTACT_PATIENCE;
 use super::record::LeaderRecord;
 use super::rules::Contender;
 use super::store::RecordWrite;
-use super::{Arbiter, ArbiterConditions, SUCCEEDS};
+use super::{Arbiter, ArbiterConditions, SUCCEEDS, announcement_of};
 use crate::context::Context;
-use crate::coordination::lead::clock_term;
+use crate::coordination::lead::{SUCCESSOR_TIMEOUT, clock_term};
 use crate::coordination::work::assignment::TERM_STEP;
 use crate::coordination::work::term_of_note;
 use crate::limits::TERMS_PER_MILLI;
@@ -185,21 +185,25 @@ impl Arbiter {
     /// Returns when this node reads the record unless an announcement arrives first, and how long it then
     /// waits before it takes it.
     fn turn(&self, ctx: &Context, rank: u32) -> (Time, Duration) {
-        let is_transfer = self.record.as_ref().is_some_and(|record| record.is_transfer);
+        let Some((latest, at)) = self.announcements.latest() else {
+            return (Time::ZERO, Duration::ZERO);
+        };
+        // The last read can be older than the announcement, and show an earlier transfer.
+        let is_transfer =
+            self.record.as_ref().is_some_and(|it| it.is_transfer && announcement_of(it) == latest);
         // Candidates that wait for the lead come first, and are not dormant.
         let is_sought = || self.candidates(ctx).iter().any(|(_, member)| member.candidacy.seeks);
         let may_be_dormant = self.machine.is_some() && !is_transfer && !is_sought();
         let step = if may_be_dormant { DORMANT_STEP } else { self.timing.step() };
         let lease = self.announcements.lease();
-        let Some((latest, at)) = self.announcements.latest() else {
-            return (Time::ZERO, Duration::ZERO);
-        };
-        let holder = ctx.members.other_by_short_id(latest.leader);
-        let is_alive = holder.and_then(|id| ctx.members.status_of(id)) == Some(Status::Alive);
+        let named = ctx.members.other_by_short_id(latest.leader).and_then(|id| ctx.members.get(id));
+        let is_alive = named.is_some_and(|member| member.status == Status::Alive);
+        // A successor that has died after the release is no visitor.
+        let was_member = named.is_some_and(|member| member.is_healthy() || member.since >= at);
         let is_own_release = self.record.as_ref().is_some_and(|record| record.name == ctx.name())
             && self.holder.has_written();
-        let awaits_visitor = (is_transfer && !ctx.is_healthy(latest.leader))
-            || (is_own_release && self.policy.lacks_peers);
+        let awaits_visitor =
+            (is_transfer && !was_member) || (is_own_release && self.policy.lacks_peers);
         let (first, pause) = match self.wills.get(latest.leader) {
             _ if latest.scope == SUCCEEDS && latest.leader == ctx.short_id() => {
                 return (at, Duration::ZERO);
@@ -209,6 +213,8 @@ impl Arbiter {
             // The release names no successor to wait for. Only its writer lets the others go first.
             _ if latest.scope == SUCCEEDS && latest.leader == 0 && !is_own_release => (at, None),
             Some(will) => (at.max(will.arrived), None),
+            // The chosen member may first have to open the store. It has as long as the application waits for it.
+            None if is_transfer && ctx.is_healthy(latest.leader) => (at + SUCCESSOR_TIMEOUT, None),
             // The release, or the first write of the successor, is on its way.
             None if latest.scope == SUCCEEDS || latest.leader == 0 => (at + step * 2, None),
             // The store is slow, or down. When it responds again, the holder gets its chance first.
