@@ -4,7 +4,6 @@ use std::time::Duration;
 
 use seafoam_proto::{Error, ErrorCode, Result, Time, limits};
 
-use super::checkers::Check;
 use super::drawn::Control;
 use super::platform::{Platform, Role};
 
@@ -142,7 +141,7 @@ impl Platform {
             if self.claims.awaits_settlement() {
                 self.await_claims(limits::CLAIM_SETTLEMENT);
             }
-            self.report.judge(self.world.now, Check::Progress, self.claims.check_decisions());
+            self.claims.check_decisions(self.world.now, &mut self.report);
         }
         self.claims.check_failed_calls(self.world.now, &mut self.report);
     }

@@ -47,6 +47,8 @@ struct Messenger {
     met_late: BTreeSet<usize>,
     /// Whether a process has departed while this one's search for seeds was overdue, and `lagged` has not followed.
     has_searched_past_departure: bool,
+    /// Whether a `lagged` of the present deployment has been judged.
+    has_judged_lagged: bool,
 }
 
 #[derive(Default)]
@@ -56,6 +58,8 @@ pub(super) struct Messaging {
     senders: Vec<usize>,
     /// Until when a fault explains `lagged`.
     disturbed_until: Time,
+    /// When the check of the previous deployment ended.
+    checked_at: Time,
     /// When a process was last shutting down.
     last_departure: Option<Time>,
 }
@@ -191,13 +195,17 @@ impl Platform {
         let Messaging { messengers, senders, .. } = &mut self.messaging;
         let Some(receiver) = messengers.get_mut(&node) else { return };
         let (sender, now) = (senders[number], self.world.now);
-        let later = receiver.last.insert(sender, number).filter(|last| *last >= number);
-        let order = later.map(|last| format!("node {node} got message {number} after {last}"));
-        self.report.check(now, Check::InOrder, order);
+        if let Some(last) = receiver.last.insert(sender, number) {
+            let order =
+                (last >= number).then(|| format!("node {node} got message {number} after {last}"));
+            self.report.check(now, Check::InOrder, order);
+        }
         let skipped = receiver.owed.range(..number).find(|owed| senders[**owed] == sender);
         let gap =
             skipped.map(|lost| format!("node {node} skipped message {lost} of node {sender}"));
-        self.report.check(now, Check::NoSilentLoss, gap);
+        if gap.is_some() || receiver.owed.contains(&number) {
+            self.report.check(now, Check::NoSilentLoss, gap);
+        }
         receiver.owed.retain(|owed| *owed > number || senders[*owed] != sender);
     }
 
@@ -216,8 +224,11 @@ impl Platform {
         }
         receiver.is_up_to_date = true;
         let has_searched_past_departure = std::mem::take(&mut receiver.has_searched_past_departure);
-        let is_disturbed = self.world.now < self.messaging.disturbed_until;
-        let verdict = if has_lost || is_disturbed || self.report.deployment.has_faults() {
+        if self.world.now < self.messaging.disturbed_until || self.report.deployment.has_faults() {
+            return; // the rule allows any `lagged` after a fault
+        }
+        receiver.has_judged_lagged = true;
+        let verdict = if has_lost {
             Verdict::Held
         } else if is_in_doubt {
             Verdict::Excused("a process had exited while discovery kept it alone")
@@ -243,6 +254,8 @@ impl Platform {
                 |node: &usize| platform.messaging.messengers[node].owed.range(..count).count() == 0;
             platform.long_lived().iter().all(is_served)
         });
+        let previous_check = std::mem::replace(&mut self.messaging.checked_at, self.world.now);
+        let was_undisturbed = self.messaging.disturbed_until <= previous_check;
         for node in self.long_lived() {
             let Messaging { messengers, senders, .. } = &mut self.messaging;
             let Some(receiver) = messengers.get_mut(&node) else { continue };
@@ -271,7 +284,9 @@ impl Platform {
                 self.report.judge(self.world.now, Check::NoSilentLoss, verdict);
             }
             receiver.met_late.clear();
-            self.report.judge(self.world.now, Check::NoNeedlessLagged, Verdict::Held);
+            if !std::mem::take(&mut receiver.has_judged_lagged) && was_undisturbed {
+                self.report.judge(self.world.now, Check::NoNeedlessLagged, Verdict::Held);
+            }
         }
     }
 

@@ -213,14 +213,14 @@ impl Platform {
             Some(rival) if self.work.was_paused(now, rival) => Verdict::Excused(Work::PAUSED),
             Some(rival) => broken(last.unwrap_or(start), format!("beside node {rival}")),
         };
-        let earlier = last.filter(|last| last.token >= start.token);
-        let rises =
-            earlier.map_or(Verdict::Held, |it| broken(it, format!("below the token {}", it.token)));
-        for (check, verdict) in
-            [(Check::OneRun, once), (Check::NoOverlap, alone), (Check::RunTokensRise, rises)]
-        {
-            self.report.judge(now, check, verdict);
-        }
+        self.report.judge(now, Check::OneRun, once);
+        self.report.judge(now, Check::NoOverlap, alone);
+        let Some(last) = last else { return };
+        let rises = match start.token > last.token {
+            true => Verdict::Held,
+            false => broken(last, format!("below the token {}", last.token)),
+        };
+        self.report.judge(now, Check::RunTokensRise, rises);
     }
 
     /// Ends the schedule, and checks that the cluster has counted each occurrence that did not run.

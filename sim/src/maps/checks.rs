@@ -126,7 +126,10 @@ impl Platform {
         let may_lack_record = self.report.deployment == Kind::StoreFailover;
         self.maps.history.push(history::loss(seen.at, now, may_lack_record));
         self.note("the map starts empty");
-        self.report.judge(now, Check::NoNeedlessReset, verdict);
+        // The first generation replaces none.
+        if self.maps.seen.generations.len() > 1 {
+            self.report.judge(now, Check::NoNeedlessReset, verdict);
+        }
     }
 
     /// Checks that each process completes a call, and that copies and watches agree when the calls have ended.
@@ -150,7 +153,7 @@ impl Platform {
         if let Some(&node) =
             self.maps.users.keys().find(|node| successes.get(node).is_none_or(|at| *at <= since))
         {
-            let infos = self.world.engine(node)?.map_infos(self.world.clock_of(node));
+            let infos = self.world.engine(node).map(|it| it.map_infos(self.world.clock_of(node)));
             Some(format!("node {node} completes no call: {infos:?}"))
         } else if listed.len() != self.copy_holders().count().min(3) {
             Some(format!("the record lists {listed:?}"))
@@ -166,7 +169,8 @@ impl Platform {
         let mut first = None;
         for node in self.copy_holders() {
             let (user, now) = (&self.maps.users[&node], self.world.clock_of(node));
-            let Ok(page) = self.world.engine(node)?.list_map(now, user.map, "", "") else {
+            let page = self.world.engine(node).map(|it| it.list_map(now, user.map, "", ""));
+            let Some(Ok(page)) = page else {
                 return Some(format!("node {node} has no copy"));
             };
             let entries: Vec<_> =

@@ -132,11 +132,10 @@ impl Judge {
         self.check(now, self.overlap_rule, overlap);
         self.workers.insert(node, None);
 
-        let higher = self.last_token.replace((token, node)).filter(|&(last, node)| {
-            last >= token && self.excuse(Rule::TokensRise, Mark { node, at: now }).is_none()
-        });
-        let fall = higher.map(|(last, _)| format!("token {token} follows {last}"));
-        self.check(now, Rule::TokensRise, fall);
+        let Some((last, node)) = self.last_token.replace((token, node)) else { return };
+        let falls =
+            last >= token && self.excuse(Rule::TokensRise, Mark { node, at: now }).is_none();
+        self.check(now, Rule::TokensRise, falls.then(|| format!("token {token} follows {last}")));
     }
 
     pub(super) fn stopped(&mut self, now: Time, node: usize) {

@@ -174,11 +174,14 @@ impl Claims {
     }
 
     /// Checks that each name is decided.
-    pub(crate) fn check_decisions(&self) -> Verdict {
-        self.undecided().next().map_or(Verdict::Held, |name| {
-            let error = self.last_error(name);
-            Verdict::Violated(format!("{name:?} is not decided after the faults: {error}"))
-        })
+    pub(crate) fn check_decisions(&self, now: Time, report: &mut Report) {
+        if self.names.is_empty() {
+            return;
+        }
+        let undecided = self.undecided().next().map(|name| {
+            format!("{name:?} is not decided after the faults: {}", self.last_error(name))
+        });
+        report.check(now, Check::Progress, undecided);
     }
 
     /// Returns a random name that was claimed before.

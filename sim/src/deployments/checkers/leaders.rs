@@ -43,7 +43,9 @@ impl Leaders {
                 }
                 false => Verdict::Violated(format!("node {node} has term {term} after {highest}")),
             };
-            report.judge(now, Check::TermsRise, verdict);
+            if highest > 0 {
+                report.judge(now, Check::TermsRise, verdict);
+            }
             if term > highest {
                 self.highest_term = term;
                 self.highest_since = now;

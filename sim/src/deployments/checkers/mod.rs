@@ -1,7 +1,8 @@
 //! The checkers of deployments, and their common report.
 //!
 //! A checker judges each case by what the applications and the platform have observed. It excuses a
-//! broken rule only in a situation that the manual excludes from the guarantee.
+//! broken rule only in a situation that the manual excludes from the guarantee. What the rule does not apply to is
+//! no case, such as the first token, or a `lagged` after a fault.
 //!
 //! | checker | one case is | excused if |
 //! | --- | --- | --- |

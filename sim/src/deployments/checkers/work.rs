@@ -109,7 +109,9 @@ impl Work {
                 "{name} has token {token} on node {node}, after {highest} on node {holder}"
             )),
         };
-        report.judge(now, Check::TokensRise, verdict);
+        if highest > 0 {
+            report.judge(now, Check::TokensRise, verdict);
+        }
         unit.highest = unit.highest.max((token, node));
         unit.workers.insert(node, None);
     }
