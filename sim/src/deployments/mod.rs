@@ -35,6 +35,8 @@ pub(crate) mod rollouts;
 mod scheduling;
 mod seeds;
 mod summary;
+#[cfg(test)]
+mod tests;
 mod voter_changes;
 
 pub use checkers::{Check, Count, Violation};

@@ -317,3 +317,33 @@ fn a_lost_record_is_awaited_for_the_longest_lease_that_a_node_has_learned_of() {
         time_until(&mut world, |world| (0..4).any(|node| world.leads(node).is_some()));
     }
 }
+
+/// The store loses a whole tenure, and a newcomer takes the same term. Its renewals count through the sequence that a
+/// paused standby has last heard from the first holder.
+#[test]
+fn a_term_that_two_holders_have_used_does_not_shorten_a_lease() {
+    const TENURE: Duration = seconds(12);
+    // The standby resumes at least once between any two renewals around that sequence.
+    for resumes in (0..12).map(|step| TENURE - seconds(3) + millis(500) * step) {
+        // After a leader whose clock is ahead, each term follows from the record alone.
+        let mut world = World::new(1, config());
+        let ahead = world.start(&[]);
+        world.set_wall(ahead, 3_600_000);
+        world.restart(ahead, &[]);
+        time_until(&mut world, has_leader);
+        leave(&mut world, ahead);
+        world.store().replicate();
+        let first = world.start(&[]);
+        time_until(&mut world, has_leader);
+        let (term, standby) = (world.leads(first), world.start(&[]));
+        world.run(TENURE);
+        world.pause(standby, resumes);
+        world.vanish(first);
+        world.store().promote();
+        let newcomer = world.start(&[]);
+        world.isolate(newcomer);
+        world.run(resumes - millis(1));
+        assert_eq!(world.leads(newcomer), term);
+        assert!(!world.run_until(LEASE, |world| world.leads(standby).is_some()), "{resumes:?}");
+    }
+}

@@ -88,28 +88,6 @@ fn a_few_deployments_with_voters_and_crashes_keep_the_guarantees() {
     assert_safe(0..4, JOB_FAULTS);
 }
 
-/// The last claims fall to a paused process (223967), a voter meets the copies of a map just after it has reset the
-/// map (223984), and a sender is killed before a new process has found any member (224099).
-#[test]
-fn the_checkers_accept_what_the_guarantees_allow() {
-    run_seeds(223_967..223_968, |options| options.has_job_faults = true);
-    run_seeds(223_984..223_985, |options| options.has_maps = true);
-    run_seeds(224_099..224_100, |options| options.has_messages = true);
-}
-
-#[test]
-fn the_claims_of_commands_are_decided_once_a_replica_runs_again() {
-    run_seeds(95..96, |_| {});
-}
-
-#[test]
-fn the_name_of_a_caller_that_exited_unseen_is_decided() {
-    let summary = run_seeds(84..85, |options| {
-        (options.has_job_faults, options.only) = (true, "Outage".into());
-    });
-    assert_eq!(summary.count(Mode::Disks, Check::Progress).excused(), 0, "{summary}");
-}
-
 #[test]
 #[ignore = "long"]
 fn five_thousand_deployments_keep_the_guarantees() {
@@ -135,13 +113,6 @@ fn assert_tasks_are_safe(seeds: std::ops::Range<u64>) -> u64 {
 #[test]
 fn tasks_run_once_through_a_few_deployments() {
     assert_tasks_are_safe(0..8);
-}
-
-/// The store loses a leader's only write, and a newcomer with a slow clock takes the same term. One of
-/// its renewals then has the sequence with which the first leader has announced its end.
-#[test]
-fn a_term_that_two_holders_have_used_does_not_shorten_a_lease() {
-    run_seeds(499..500, |options| options.has_tasks = true);
 }
 
 #[test]
@@ -220,7 +191,13 @@ fn a_store_that_hides_its_failover_is_found() {
 /// Runs seeds with messages in all modes. Returns the number of deployments.
 fn assert_no_silent_loss(seeds: std::ops::Range<u64>) -> u64 {
     let summary = run_seeds(seeds, |options| options.has_messages = true);
+    eprintln!("{summary}");
     for mode in Mode::OF_MESSAGES.into_iter().chain([Mode::Arbiter]) {
+        assert_excuses_are_limited(&summary, mode);
+        for check in Check::OF_MESSAGES {
+            let count = summary.count(mode, check);
+            assert!(count.checked > 2 * count.excused(), "{mode:?}, {check:?}:\n{summary}");
+        }
         let losses = summary.count(mode, Check::NoSilentLoss);
         assert!(losses.checked > 100 * losses.excused(), "{summary}");
     }
@@ -230,17 +207,6 @@ fn assert_no_silent_loss(seeds: std::ops::Range<u64>) -> u64 {
 #[test]
 fn messages_arrive_or_are_reported_in_a_few_deployments() {
     assert_no_silent_loss(0..4);
-}
-
-#[test]
-fn a_process_that_has_lost_its_name_sends_no_message() {
-    run_seeds(530..531, |options| options.has_messages = true);
-}
-
-/// A member learns of the restart only after the new process is ready, and then states its last departure.
-#[test]
-fn a_restart_after_a_leave_is_not_a_second_departure() {
-    run_seeds(634..635, |options| options.has_messages = true);
 }
 
 #[test]
@@ -262,13 +228,4 @@ fn failed_calls_needless_resets_and_wrong_watches_of_a_map_are_found() {
     assert_found(Control::ShortTimeouts, "rolling", [0, 3, 6], &[Check::NoFailedCall]);
     assert_found(Control::OwnMapNames, "none", [0, 3, 6], &[Check::NoNeedlessReset]);
     assert_found(Control::IgnoresEvents, "none", [0, 3, 6], &[Check::Convergence]);
-}
-
-#[test]
-fn a_process_that_starts_while_all_copies_on_its_machine_are_paused_waits_for_them() {
-    let mut options = Options::default();
-    options.has_maps = true;
-    let outcome = deployments::run(67, &options);
-    assert!(outcome.drawn.contains("mode: Machine"));
-    assert!(outcome.violations.is_empty(), "{}", outcome.violations[0]);
 }

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use crate::groups::{chat, join};
 use crate::steps::Steps;
 use crate::support::{millis, plain, seconds, seeds};
-use seafoam_proto::{EventKind, GroupEvent};
+use seafoam_proto::{ErrorCode, EventKind, GroupEvent, NodeStatus, Notice};
 use seafoam_sim::{Random, World};
 
 fn post(world: &mut World, node: usize, group: u64, count: usize, length: usize) {
@@ -354,4 +354,48 @@ fn a_member_whose_message_overtakes_its_tag_learns_what_it_has_missed() {
         world.run(seconds(3));
         assert_eq!(received(&world, 1), (0, 1), "seed {seed}");
     }
+}
+
+/// The members have replaced it, and would drop its messages without a report.
+#[test]
+fn a_process_that_has_lost_its_name_sends_no_message() {
+    let mut world = World::new(1, plain());
+    let groups = [(); 2].map(|()| {
+        let node = world.start(&[]);
+        world.start_as(node, "twin", &[]);
+        join(&mut world, node)
+    });
+    world.run(seconds(20));
+    world.contact(0, &[1]);
+    let loser = |world: &World| {
+        let is_loss = |notice: &Notice| matches!(notice, Notice::NameTaken { at_once: false, .. });
+        world.notices.iter().find(|(_, notice)| is_loss(notice)).map(|(node, _)| *node)
+    };
+    world.wait_until(seconds(20), |world| loser(world).is_some());
+    let node = loser(&world).unwrap();
+    let posted =
+        world.command(node, |engine, now| engine.post_to_group(now, groups[node], &[[0].into()]));
+    assert_eq!(posted.unwrap().unwrap_err().code(), ErrorCode::Closed);
+}
+
+/// The member learns of the restart only after the new process has joined its group, and then states its last departure.
+#[test]
+fn a_restart_after_a_leave_is_not_a_second_departure() {
+    let (mut world, _) = chat(1, 1);
+    let start = |world: &mut World, seeds: &[usize]| {
+        let node = world.start(&[]);
+        world.start_as(node, "restarted", seeds);
+        join(world, node);
+        world.run(seconds(10));
+        node
+    };
+    let old = start(&mut world, &[0]);
+    leave_and_exit(&mut world, old);
+    world.run(seconds(1));
+    let new = start(&mut world, &[]);
+    let status = |world: &World| world.view(0, "restarted").map(|node| node.status);
+    assert_eq!(status(&world), Some(NodeStatus::Left));
+    world.contact(new, &[0]);
+    world.run(seconds(10));
+    assert_eq!((status(&world), received(&world, new)), (Some(NodeStatus::Alive), (0, 0)));
 }

@@ -8,7 +8,7 @@ use seafoam_sim::World;
 use crate::map_calls::{INCREMENT, Shared};
 use crate::steps::Steps;
 use crate::support::{millis, seconds};
-use crate::task_calls::{store, voters};
+use crate::task_calls::{one_machine, store, voters};
 
 /// Returns a map whose counter is 1.
 fn counting(count: usize) -> Shared {
@@ -281,4 +281,16 @@ fn a_server_stays_listed_beside_workers_that_never_call_ready() {
     map.ready(server).unwrap();
     map.world.run(seconds(40));
     assert!(map.copies(0).contains(&server));
+}
+
+#[test]
+fn a_process_that_starts_while_all_copies_on_its_machine_are_paused_waits_for_them() {
+    let map = &mut Shared::new(one_machine(), 2, MapOptions::default());
+    assert_eq!(map.count(0), Ok(1));
+    (0..2).for_each(|node| map.world.pause(node, seconds(12)));
+    let new = map.start();
+    assert_eq!(map.count(new).unwrap_err().code(), ErrorCode::NotAvailable);
+    map.world.run(seconds(12));
+    map.ready(new).unwrap();
+    assert_eq!(map.count(new), Ok(2));
 }
