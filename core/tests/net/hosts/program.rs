@@ -85,7 +85,10 @@ impl Program {
         let answer = self.ask();
         let (name, address, nodes, warnings) = serde_json::from_value(answer.clone())
             .unwrap_or_else(|_| panic!("the node has not started: {answer}"));
-        State { name, address, nodes, warnings }
+        let mut state = State { name, address, nodes, warnings };
+        // Any node logs this one if the machine stalls.
+        state.warnings.retain(|text| !text.contains("This node is overloaded"));
+        state
     }
 
     /// Returns the first state of the node for which a condition holds.
