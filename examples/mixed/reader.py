@@ -27,6 +27,23 @@ _PROMPT = "exit code of the command: "
 # Programs that must print two lines before the second terminal starts, instead of one.
 _TWO_LINES_ALONE = ("mailer.py", "migrate.py", "rate_limit.py")
 _BLOCKS = re.compile(r"```sh\n(?P<sh>[^`]*)```|(?P<scene>(?:```console\n[^`]*```\s*)+)")
+_SITE_CUSTOMIZE = """
+import asyncio, signal, sys, threading
+
+# As at a terminal, Python writes whole lines. With -u, the log could interrupt one.
+sys.stdout.reconfigure(line_buffering=True, write_through=False)
+
+# `asyncio.run` sets no wakeup descriptor, so it misses a SIGINT that arrives between Python's last
+# check and the wait for events. Unlike a person, these tests press Ctrl-C within microseconds
+# of an output. A handler for any signal makes the loop set that descriptor for all signals.
+def new_event_loop(create=asyncio.events.new_event_loop):
+    loop = create()
+    if threading.current_thread() is threading.main_thread():
+        loop.add_signal_handler(signal.SIGWINCH, lambda: None)
+    return loop
+
+asyncio.events.new_event_loop = new_event_loop
+"""
 
 
 @cache
@@ -101,9 +118,7 @@ def two_terminals(directory: Path, host: Host | None = None) -> Iterator[list[Te
     On a `host`, they have no variable of seafoam.
     """
     python = directory / "python3"
-    # As at a terminal, Python writes whole lines. With -u, the log could interrupt one.
-    buffering = "import sys\nsys.stdout.reconfigure(line_buffering=True, write_through=False)\n"
-    (directory / "sitecustomize.py").write_text(buffering)
+    (directory / "sitecustomize.py").write_text(_SITE_CUSTOMIZE)
     path = f'PYTHONPATH={shlex.quote(str(directory))}"${{PYTHONPATH:+:$PYTHONPATH}}"'
     python.write_text(f'#!/bin/sh\n{path} exec {shlex.quote(sys.executable)} "$@"\n')
     python.chmod(0o755)

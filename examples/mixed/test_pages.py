@@ -5,6 +5,7 @@ import re
 import signal
 import subprocess
 import sys
+import textwrap
 import time
 import uuid
 from collections.abc import Callable, Iterator
@@ -96,6 +97,32 @@ def test_guide_control(tmp_path: Path) -> None:
         reader.follow(terminals, "control", "```sh\nexport SEAFOAM_PEERS_ENABLED=false\n```")
         with pytest.raises(AssertionError, match="Traceback"):
             reader.follow(terminals, "messages.md", pages["messages.md"])
+
+
+@pytest.mark.skipif(sys.platform != "linux", reason="needs GNU env")
+def test_guide_handles_a_ctrl_c_that_interrupts_no_wait(tmp_path: Path) -> None:
+    """A signal to another thread is like one that arrives just before the event loop waits."""
+    program = """
+        import asyncio, contextlib, signal, sys, threading
+
+        def interrupt():
+            has_begun.wait()
+            signal.raise_signal(signal.SIGINT)
+
+        async def main():
+            has_begun.set()
+            await asyncio.Event().wait()
+
+        sys.setswitchinterval(1000)  # the thread continues only when the loop waits
+        has_begun = threading.Event()
+        threading.Thread(target=interrupt).start()
+        with contextlib.suppress(KeyboardInterrupt):
+            asyncio.run(main())
+    """
+    (tmp_path / "waits.py").write_text(textwrap.dedent(program))
+    with reader.two_terminals(tmp_path) as (terminal, _):
+        terminal.type(f"python3 {tmp_path}/waits.py")
+        terminal.finish()
 
 
 def test_guide_settings_have_the_defaults_of_the_table(monkeypatch: pytest.MonkeyPatch) -> None:
