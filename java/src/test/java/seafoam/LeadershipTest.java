@@ -9,12 +9,16 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.time.Duration;
 import java.util.List;
+import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.FutureTask;
 import java.util.concurrent.LinkedBlockingQueue;
+import java.util.function.Function;
 import java.util.regex.Pattern;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 class LeadershipTest extends Support {
   @Test
@@ -161,6 +165,37 @@ class LeadershipTest extends Support {
           closed.countDown();
         });
     closed.await();
+  }
+
+  @ParameterizedTest
+  @CsvSource({
+    "lead, cluster",
+    "lead, tenure",
+    "lead, registration",
+    "job, cluster",
+    "job, tenure",
+    "job, registration"
+  })
+  void workThatCallsCloseGivesItsTenureBackWhenItReturns(String role, String closed)
+      throws Exception {
+    // No lease and no work timeout ends the tenure within the time limit of the test.
+    var a = start(config("a").leaderLeaseMillis(600_000).workTimeoutMillis(600_000));
+    var b = start(config("b").leaderLeaseMillis(600_000));
+    Function<Cluster, Leadership> roleOf = node -> role.equals("job") ? node.job("mailer") : node;
+    var seen = new LinkedBlockingQueue<String>();
+    var contested = new CompletableFuture<Registration>();
+    Handler<Tenure> work =
+        tenure -> {
+          seen.add("began");
+          var registration = contested.join();
+          Map.of("cluster", a, "tenure", tenure, "registration", registration).get(closed).close();
+          seen.add("returns");
+        };
+    var registration = roleOf.apply(a).onLeadership(work);
+    assertEquals("began", next(seen));
+    roleOf.apply(b).onLeadership(_ -> seen.add("successor"));
+    contested.complete(registration);
+    assertEquals(List.of("returns", "successor"), List.of(next(seen), next(seen)));
   }
 
   @Test
