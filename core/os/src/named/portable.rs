@@ -1,7 +1,6 @@
 //! Names for systems without an abstract namespace. A name is a locked file, and only the lock decides whether it is taken.
 //!
-//! The file has a hyphen, a space and the id of the process. Version 0.6.0 has a TCP port in place of the hyphen, and
-//! regards a name without one as taken.
+//! The file has a hyphen, a space and the id of the process, because 0.7.0 reads the id from the second word.
 
 use std::io::{self, Read, Write};
 use std::path::{Path, PathBuf};

@@ -6,14 +6,10 @@
 //!
 //! | name | held by |
 //! | --- | --- |
-//! | `seafoam/HASH/SLOT` | each node. 0.6.0 takes the first vacant slot, and this version the first from 128 on |
-//! | `seafoam/HASH/SLOT/store-ID` | the node in that slot, unless it runs 0.6.0 |
+//! | `seafoam/HASH/SLOT` | each node, which takes the first vacant slot |
+//! | `seafoam/HASH/SLOT/store-ID` | the node in that slot |
 //! | `seafoam/HASH/SLOT/key-KEY` | the same, for each of its keys, after the name of its store |
 //! | `seafoam/HASH/SLOT/user-USER` | the same, if it has the default `cluster_name` and no key |
-//! | `seafoam/HASH/SLOT/keys` | the same. Without it, 0.6.0 assumes that the node has all keys |
-//! | `seafoam/HASH/key-KEY` | the leader of 0.6.0, or a node of this version, so that no such leader arises |
-//! | `seafoam/HASH` | a leader of 0.6.0 |
-//! | `seafoam/keeper-SCOPE/SLOT` | each node. 0.6.0 takes one for claims, tasks and locks, and waits while it finds any |
 //!
 //! `HASH` is that of the cluster's name, and `KEY` is derived from the key, or 0 without keys. `SLOT` is decimal, and all
 //! other numbers have 16 hexadecimal digits.
@@ -32,14 +28,9 @@ use seafoam_proto::{hash, limits};
 use crate::Settings;
 use crate::sync::Mutex;
 
-/// The slots in which nodes of 0.6.0 are expected.
-const OLD_SLOTS: Range<u16> = 0..128;
-/// If all of those were vacant, the next nodes of 0.6.0 take these.
-const FIRST_OLD_SLOTS: Range<u16> = 0..4;
-/// The slots of this version.
-const SLOTS: Range<u16> = OLD_SLOTS.end..640;
-/// Those of them that 0.6.0 looks at.
-const VISIBLE_SLOTS: Range<u16> = OLD_SLOTS.end..256;
+/// The slots of releases before 0.7.0, which use no store. Each later release rejects a process in one of them.
+const OUTDATED_SLOTS: Range<u16> = 0..128;
+const SLOTS: Range<u16> = OUTDATED_SLOTS.end..640;
 /// Maximum number of present and retired keys. Retired ones count, because a process may have missed the rotation.
 const MAX_KEYS: usize = 2 * limits::KEYS;
 /// A process that exits, or fails to join, looks like a conflict for a moment. So a node tries several times.
@@ -64,28 +55,22 @@ enum Audience {
     User(u64),
 }
 
-/// The names that a node holds for one audience.
+/// The name that a node holds for one audience.
 struct Scope {
     audience: Audience,
     /// Set once the node has found no other store.
     mark: Option<NamedSocket>,
-    /// Whether the last search has found no process of 0.6.0.
-    is_clear: bool,
-    /// The lock of 0.6.0. Only one node can hold it.
-    lock: Option<NamedSocket>,
-    /// A keeper's slot. Nodes of 0.6.0 decide no claims, tasks and locks while they find one.
-    keeper: Option<NamedSocket>,
 }
 
 struct Slot {
     number: u16,
-    _sockets: [NamedSocket; 3],
+    _sockets: [NamedSocket; 2],
 }
 
 struct Names {
     cluster: String,
     prefix: String,
-    /// The settings by which nodes of 0.6.0 meet.
+    /// Only for [`reject_outdated`](Self::reject_outdated).
     multicast: String,
     store_id: u64,
 }
@@ -94,7 +79,7 @@ impl Neighbours {
     /// Announces that this node uses the store with this id.
     ///
     /// # Errors
-    /// A process of the cluster uses another store or runs 0.6.0, or a system call has failed.
+    /// A process of the cluster uses another store or none, or a system call has failed.
     pub(crate) fn join(settings: &Settings, keys: &KeyList, store_id: u64) -> Result<Self, String> {
         let attempt = || {
             let (names, audiences) = (Names::new(settings, store_id), audiences(settings, keys));
@@ -132,8 +117,8 @@ impl Neighbours {
         self.check()
     }
 
-    /// Checks that no process of 0.6.0 can decide beside this node. Call it before each write to the store.
-    /// It normally takes about 15 system calls for each key.
+    /// Checks that no process with a present or retired key uses another store. Call it before each write to the store.
+    /// It makes system calls only for keys that have not passed yet.
     ///
     /// # Errors
     /// Those of [`join`](Self::join). The node must not write until a later check succeeds.
@@ -167,46 +152,19 @@ fn digest_of(key: &Key) -> u64 {
 
 impl Scope {
     const fn new(audience: Audience) -> Self {
-        Self { audience, mark: None, is_clear: false, lock: None, keeper: None }
+        Self { audience, mark: None }
     }
 
-    /// Fails if a process of this audience uses another store, or runs 0.6.0.
+    /// Fails if a process of this audience uses another store, or none.
     fn check(&mut self, names: &Names, slot: &Slot) -> io::Result<()> {
-        // One search for other stores is enough, because each later node finds this one.
+        // One search is enough, because each later node finds this one.
         if self.mark.is_none() {
             let mark = NamedSocket::mark(&names.mark(slot.number, self.audience))?;
             names.reject_other_stores(self.audience)?;
-            self.mark = Some(mark);
-        }
-        let slots = if self.is_clear { FIRST_OLD_SLOTS } else { OLD_SLOTS };
-        let outcome = match self.audience {
-            Audience::Key(key) => self.exclude_old_nodes(names, key, slots),
-            Audience::User(_) => names.reject_own_old_leader(slots),
-        };
-        self.is_clear = outcome.is_ok();
-        outcome
-    }
-
-    /// Takes the names for which later nodes of 0.6.0 wait, and fails if it finds a node that they do not stop.
-    fn exclude_old_nodes(&mut self, names: &Names, key: u64, slots: Range<u16>) -> io::Result<()> {
-        let keepers = names.keepers(key);
-        let keeper = |slot| format!("{keepers}/{slot}");
-        if self.keeper.is_none() {
-            // If all are taken, they do the same for this node.
-            self.keeper = first_vacant(VISIBLE_SLOTS, |slot| NamedSocket::listen(&keeper(slot)))?;
-        }
-        if let Some(slot) = first_occupied(slots.clone(), keeper)? {
-            return Err(names.old_process(NamedSocket::owner(&keeper(slot))));
-        }
-        if self.lock.is_none() {
-            let lock = unless_taken(NamedSocket::listen(&names.lock(key)))?;
-            // Even if another node of this version holds the lock, a waiting node of 0.6.0 is a danger: it leads as
-            // soon as that one exits, long before a lease of this node would expire.
-            if first_occupied(slots, |slot| names.mark(slot, Audience::Key(key)))?.is_some() {
-                drop(lock);
-                return Err(names.old_process(names.old_leader(key)));
+            if let Audience::Key(key) = self.audience {
+                names.reject_outdated(key)?;
             }
-            self.lock = lock;
+            self.mark = Some(mark);
         }
         Ok(())
     }
@@ -235,24 +193,11 @@ impl Names {
         }
     }
 
-    fn lock(&self, key: u64) -> String {
-        format!("{}/key-{key:016x}", self.prefix)
-    }
-
-    /// Returns the beginning of the names of the keepers' slots.
-    fn keepers(&self, key: u64) -> String {
-        let network = format!("{} loopback true {key}", self.multicast);
-        let scope = hash::configuration([self.cluster.as_str(), network.as_str()]);
-        format!("seafoam/keeper-{scope:016x}")
-    }
-
-    /// Takes the first vacant slot. A leader of 0.6.0 gets no response from it, and therefore waits for a lease before
-    /// it assigns jobs. That leaves this node time to stop its own.
+    /// Takes the first vacant slot.
     fn take_slot(&self) -> io::Result<Slot> {
         let slot = first_vacant(SLOTS, |number| {
             let slot = NamedSocket::listen(&self.slot(number))?;
-            let keys = NamedSocket::mark(&format!("{}/keys", self.slot(number)))?;
-            Ok(Slot { number, _sockets: [NamedSocket::mark(&self.store(number))?, keys, slot] })
+            Ok(Slot { number, _sockets: [NamedSocket::mark(&self.store(number))?, slot] })
         });
         let (count, cluster) = (SLOTS.len(), &self.cluster);
         slot?.ok_or_else(|| {
@@ -275,20 +220,23 @@ impl Names {
         Ok(())
     }
 
-    /// Fails if a process of this user leads with 0.6.0. Holding its lock would stop the processes of other users too.
-    fn reject_own_old_leader(&self, slots: Range<u16>) -> io::Result<()> {
-        if first_occupied(slots, |slot| self.mark(slot, Audience::Key(0)))?.is_none() {
+    /// Fails if a process of a release before 0.7.0 decides without a store. It has a mark if it competes for the lead,
+    /// and a keeper's name if it decides claims, tasks or locks. A process that starts later is not detected.
+    fn reject_outdated(&self, key: u64) -> io::Result<()> {
+        let network = format!("{} loopback true {key}", self.multicast);
+        let scope = hash::configuration([self.cluster.as_str(), network.as_str()]);
+        let names = OUTDATED_SLOTS.flat_map(|slot| {
+            [self.mark(slot, Audience::Key(key)), format!("seafoam/keeper-{scope:016x}/{slot}")]
+        });
+        if NamedSocket::first_taken(names)?.is_none() {
             return Ok(());
         }
-        match self.old_leader(0) {
-            Some(leader) if leader.other_user.is_none() => Err(self.old_process(Some(leader))),
-            Some(_) | None => Ok(()),
-        }
-    }
-
-    /// Returns the holder of a key's lock, if a leader of 0.6.0 exists.
-    fn old_leader(&self, key: u64) -> Option<PeerProcess> {
-        NamedSocket::owner(&self.prefix).and_then(|_| NamedSocket::owner(&self.lock(key)))
+        Err(conflict(format!(
+            "a process of this machine runs the cluster {:?} with a version before 0.7.0, which does not use the \
+             store of this machine, so both could lead, or get the same job, lock, task or claim: upgrade all \
+             processes to 0.7.0 first. If the two are unrelated, give them different values of cluster_name",
+            self.cluster
+        )))
     }
 
     fn other_store(&self, process: Option<PeerProcess>) -> io::Error {
@@ -302,16 +250,6 @@ impl Names {
              job, lock, task or claim. {cause}. Run all processes of the cluster as one user and with the same \
              directory as arbiter or store_dir, or stop that process. If the two are unrelated, give them different \
              values of cluster_name",
-            name_of(process),
-            self.cluster
-        ))
-    }
-
-    fn old_process(&self, process: Option<PeerProcess>) -> io::Error {
-        conflict(format!(
-            "{} of this machine runs the cluster {:?} with seafoam 0.6.0 or earlier, which does not use the store \
-             of this machine, so both could lead, or get the same job, lock, task or claim: stop the processes of \
-             0.6.0 first. If the two are unrelated, give them different values of cluster_name",
             name_of(process),
             self.cluster
         ))

@@ -93,6 +93,17 @@ fn a_node_that_is_suspended_while_it_joins_is_no_obstacle() {
 }
 
 #[test]
+fn a_process_of_a_release_without_a_store_is_rejected() {
+    let machine = Machine::new("outdated");
+    let name = Names::new(&machine.settings, 1).mark(OUTDATED_SLOTS.end - 1, Audience::Key(0));
+    let outdated = NamedSocket::mark(&name).unwrap();
+    assert!(machine.join(&[], 1).err().unwrap().contains("upgrade all processes to 0.7.0"));
+    assert!(machine.join(&[1], 1).is_ok());
+    drop(outdated);
+    once_released(|| machine.join(&[], 1));
+}
+
+#[test]
 fn a_node_that_gets_no_mark_of_its_user_fails() {
     let mut settings = Machine::new("marks").settings;
     settings.keys = keys(&[1]);

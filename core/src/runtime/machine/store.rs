@@ -227,7 +227,7 @@ impl Store for MachineStore {
                 self.on_disk(Access::join).await?;
             }
             let directory = self.readable().await?;
-            // A process of 0.6.0 that has started since would decide beside this store.
+            // A key may have failed its check and been retired since, but its other holders still decide elsewhere.
             self.0.membership.get().map_or(Ok(()), |joined| joined.neighbours.check())?;
             directory.write(name, write).await
         })
