@@ -8,7 +8,6 @@ use hyper::header::WWW_AUTHENTICATE;
 use hyper::{Response, StatusCode};
 use seafoam::Settings;
 use seafoam::unstable::{KeySource, PublicSettings, Realm};
-use serde::de::DeserializeOwned;
 
 use super::{Address, Client, Key, RESPONSE_TIMEOUT, Request, variable};
 use crate::outcome::{Failure, NO, Outcome, REFUSED, UNREACHABLE};
@@ -66,17 +65,11 @@ impl Client {
         outcome.map_err(|_| self.timed_out(RESPONSE_TIMEOUT))?
     }
 
-    /// Returns a client that sends the token for a key, or `None` if this user cannot get one.
-    pub async fn with_key(&self) -> Option<Self> {
-        self.prove_key().await.ok().flatten()
-    }
-
     /// Returns a client that sends the token for a key, or `None` if the endpoint asks for none.
     async fn prove_key(&self) -> Outcome<Option<Self>> {
         let anonymous = Self { token: None, ..self.clone() };
         let proved = async {
-            // A node of 0.6.0 sends its challenge only for changes and payloads.
-            let response = anonymous.send(&Request::get("/events?kinds=broadcast")).await?;
+            let response = anonymous.send(&Request::get("/tags")).await?;
             anonymous.with_key_token(&response).await
         };
         self.in_time(proved).await
@@ -110,10 +103,12 @@ impl Client {
             "Set {KEYS_VARIABLE} or {KEYS_FILE_VARIABLE} as for the node, or run this command as a user who \
              can read the node's keys_file. Under `seafoam lead` or `seafoam once`, add --pass-keys"
         );
-        let source = self.key_source(response).await?.ok_or_else(|| {
+        let source = self.key_source(response)?.ok_or_else(|| {
             rejected(&format!("neither {KEYS_VARIABLE} nor {KEYS_FILE_VARIABLE} is set. {remedy}"))
         })?;
-        let keys: Vec<Key> = self.read_open("/keys").await?;
+        // The ids of the keys need no token.
+        let listed = self.successful(self.send(&Request::get("/keys")).await?).await?;
+        let keys: Vec<Key> = self.parse(&self.body(listed).await?)?;
         let ids: Vec<_> = keys.iter().map(|key| &*key.id).collect();
         let token = realm
             .token(&source, &ids)
@@ -124,7 +119,7 @@ impl Client {
     }
 
     /// Returns the keys of the options or of the environment, or else the node's own `keys_file`.
-    async fn key_source(&self, challenge: &Response<Incoming>) -> Outcome<Option<KeySource>> {
+    fn key_source(&self, challenge: &Response<Incoming>) -> Outcome<Option<KeySource>> {
         if let Some(keys) = &self.keys {
             return Ok(Some(keys.clone()));
         }
@@ -135,19 +130,10 @@ impl Client {
         if let Some(path) = variable(KEYS_FILE_VARIABLE) {
             return Ok(Some(KeySource::File(path)));
         }
-        let mut config = match public_settings(challenge) {
-            Some(settings) => settings,
-            None => self.read_open("/config").await?, // a node of 0.6.0
-        };
-        let path = config.remove("keys_file").filter(|path| !path.is_empty());
+        let path = public_settings(challenge).and_then(|mut settings| settings.remove("keys_file"));
+        let path = path.filter(|path| !path.is_empty());
         // The path is one on the node's machine.
         Ok(path.filter(|_| self.address.is_here()).map(KeySource::File))
-    }
-
-    /// Reads a path that needs no key.
-    async fn read_open<T: DeserializeOwned>(&self, path: &str) -> Outcome<T> {
-        let response = self.successful(self.send(&Request::get(path)).await?).await?;
-        self.parse(&self.body(response).await?)
     }
 }
 

@@ -8,7 +8,7 @@ use hyper::body::Incoming;
 
 use crate::outcome::{Failure, Outcome, UNREACHABLE};
 
-/// Longest silence of a living endpoint, which sends a comment every second (every 10 s in 0.6.0).
+/// Longest silence of a living endpoint, which sends a comment every second.
 const IDLE_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// Maximum size of an event. The largest one is a message of 64 KiB in base64 and as text.

@@ -131,14 +131,14 @@ impl Once {
         } else if endpoint::is_configured(&config, &settings) {
             endpoint::of_cluster(&settings, token_file).await?
         } else if let Some(client) = endpoint::across_hosts(&settings, token_file).await? {
-            let machine = self.start_member(of_earlier_calls(config, settings).await?).await?;
+            let machine = OwnMember::start(of_earlier_calls(config, settings).await?).await?;
             return Ok(Deciders { main: Decider::Node(client), earlier: Some(machine.into()) });
         } else {
             None
         };
         let main = match node {
             Some(client) => Decider::Node(client),
-            None => self.start_member(config).await?.into(),
+            None => OwnMember::start(config).await?.into(),
         };
         Ok(main.into())
     }
@@ -157,7 +157,7 @@ impl Once {
                  configuration of that node's cluster, or a --cluster-name for this machine alone",
             ));
         }
-        self.start_member(config).await
+        OwnMember::start(config).await
     }
 
     /// Returns the endpoint that the option or the variable names. With port 0, the variable names none.
@@ -181,13 +181,6 @@ impl Once {
             client.use_keys(&settings);
         }
         Ok(Decider::Node(client))
-    }
-
-    async fn start_member(&self, config: Config) -> Outcome<OwnMember> {
-        let task = self.task.task(self.lease);
-        // A task can wait for its earlier run, so the grace period is added.
-        let timeout = self.timeout + task.map_or(Duration::ZERO, |task| task.options.grace);
-        OwnMember::start(config, task.map(|_| &*self.name), timeout).await
     }
 }
 

@@ -6,12 +6,12 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use seafoam::api::lighthouses::LighthouseEntry;
-use seafoam::limits::{CLAIM_FOREVER, CLAIM_REMEMBER_RANGE};
+use seafoam::limits::CLAIM_FOREVER;
 use seafoam::unstable::once_dir;
 use seafoam::{Config, Settings};
 
 use crate::client::{Claim, Client, DEFAULT, Endpoints, Request, Target};
-use crate::outcome::{Failure, Outcome, UNREACHABLE, USAGE};
+use crate::outcome::{Failure, Outcome, UNREACHABLE};
 
 /// File whose presence shows that a node of a larger cluster was found earlier.
 const MARKER_FILE: &str = "node-was-found";
@@ -118,18 +118,11 @@ pub async fn claim(
     remember: Duration,
     timeout: Duration,
 ) -> Outcome<bool> {
-    let ask = async |remember: &str| {
-        let request = Request::post("/claims").timeout(timeout).query("remember", [remember]);
-        Ok::<_, Failure>(client.read::<Claim>(request.body(name)).await?.claimed)
+    let remember = if remember == CLAIM_FOREVER {
+        "forever".to_owned()
+    } else {
+        remember.as_secs_f64().to_string()
     };
-    if remember != CLAIM_FOREVER {
-        return ask(&remember.as_secs_f64().to_string()).await;
-    }
-    match ask("forever").await {
-        // A node of 0.6.0 rejects the word, so its longest time must do.
-        Err(failure) if failure.exit == USAGE => {
-            ask(&CLAIM_REMEMBER_RANGE.end().as_secs().to_string()).await
-        }
-        result => result,
-    }
+    let request = Request::post("/claims").timeout(timeout).query("remember", [remember]);
+    Ok(client.read::<Claim>(request.body(name)).await?.claimed)
 }

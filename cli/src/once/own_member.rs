@@ -5,7 +5,6 @@
 //! tries the configured member again whenever a request has failed.
 
 use std::collections::BTreeSet;
-use std::fs::{File, TryLockError};
 use std::time::Duration;
 
 use seafoam::api::error::Cause;
@@ -27,7 +26,7 @@ const WAITING: &str = "waiting";
 /// The member runs a command, and needs the voters to renew its lease and to record its end.
 const RUNNING: &str = "running";
 const DECIDED: &str = "decided";
-/// Interval at which the members or a lock are checked.
+/// Interval at which the members are checked.
 const POLL_INTERVAL: Duration = Duration::from_millis(25);
 /// Maximum time for which a voter stays for undecided callers, after it has stayed for late voters.
 const LAST_CALLERS_TIMEOUT: Duration = Duration::from_secs(5);
@@ -39,34 +38,6 @@ pub struct OwnMember {
     all_voters: Option<JoinHandle<()>>,
     /// For a guest: the configuration of the member whose port or directory was in use.
     wanted: Option<Config>,
-    /// See [`exclude_old_command`].
-    old_lock: Option<File>,
-}
-
-/// Waits until no `seafoam once` of 0.6.0 decides claims or runs this task. Returns a lock that keeps the next one from
-/// starting. That version holds the lock of its own directory meanwhile, and has no other sign of life.
-async fn exclude_old_command(
-    settings: &Settings,
-    task: Option<&str>,
-    timeout: Duration,
-) -> Outcome<Option<File>> {
-    let own = task.map_or_else(|| "local".to_owned(), |name| format!("task-{}", encoded(name)));
-    let Some(path) = once_dir(&settings.cluster_name).map(|dir| dir.join(own).join("lock")) else {
-        return Ok(None);
-    };
-    let Ok(lock) = File::open(&path) else { return Ok(None) }; // that version has never run here
-    let began = Instant::now();
-    while matches!(lock.try_lock_shared(), Err(TryLockError::WouldBlock)) {
-        if began.elapsed() >= timeout {
-            let text = format!(
-                "a `seafoam once` of 0.6.0 holds {}: stop the processes of 0.6.0 first",
-                path.display()
-            );
-            return Err(Failure::new(NO, text));
-        }
-        sleep(POLL_INTERVAL).await;
-    }
-    Ok(Some(lock))
 }
 
 /// Selects the directory in which this command has stored its votes up to 0.6.0, if it exists and none is configured.
@@ -121,20 +92,19 @@ fn set_state(cluster: &Cluster, state: &str) {
 impl OwnMember {
     fn new(cluster: Cluster) -> Self {
         let started = Instant::now();
-        let mut member = Self { cluster, started, all_voters: None, wanted: None, old_lock: None };
+        let mut member = Self { cluster, started, all_voters: None, wanted: None };
         if member.is_voter() {
             member.all_voters = Some(tokio::spawn(all_voters_decided(member.cluster.clone())));
         }
         member
     }
 
-    /// Starts the member for a claim or for `task`. `timeout` limits the wait for a command of 0.6.0.
-    pub async fn start(config: Config, task: Option<&str>, timeout: Duration) -> Outcome<Self> {
+    /// Starts the member for a claim or a task.
+    pub async fn start(config: Config) -> Outcome<Self> {
         let settings = config.resolve()?;
         if settings.has_machine_store() {
             check_store_name(&settings, "the names of this command")?;
-            let old_lock = exclude_old_command(&settings, task, timeout).await?;
-            return Ok(Self { old_lock, ..Self::start_on_machine(config, settings).await? });
+            return Self::start_on_machine(config, settings).await;
         }
         if settings.arbiter.is_some() || !has_voters(&settings) {
             return Self::start_guest(config).await;
@@ -250,9 +220,8 @@ impl OwnMember {
         }
     }
 
-    pub async fn stop(&mut self) {
+    pub async fn stop(&self) {
         member::stop(&self.cluster).await;
-        self.old_lock = None;
     }
 }
 

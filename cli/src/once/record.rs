@@ -1,19 +1,19 @@
 //! The record of a command that runs at most once: whether it has begun, and how it has ended.
 //!
 //! A claim stores one bit, so the record consists of several: the name itself, and the markers `begun`, `succeeded` and
-//! `failed`. Every decider and every endpoint has claims, also in 0.6.0. The winner takes these steps:
+//! `failed`. Every decider and every endpoint has claims. The winner takes these steps:
 //!
 //! | step | after a crash that follows it |
 //! | --- | --- |
 //! | 1. Get the [lease](super::lease). | The name is free, and the next caller wins when the lease has expired. |
 //! | 2. Release the markers that a released or expired name has left. | The same. |
 //! | 3. Claim `begun`. | The same. |
-//! | 4. Claim the name. This alone decides who runs the command, also against 0.6.0. | The others wait for the lease, find no outcome, and fail. |
+//! | 4. Claim the name. This alone decides who runs the command. | The others wait for the lease, find no outcome, and fail. |
 //! | 5. Run the command, and renew the lease. | The same. |
 //! | 6. Claim `succeeded` or `failed`. | The others report that outcome. |
 //! | 7. Give up the lease. | The same. |
 //!
-//! A name that is claimed without `begun` comes from 0.6.0 or from an application, and counts as a success: the caller
+//! A name that is claimed without `begun` comes from an application or was stored by 0.6.0, and counts as a success: the caller
 //! loses step 4, and claims `succeeded` without step 5. If it crashes in between, the others fail, which is the safe error.
 //! That rule needs `begun` to outlast the name, and only the holder of the lease to release a marker.
 //!

@@ -58,21 +58,12 @@ impl Work {
     pub async fn run(self) -> Outcome {
         let client = self.target.client().await?;
         let is_overview = self.name.is_none() && !self.json;
-        let request = || {
-            Request::get("/work")
-                .timeout(self.timeout)
-                .query("name", &self.name)
-                .query("limit", self.limit.or(is_overview.then_some(FEW_KEYS)))
-        };
-        let mut answer = client.ask(request()).await?;
-        let mut report: WorkReport = client.parse(&answer)?;
-        // A node of 0.6.0 responds without a key, but then leaves the errors out.
-        if report.are_errors_hidden
-            && let Some(proved) = client.with_key().await
-        {
-            answer = proved.ask(request()).await?;
-            report = client.parse(&answer)?;
-        }
+        let request = Request::get("/work")
+            .timeout(self.timeout)
+            .query("name", &self.name)
+            .query("limit", self.limit.or(is_overview.then_some(FEW_KEYS)));
+        let answer = client.ask(request).await?;
+        let report: WorkReport = client.parse(&answer)?;
         let is_empty = report.groups.is_empty() && report.jobs.is_empty();
         if self.json {
             print_json(&answer)?;
@@ -207,7 +198,7 @@ mod tests {
 
     #[test]
     fn idle_work_comes_first_and_keys_cannot_control_the_terminal() {
-        let answer = r#"{"idle_count": 1, "unanswered": [], "failing": [], "are_errors_hidden": false, "jobs": [
+        let answer = r#"{"idle_count": 1, "unanswered": [], "failing": [], "jobs": [
             {"name": "mailer", "candidates": ["a", "b"], "idle": null,
              "holders": [{"name": "b", "token": 9, "since_millis": 125000}]}
         ], "groups": [

@@ -178,7 +178,6 @@ impl Guard {
                 "the token is wrong, or the node has restarted or retired its key: `seafoam keys token` \
                  prints a new one, and `seafoam page` opens the live page with it"
             }
-            // The command of 0.6.0 prints this text if it has no key.
             None => {
                 "this request needs a key of the cluster: give the command `seafoam` the node's \
                  SEAFOAM_KEYS or SEAFOAM_KEYS_FILE. Other clients send the token that `seafoam keys token` \

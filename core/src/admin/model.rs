@@ -381,8 +381,6 @@ pub struct Release {
 #[derive(Debug, Deserialize, Serialize)]
 pub struct ClaimState {
     pub is_claimed: bool,
-    /// A node of 0.6.0 does not send it.
-    #[serde(default)]
     pub is_forever: bool,
     pub remaining_millis: Option<u64>,
 }
@@ -438,8 +436,8 @@ pub struct WorkReport {
     pub jobs: Vec<JobWork>,
     pub unanswered: Vec<String>,
     pub failing: Vec<Failing>,
-    /// Whether the node shows the errors only to a client with a key. Only a node of 0.6.0 does, but its
-    /// command fails without this field.
+    /// Always false, and never read. `seafoam work` of 0.7.0 fails without this field.
+    #[serde(skip_deserializing)]
     pub are_errors_hidden: bool,
 }
 

@@ -12,7 +12,7 @@ use super::text::{bare, shown};
 
 /// The value that replaces a secret in the environment of a command that must not get it. A node
 /// treats the variable as not set, and does not start unless it has that secret from elsewhere.
-/// A node of 0.6.0 rejects the value too, as an arbiter and as the path of a key file.
+/// The command and the node can be of consecutive releases, so the text must not change.
 pub const WITHHELD: &str = "/withheld unless seafoam gets --pass-keys";
 
 /// Returns the error of a node that lacks a setting because of [`WITHHELD`].
