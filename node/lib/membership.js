@@ -33,7 +33,7 @@ class Membership {
   constructor(cluster, name, { allRooms }) {
     this.cluster = cluster
     this.group = allRooms ? cluster[Symbol.for('seafoam.groupWithAllSubjects')](name) : cluster.group(name)
-    this.group[Symbol.for('seafoam.queueDuringNameWait')]?.() // a cluster of 0.6.0 lacks it
+    this.group[Symbol.for('seafoam.queueDuringNameWait')]()
     this.rooms = new Rooms(this.group)
     if (allRooms) this.rooms.addAll()
     const handlers = {

@@ -178,18 +178,6 @@ async function unlock(runner, failure) {
   }
 }
 
-/**
- * The manual of 0.6.0 tests `acquired` and `holder`. If they were undefined, such an application would silently skip
- * its work and keep the lock.
- */
-const REMOVED_PROPERTY = {
-  get() {
-    throw new TypeError(
-      'a lock has no `acquired` or `holder`: tryLock resolves to null if the lock is held, so write `if (lock)`',
-    )
-  },
-}
-
 async function tryLock(cluster, name, options) {
   const text = args.text('name', name)
   const [parsed, signal] = parseOptions(options, LOCK_OPTIONS)
@@ -210,8 +198,7 @@ async function tryLock(cluster, name, options) {
     }
   }
   // A spread would read `signal`, which counts as watching it.
-  const held = Object.assign(heldLock(runner, run), { release, [Symbol.asyncDispose]: release })
-  return Object.defineProperties(held, { acquired: REMOVED_PROPERTY, holder: REMOVED_PROPERTY })
+  return Object.assign(heldLock(runner, run), { release, [Symbol.asyncDispose]: release })
 }
 
 function runAsLeader(cluster, work, options) {

@@ -30,12 +30,6 @@ testWithNode('a lock has a signal that ends with it', async (one) => {
   assert.equal(lock.isHeld(), false)
 })
 
-testWithNode('a test of `acquired` or `holder` fails, also with the lock', async (one) => {
-  const lock = await one.tryLock('migrate')
-  for (const name of ['acquired', 'holder']) assert.throws(() => lock[name], /write `if \(lock\)`/)
-  await lock.release()
-})
-
 testWithNode('only the first release of a lost lock fails', async (one) => {
   const lock = await one.tryLock('migrate', { atMostMillis: 3_600_000 })
   const lost = once(lock.signal, 'abort')

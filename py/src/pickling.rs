@@ -25,7 +25,7 @@ pub(crate) fn reduce<'py>(record: &Bound<'py, PyAny>) -> PyResult<Bound<'py, PyT
     let (py, fields) = (record.py(), fields(record)?);
     let module = py.import("seafoam._native")?;
     if record.is_instance_of::<Node>() {
-        // Stored pickles name this function, and version 0.6.0 reads a node in no other form.
+        // Stored pickles name this function, and 0.7.0 reads a node in no other form.
         return (module.getattr("node_of_fields")?, (fields,)).into_pyobject(py);
     }
     (module.getattr("record_of_fields")?, (record.get_type().name()?, fields)).into_pyobject(py)

@@ -847,18 +847,6 @@ impl Cluster {
         self.shared.check()?;
         Ok(self.shared.stats())
     }
-
-    /// The name of [`settings`](Self::settings) that the manual of 0.6.0 shows.
-    #[doc(hidden)]
-    pub fn all_settings(&self) -> Result<Settings> {
-        self.settings()
-    }
-
-    /// The name of [`stats`](Self::stats) that the manual of 0.6.0 shows.
-    #[doc(hidden)]
-    pub fn all_stats(&self) -> Result<Stats> {
-        self.stats()
-    }
 }
 
 macro_rules! live_setters {

@@ -67,7 +67,7 @@ struct Line {
 /// `invalid_config` if the file cannot be read or is of a later version. The node would replace it.
 pub(super) fn load(dir: &StateDir) -> Result<Content> {
     let (mut claims, registers) = read(&dir.path().join(NAME), dir.cluster())?;
-    // The voter may have voted elsewhere since: on another host, or in memory after a rollback to 0.6.0. No list
+    // The voter may have voted elsewhere since: on another host, or with another directory. No list
     // has the digest 0, so it first copies from the other voters, as after a change of the list.
     if dir.is_default && matches!(claims.memory, Memory::Complete(_)) {
         claims.memory = Memory::Complete(0);

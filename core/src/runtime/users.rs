@@ -72,7 +72,7 @@ pub(super) struct UserCheck {
     owners: Mutex<SocketOwners>,
     /// The owner of each UDP address, and the time of its check.
     cache: Mutex<SortedMap<SocketAddr, (Owner, Instant)>>,
-    /// A table request without records. Nodes of 0.6.0 respond to it too.
+    /// A table request without records.
     introduction: Vec<u8>,
     /// The last address of another user's process that was meant to be a member.
     split_at: Mutex<Option<SocketAddr>>,
