@@ -47,7 +47,7 @@ pub fn play_groups(bytes: &[u8]) -> Reached {
     let voter = source.pick(&[Some("me=127.0.0.1:1000"), Some("peer=127.0.0.1:2000"), None]);
     let voters: Vec<_> = voter.into_iter().map(str::to_owned).collect();
     let config = Config::new().multicast_enabled(false).lighthouses(voters);
-    let world = World::with(&config.leader_lease_millis(500_u32).job_leases(source.any::<bool>()));
+    let world = World::with(&config.leader_lease_millis(500_u32));
     let mut player = Player {
         world,
         source,
