@@ -23,7 +23,7 @@
 
 enum { PERIOD_BYTES = 32, KEYS = 100, DESCRIPTORS = 1024 };
 
-/* The library of 0.6.0 lacks this function. */
+/* The releases that `test_rejection.py` runs lack this function. */
 __attribute__((weak)) seafoam_code seafoam_group_stream(const seafoam_group* group,
                                                         const char* node, const void* bytes,
                                                         size_t length, int64_t timeout_millis,

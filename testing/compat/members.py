@@ -84,14 +84,10 @@ class Fleet:
         self._state_home = self._ends.enter_context(tempfile.TemporaryDirectory())
         self._settings = {
             "cluster_name": f"compat-{uuid4()}",
-            # The upgrade from 0.6.0 is promised only with this setting. Today's build ignores it.
-            "defaults": "0.6",
             "arbiter": "none",  # required in a container
             "multicast_enabled": "false",
             "leader_lease_millis": "3000",
             "lighthouses": self.listed(lighthouses),
-            # Voters of the last release elect a leader with today's only if they have this.
-            "job_leases": "true" if lighthouses else "",
             **settings,
         }
 

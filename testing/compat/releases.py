@@ -110,8 +110,10 @@ class Release:
             fresh.rename(self.directory / name)
 
 
-LAST = Release("6e755dbb460befd9bdb5691f740e7bf0d471f945")
-"""Version 0.6.0, which forms one cluster with today's build."""
+LAST = Release("770431ef187ef14aaaa6a4579853b5f013352b1c")
+"""Version 0.7.0, which forms one cluster with today's build."""
+UNSUPPORTED = Release("6e755dbb460befd9bdb5691f740e7bf0d471f945", crates=("seafoam-ffi",))
+"""Version 0.6.0. It looks like 0.7.0 on the wire, so only what it leaves in a store reveals it."""
 REJECTED = Release("4aa7a83ed7580fadd90d370d4a661354fbc23e0c", crates=("seafoam-ffi",))
 """Version 0.5.0, the latest one that today's build rejects."""
 

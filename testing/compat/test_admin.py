@@ -101,15 +101,15 @@ def test_documented_requests_get_the_documented_answers(
     tmp_path: Path,
     asked: str,
 ) -> None:
-    settings = {"keys": KEYS[0], "admin_requires_key": "true", "tags": "role=api"}
+    settings = {"keys": KEYS[0], "tags": "role=api"}
     with Fleet(program, tmp_path, lighthouses="ab", **settings) as fleet:
         for name, library in {"a": released, "b": current}.items():
             fleet.start(name, library, admin_address="127.0.0.1:0").ask("join")
         for member in fleet.members.values():
             member.ask("ready", "2")
         description = json.loads(get(fleet.members["a"].ask("get", "admin_address"), OPENAPI))
-        # The changelog announces the removal of this statistic, which 0.6.0 has deprecated.
-        del description["components"]["schemas"]["Stats"]["properties"]["dropped_inbound"]
+        # The upgrade page announces the removal of this request, whose response was always empty.
+        del description["paths"]["/config/defaults"]
         clients = {name: Client(fleet, name, description) for name in "ab"}
         client = clients.pop(asked)
         (other,) = clients.values()
@@ -123,7 +123,7 @@ def test_documented_requests_get_the_documented_answers(
         use_subjects(fleet, client, released_packages)
         use_records(fleet, client)
         change_voters(fleet, client, released)
-        for request in ("GET /config/defaults", "GET /maps", "GET /locks"):
+        for request in ("GET /maps", "GET /locks"):
             client.ask(request)
         client.ask("GET /status", "cached=false")
         client.ask("DELETE /locks", "name=compat")

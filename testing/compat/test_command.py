@@ -4,6 +4,7 @@ import json
 import re
 import subprocess
 from collections.abc import Iterator
+from itertools import product
 from pathlib import Path
 
 import pytest
@@ -52,6 +53,15 @@ COMMANDS = {
     "status": 0,
     "status --json": 0,
     "doctor": 0,
+    "work": 1,
+    "work --json": 1,
+    "voters": 0,
+    "voters --json": 0,
+    "locks --json": 0,
+    "tasks --json": 1,
+    "maps --json": 1,
+    "claims nothing": 1,
+    "keys token": 0,
     "resign": 0,
     "members --unknown": 2,
 }
@@ -121,23 +131,19 @@ def test_commands_ask_endpoints_of_both_versions(
         assert {line: names for line, names in lost.items() if names} == {}
 
 
-def test_commands_without_settings_use_the_key_file_or_name_the_variables(
+def test_commands_without_settings_use_the_key_file_of_the_node(
     commands: tuple[Path, Path], program: Path, released: Path, current: Path, tmp_path: Path
 ) -> None:
     file = tmp_path / "keys"
     file.touch(0o600)
     file.write_text(KEYS[0])
-    settings = {"keys_file": str(file), "admin_requires_key": "true"}
-    with Fleet(program, tmp_path, lighthouses="a", **settings) as fleet:
+    with Fleet(program, tmp_path, lighthouses="a", keys_file=str(file)) as fleet:
         addresses = [
             fleet.start(name, library, admin_address="127.0.0.1:0").ask("get", "admin_address")
             for name, library in {"a": released, "b": current}.items()
         ]
-        for address in addresses:
-            assert run(commands[1], "tags", "role=api", "--admin", address)[0] == 0
-        words = [commands[0], "members", "--admin", addresses[1]]
-        done = subprocess.run(words, capture_output=True, text=True, check=False, timeout=60)
-        assert (done.returncode, "SEAFOAM_KEYS_FILE" in done.stderr) == (4, True), done.stderr
+        for command, address in product(commands, addresses):
+            assert run(command, "tags", "role=api", "--admin", address)[0] == 0
 
 
 def script(fleet: Fleet, command: Path, node: list[str], names: dict[str, str]) -> dict[str, str]:

@@ -37,6 +37,7 @@ def test_members_exchange_messages_answers_and_states(
     program: Path, released: Path, current: Path, tmp_path: Path, keys: str
 ) -> None:
     with Fleet(program, tmp_path, lighthouses="b", keys=keys) as fleet:
+        fleet.seed_with("ab")
         join(fleet, "a", released)
         join(fleet, "b", current)
         expect_states(fleet, since=0)
@@ -54,7 +55,8 @@ def test_members_exchange_messages_answers_and_states(
         # The control: garbage must be counted.
         with socket.socket(type=socket.SOCK_DGRAM) as stranger:
             stranger.sendto(b"garbage", ("127.0.0.1", fleet.ports["a"]))
-        fleet.wait("a counts the garbage", lambda: fleet.unreadable().keys() == {"a"})
+            # A node without a key checks the user of the sender, whose socket must still be open.
+            fleet.wait("a counts the garbage", lambda: fleet.unreadable().keys() == {"a"})
 
 
 def expect_states(fleet: Fleet, since: int) -> None:
@@ -82,15 +84,14 @@ def received(fleet: Fleet, name: str, since: int) -> list[str]:
     return [line.words[1] for line in lines if (line.member, line.kind) == (name, "received")]
 
 
-def test_a_released_member_rejects_streams_and_ignores_cancellations(
+def test_streams_and_cancellations_work_between_the_versions(
     program: Path, released: Path, current: Path, tmp_path: Path
 ) -> None:
     with Fleet(program, tmp_path, lighthouses="b") as fleet:
+        fleet.seed_with("ab")
         old, new = join(fleet, "a", released), join(fleet, "b", current)
-        join(fleet, "c", current)
-        assert new.ask("stream", "c whole") == "whole*1 end"
-        assert "0.6.0, which cannot stream" in new.ask("stream", "a whole")
         for caller, reader, name in ((new, old, "a"), (old, new, "b")):
+            assert caller.ask("stream", f"{name} whole") == "whole*1 end"
             reader.ask("hold")
             caller.ask("abandon", name)
             reader.ask("resume")
@@ -106,6 +107,7 @@ def test_encrypted_messages_of_all_sizes_arrive_in_both_directions(
     lengths = sorted({1, *around, *(length - FRAME_HEAD_BYTES for length in around), 64 << 20})
     payloads = [f"x*{length}" for length in lengths]
     with Fleet(program, tmp_path, lighthouses="b", keys=KEYS[0]) as fleet:
+        fleet.seed_with("ab")
         join(fleet, "a", released)
         join(fleet, "b", current)
         for one, other in ("ab", "ba"):
@@ -175,11 +177,10 @@ def test_each_key_keeps_a_worker_while_a_released_member_comes_and_goes(
         first = workers(fleet)
         since = max(shift.start for shift in shifts(fleet.history))
 
-        # The group takes the scores of the release, so jobs move between a and b too.
         old = join(fleet, "c", released)
         old.ask("share", ",".join(JOBS))
         fleet.wait("all three have jobs", lambda: divided(fleet))
-        assert {pair for pair in workers(fleet) if pair[1] != "c"} - set(first)
+        assert {pair for pair in workers(fleet) if pair[1] != "c"} <= set(first)
         assert idle_jobs(fleet.history, since) == set()
 
         old.ask("share", "")

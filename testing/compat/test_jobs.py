@@ -1,7 +1,4 @@
-"""Jobs beside nodes of the last release that lack a setting of the promised upgrade.
-
-Such nodes cannot be told from the others, so the mix must be safe: one holder, and rising tokens.
-"""
+"""Jobs and locks beside nodes of the last release, while their holders and leaders fail."""
 
 import signal
 from collections.abc import Callable
@@ -11,14 +8,13 @@ import pytest
 
 from members import HOLDS, KEYS, SECONDS, Fleet, Member, tenures, wrong_holders
 from releases import CURRENT_PACKAGES, Packages
-from stores import Kubernetes, Postgres
 
 LEASE_SECONDS = 2
 OLD, NEW = "ab", "cd"
 
 
 class Mix:
-    """Runs `load.py`: `a` and `b` with the last release without `defaults`, the others current."""
+    """Runs `load.py`: `a` and `b` with the last release, the others with today's build."""
 
     def __init__(self, fleet: Fleet, released: Packages) -> None:
         self.fleet = fleet
@@ -27,10 +23,8 @@ class Mix:
 
     def start(self, name: str, **settings: str) -> None:
         own = {"state_dir": str(self.fleet.folder / name), **settings}
-        if name in OLD:
-            self.fleet.start_python(name, "load.py", self._released, defaults="", **own)
-        else:
-            self.fleet.start_python(name, "load.py", CURRENT_PACKAGES, **own)
+        packages = self._released if name in OLD else CURRENT_PACKAGES
+        self.fleet.start_python(name, "load.py", packages, **own)
 
     def await_work(self, without: str = "") -> str:
         """Wait until both jobs and the lock have a holder. Return that of the steady job."""
@@ -80,12 +74,14 @@ def mixed_fleet(tmp_path: Path, **settings: str) -> Fleet:
     return Fleet(Path(), tmp_path, keys=KEYS[0], leader_lease_millis=lease, **settings)
 
 
-@pytest.mark.parametrize("store", ["postgres", "granted", "kubernetes", "voters"])
+@pytest.mark.parametrize("store", ["postgres", "granted", "kubernetes", "voters", "machine"])
 def test_holders_fail_under_leaders_of_either_version(
     request: pytest.FixtureRequest, released_packages: Packages, tmp_path: Path, store: str
 ) -> None:
     if store == "voters":
-        settings = {"lighthouses": "abc", "job_leases": "true"}
+        settings = {"lighthouses": "abc"}
+    elif store == "machine":
+        settings = {"multicast_enabled": "true"}
     else:
         settings = {"arbiter": request.getfixturevalue(store).url()}
     with mixed_fleet(tmp_path, **settings) as fleet:
@@ -103,64 +99,24 @@ def test_holders_fail_under_leaders_of_either_version(
         mix.check()
 
 
-@pytest.fixture(params=["postgres", "kubernetes"])
-def arbiter(request: pytest.FixtureRequest) -> Postgres | Kubernetes:
-    return request.getfixturevalue(request.param)
-
-
-def locks_decide(arbiter: Postgres | Kubernetes, cluster: str) -> bool:
-    """Return whether the record `leader` has the field `jobs`, which rules out plain permits."""
-    if isinstance(arbiter, Postgres):
-        return " jobs=" in arbiter.ask("SELECT value FROM seafoam_records WHERE name = 'leader'")
-    return " jobs=" in arbiter.kubectl("get", "lease", f"seafoam.{cluster}.leader", "-ojson")
-
-
-def return_to_permits(mix: Mix, arbiter: Postgres | Kubernetes, cluster: str) -> None:
-    """Pass the lead between the released nodes, until one of them has removed the field `jobs`."""
-
-    def has_returned() -> bool:
-        mix.make_leader("a")
-        # A leader keeps the field for five leases after it has inherited it.
-        mix.fleet.watch(6 * LEASE_SECONDS)
-        mix.make_leader("b")
-        return not locks_decide(arbiter, cluster)
-
-    mix.fleet.wait("plain permits decide", has_returned, 2 * SECONDS)
-    mix.fleet.watch(2 * LEASE_SECONDS)
-    mix.await_work()
-
-
-def test_released_leaders_return_to_plain_permits_while_a_current_node_holds_the_lock(
-    arbiter: Postgres | Kubernetes, released_packages: Packages, tmp_path: Path
+@pytest.mark.parametrize("store", ["postgres", "kubernetes"])
+@pytest.mark.parametrize(("member", "outsider"), ["ac", "ca"], ids=["released", "current"])
+def test_a_node_without_peers_shares_jobs_with_a_leader_of_the_other_version(
+    request: pytest.FixtureRequest,
+    *,
+    released_packages: Packages,
+    tmp_path: Path,
+    store: str,
+    member: str,
+    outsider: str,
 ) -> None:
-    with mixed_fleet(tmp_path, arbiter=arbiter.url(), cluster_name="member") as fleet:
+    """Only the arbiter's records connect the two."""
+    with mixed_fleet(tmp_path, arbiter=request.getfixturevalue(store).url()) as fleet:
         mix = Mix(fleet, released_packages)
-        mix.start("c")
-        assert mix.await_work() == "c"
-        assert locks_decide(arbiter, "member")
-        for name in OLD:
-            mix.start(name)
-        return_to_permits(mix, arbiter, "member")
-        mix.pause_holder()
-        mix.make_leader("c")
-        fleet.wait("locks decide", lambda: locks_decide(arbiter, "member"))
-        mix.pause_holder()
-        mix.check()
-
-
-def test_a_current_node_without_peers_ends_the_plain_permits_for_a_while(
-    arbiter: Postgres | Kubernetes, released_packages: Packages, tmp_path: Path
-) -> None:
-    with mixed_fleet(tmp_path, arbiter=arbiter.url(), cluster_name="visitor") as fleet:
-        mix = Mix(fleet, released_packages)
-        for name in OLD:
-            mix.start(name)
-        mix.await_work()
-        assert not locks_decide(arbiter, "visitor")
-        mix.start("c", peers_enabled="false", leader_eligible="false")
-        fleet.wait("c has a job", lambda: fleet.last("c", ("steady", "moving")), 2 * SECONDS)
-        assert locks_decide(arbiter, "visitor")
-        mix.pause_holder()
-        fleet.members["c"].kill()
-        return_to_permits(mix, arbiter, "visitor")
+        mix.start(member)
+        assert mix.await_work() == member
+        mix.start(outsider, peers_enabled="false", leader_eligible="false")
+        fleet.wait("it has a job", lambda: fleet.last(outsider, ("moving",)), 2 * SECONDS)
+        fleet.members[outsider].kill()
+        assert mix.await_work(without=outsider) == member
         mix.check()

@@ -10,31 +10,29 @@ from releases import CURRENT_COMMAND, LAST
 
 
 @pytest.mark.parametrize("voter", ["old", "new"])
+@pytest.mark.parametrize("order", [("old", "new"), ("new", "old")], ids="-".join)
 @pytest.mark.parametrize("way", ["--admin-address=unix:absent", "--admin=unix:socket"])
 @pytest.mark.usefixtures("released")
 def test_each_version_runs_only_what_the_other_has_not_begun(
-    tmp_path: Path, voter: str, way: str
+    tmp_path: Path, voter: str, order: tuple[str, str], way: str
 ) -> None:
     programs = {"old": shlex.quote(str(LAST.command())), "new": shlex.quote(str(CURRENT_COMMAND))}
     way = way.replace("unix:", f"unix:{tmp_path}/")
-    # The endpoint of today requires `remember`.
-    old, new = f"{programs['old']} once {way} --remember=1h", f"{programs['new']} once {way}"
+    one, other = (f"{programs[version]} once {way}" for version in order)
     lines = [
         f"cd {tmp_path}",
         f"{programs[voter]} agent --admin-address=unix:{tmp_path}/socket 2> log > log &",
         "agent=$!; trap 'kill $agent' EXIT",
         "until test -e socket; do sleep 0.05; done",
-        f"{old} first -- echo first old",
-        f"{new} first -- echo first new",
-        f"{new} second -- sh -c 'touch begun; until test -e end; do sleep 0.05; done; exit 3' &",
+        f"{one} first -- echo first",
+        f"{other} first -- echo again",
+        f"{one} second -- sh -c 'touch begun; sleep 1; exit 3' &",
         "until test -e begun; do sleep 0.05; done",
-        f"{old} second -- echo second old",
-        "touch end; wait $! || echo exit $?",
-        f"{old} second -- echo second old",
-        f"{new} second -- echo second new || echo exit $?",
-        f"{new} second --release",
-        f"{old} second -- echo released old",
-        f"{new} second -- echo released new",
+        f"{other} second -- echo beside || echo exit $?",
+        "wait $! || echo exit $?",
+        f"{other} second --release",
+        f"{one} second -- echo second",
+        f"{other} second -- echo again",
     ]
     variables = {
         "XDG_STATE_HOME": str(tmp_path),
@@ -44,5 +42,5 @@ def test_each_version_runs_only_what_the_other_has_not_begun(
         "SEAFOAM_LISTEN_PORT": "9999",
         "SEAFOAM_STATE_DIR": str(tmp_path / "state"),
     }
-    expected = ["first old", "exit 3", "exit 123", "released", "released old"]
+    expected = ["first", "exit 123", "exit 3", "released", "second"]
     assert run_alone(lines, variables) == expected

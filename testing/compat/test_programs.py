@@ -35,9 +35,7 @@ RUNNERS = {
         for language in ("rust", "c", "cpp", "python", "node", "go", "java")
     },
     "event loops in c": "make -C examples/c loops",
-    "examples in python": "pytest py/tests/test_examples.py -k 'not its_logger'",
-    # This one names its clusters itself, and would log that it overrides the variable.
-    "loggers": "env -u SEAFOAM_CLUSTER_NAME pytest py/tests/test_examples.py -k its_logger",
+    "examples in python": "pytest py/tests/test_examples.py",
     "recipes in python": "pytest py/frameworks/test_recipes.py",
     "tests in python": "pytest examples/python",
     "examples in node": "node --test node/test/example.test.mjs node/test/recipes.test.mjs",
@@ -45,43 +43,16 @@ RUNNERS = {
     "tests in go": "cd examples/go && go test -count=1 ./...",
 }
 
-# The upgrade steps of the changelog: a cluster needs a name, and in a container `arbiter = none`.
-UPGRADE = {"SEAFOAM_CLUSTER_NAME": "seafoam", "SEAFOAM_ARBITER": "none"}
-# These files of the release remove all settings from the environment, and must keep those.
-ENVIRONMENTS = (
-    "testing/lab/harness/process.py",
-    "tools/checks/programs.py",
-    "py/tests/conftest.py",
-    "py/frameworks/conftest.py",
-)
-# The upgrade steps in code: a claim needs `remember`, and `try_lock` can return nothing.
-INVOICES = "send invoices 2026-12"
-CODE_UPGRADE = {
-    "examples/c/guides.c": (f'{INVOICES}", 0,', f'{INVOICES}", SEAFOAM_REMEMBER_FOREVER,'),
-    "examples/cpp/guides.cpp": (f'{INVOICES}"', f'{INVOICES}", seafoam::remember_forever'),
-    "examples/go/guides/guides.go": (f'{INVOICES}"', f'{INVOICES}", seafoam.RememberForever()'),
-    "examples/java/Guides.java": (f'{INVOICES}"', f'{INVOICES}", Cluster.REMEMBER_FOREVER'),
-    "examples/node/guides.mjs": (f"{INVOICES}'", f"{INVOICES}', {{ rememberMillis: Infinity }}"),
-    "examples/python/guides.py": (f'{INVOICES}"', f'{INVOICES}", remember="forever"'),
-    "examples/rust/src/guides.rs": (f'{INVOICES}"', f'{INVOICES}", seafoam::REMEMBER_FOREVER'),
-    "examples/node/replicas.test.mjs": (".acquired, false", ", null"),
-    "docs/guide/testing.md": (".acquired, false", ", null"),
-    # No upgrade step: its test compares the names of all statistics, and new ones have digits.
-    "examples/node/members_http.mjs": ("/[A-Z]/g", r"/[A-Z]|\d+/g"),
-    # The header for C++ needs a later standard.
-    **dict.fromkeys(
-        ("examples/Makefile", "examples/cpp/Makefile", "tools/checks/projects.py"),
-        ("-std=c++17", "-std=c++23"),
-    ),
+# The steps of docs/reference/upgrading.md, as replacements in the files of the release.
+UPGRADE: dict[str, tuple[str, str]] = {
+    # Call `ready` before `owner`.
 }
-GO_LOCK_TEST = "examples/go/replicas/replicas_test.go"
 
 
 def run(tree: Path, line: str) -> None:
     """Run a line of shell at the top of the copy."""
     libraries = tree / "target" / CURRENT_BUILD.name
     env = clean_environment() | {
-        **UPGRADE,
         "XDG_STATE_HOME": tempfile.mkdtemp(dir=tree.parent),
         "BUILT": "1",
         "SLOW_TESTS": "1",
@@ -113,23 +84,10 @@ def tree(tmp_path_factory: pytest.TempPathFactory) -> Path:
     for entry in (TREE / "node").iterdir():
         if entry.name not in ("test", "README.md"):
             link(entry, copy / "node" / entry.name)
-    for name in ENVIRONMENTS:
-        text, removal = (copy / name).read_text(), 'name.startswith("SEAFOAM_")'
-        assert removal in text, name
-        (copy / name).write_text(
-            text.replace(removal, f"({removal} and name not in {list(UPGRADE)})")
-        )
-    # This test ignores the environment, and so needs the step for containers in its code.
-    cache_test, option = copy / "examples/go/cache/main_test.go", "seafoam.WithoutEnvironment(),"
-    cache_test.write_text(
-        cache_test.read_text().replace(option, f'{option} seafoam.WithArbiter("none"),')
-    )
-    for name, (old, new) in CODE_UPGRADE.items():
+    for name, (old, new) in UPGRADE.items():
         text = (copy / name).read_text()
         assert old in text, name
         (copy / name).write_text(text.replace(old, new))
-    # In Go, the step changes the whole check of the result.
-    shutil.copy(TREE / GO_LOCK_TEST, copy / GO_LOCK_TEST)
     libraries = copy / "target" / CURRENT_BUILD.name
     libraries.mkdir(parents=True)
     for name in LIBRARIES:
@@ -137,7 +95,7 @@ def tree(tmp_path_factory: pytest.TempPathFactory) -> Path:
     link(CURRENT_BUILD / "libseafoam.so", libraries / "libseafoam.so.0")
     run(copy, "git init --quiet")  # the guide asks git for the top directory
     run(copy, "make -C java jar")
-    run(copy, "for module in examples/go testing/lab/agents/go; do go -C $module mod tidy; done")
+    run(copy, "for module in examples/go testing/agents/go; do go -C $module mod tidy; done")
     compile_rust(copy / "examples" / "rust" / "src", libraries)
     return copy
 
@@ -164,4 +122,4 @@ def test_the_library_exports_each_function_of_the_released_header() -> None:
     words = ["nm", "--dynamic", "--defined-only", CURRENT_BUILD / "libseafoam.so"]
     exported = set(subprocess.check_output(words, text=True).split())
     assert "seafoam_cluster_start" in declared
-    assert declared - exported == {"seafoam_run_holder"}
+    assert declared - exported == set()

@@ -1,4 +1,4 @@
-"""Today's nodes reject those of a version before the last release, and name the upgrade step."""
+"""Today's nodes reject those of versions before the last release, and name the upgrade step."""
 
 import subprocess
 import time
@@ -8,8 +8,9 @@ from pathlib import Path
 import pytest
 
 from harness import clean_environment
-from members import KEYS, Fleet, Line, compile_member, wrong_leaders
-from releases import CURRENT_COMMAND, REJECTED
+from members import KEYS, Fleet, Line, Member, compile_member, complaints, wrong_leaders
+from releases import CURRENT_COMMAND, CURRENT_PACKAGES, REJECTED, UNSUPPORTED
+from stores import Postgres
 
 ADVICE = "runs a version before 0.6.0: upgrade all nodes to 0.6.0 first"
 
@@ -46,6 +47,13 @@ def advice_of(fleet: Fleet, name: str, kind: str) -> list[Line]:
     return [line for line in lines if ADVICE in " ".join(line.words)]
 
 
+def status(member: Member) -> str:
+    """Return a member's status as JSON. The plain output has only the worst finding in detail."""
+    command = [CURRENT_COMMAND, "status", "--json", "--admin", member.ask("get", "admin_address")]
+    env = {**clean_environment(), "SEAFOAM_KEYS": KEYS[0]}
+    return subprocess.run(command, env=env, capture_output=True, text=True, check=False).stdout
+
+
 def run_until_c_has_left(fleet: Fleet, library: Path, **settings: str) -> None:
     """Start three members, let them elect a leader and decide a claim, and stop `c`."""
     for name in "abc":
@@ -80,16 +88,67 @@ def test_members_keep_an_older_node_out(fleet: Fleet, rejected: Path, current: P
         "a member logs the advice",
         lambda: next((it for it in members if advice_of(fleet, it.name, "log")), None),
     )
-    # The plain output has the details only of the worst finding.
-    command = [CURRENT_COMMAND, "status", "--json", "--admin", witness.ask("get", "admin_address")]
-    env = {**clean_environment(), "SEAFOAM_KEYS": KEYS[0]}
-    status = subprocess.run(command, env=env, capture_output=True, text=True, check=False)
-    assert f"c {ADVICE}" in status.stdout
+    assert f"c {ADVICE}" in status(witness)
 
-    # The older node must not conclude that it is the first member, and decide alone.
-    assert old.ask("claim", "order 1") != "1"
+    # On one machine, nothing keeps the older node from deciding alone.
+    has_decider = members[1].ask("get", "lighthouses") + members[1].ask("get", "arbiter")
+    if has_decider:
+        assert old.ask("claim", "order 1") != "1"
     assert [set(fleet.table(name)) for name in "ab"] == [{"a", "b"}] * 2
-    if not members[1].ask("get", "lighthouses") + members[1].ask("get", "arbiter"):
-        old.kill()  # on one machine, the members stop deciding while it waits for the lead
     assert members[1].ask("claim", "order 2") == "01"
-    assert wrong_leaders(fleet.history) == []
+    assert wrong_leaders(line for line in fleet.history if has_decider or line.member != "c") == []
+
+
+@pytest.fixture(scope="module")
+def unsupported() -> Path:
+    return UNSUPPORTED.library()
+
+
+@pytest.fixture(scope="module")
+def unsupported_program(unsupported: Path, tmp_path_factory: pytest.TempPathFactory) -> Path:
+    return compile_member(UNSUPPORTED.tree(), unsupported, tmp_path_factory.mktemp("member"))
+
+
+def names_upgrade(text: str) -> bool:
+    return "upgrade" in text and "0.7.0" in text
+
+
+def test_no_job_starts_under_a_leader_that_runs_jobs_without_their_locks(
+    unsupported_program: Path, unsupported: Path, current: Path, postgres: Postgres
+) -> None:
+    """Without `defaults`, a leader of 0.6.0 does that, and its record lacks the field `jobs`."""
+    settings = {"keys": KEYS[0], "listen_ip": "127.0.0.1", "state_dir": ""}
+    with Fleet(unsupported_program, Path(), arbiter=postgres.url(), **settings) as fleet:
+        old = fleet.start("a", unsupported)
+        old.ask("lead")
+        fleet.leader()
+        record = postgres.ask("SELECT value FROM seafoam_records WHERE name = 'leader'")
+        assert record
+        assert " jobs=" not in record
+
+        new = fleet.start("b", current, admin_address="127.0.0.1:0")
+        new.ask("lead", "mailer")
+        fleet.wait("the status names the upgrade", lambda: names_upgrade(status(new)))
+        fleet.watch(seconds=10)  # more than three leases
+        assert fleet.last("b", ("leads",)) is None
+        assert any(names_upgrade(line) for line in complaints(fleet.history))
+
+        # The control: only that leader has kept the job from starting.
+        old.leave()
+        fleet.wait("b has the job", lambda: fleet.last("b", ("leads",)))
+        fleet.wait("the problem is gone", lambda: not names_upgrade(status(new)))
+
+
+@pytest.mark.parametrize("use", [("lead", ""), ("claim", "order 1")], ids=lambda use: use[0])
+def test_the_store_of_the_machine_is_not_used_beside_a_node_that_decides_without_it(
+    unsupported_program: Path, unsupported: Path, use: tuple[str, str]
+) -> None:
+    with Fleet(unsupported_program, Path(), multicast_enabled="true", state_dir="") as fleet:
+        old = fleet.start("a", unsupported)
+        old.ask(*use)
+        if use[0] == "lead":
+            fleet.leader()
+        new = fleet.start_python("b", "tasks.py", CURRENT_PACKAGES, multicast_enabled="false")
+        assert names_upgrade(new.fails("claim", "other"))
+        old.kill()
+        assert new.ask("claim", "other") == "True"

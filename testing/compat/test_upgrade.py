@@ -15,13 +15,15 @@ NAMES = "abcd"
 VOTERS = "abc"
 
 
-@pytest.mark.parametrize("store", ["postgres", "granted", "kubernetes", "voters"])
+@pytest.mark.parametrize("store", ["postgres", "granted", "kubernetes", "voters", "machine"])
 def test_an_upgrade_and_a_rollback_lose_nothing(
     request: pytest.FixtureRequest, released_packages: Packages, tmp_path: Path, store: str
 ) -> None:
     has_voters = store == "voters"
     if has_voters:
-        settings = {"lighthouses": VOTERS, "job_leases": "true"}
+        settings = {"lighthouses": VOTERS}
+    elif store == "machine":
+        settings = {"multicast_enabled": "true"}
     else:
         # An empty value selects the default lease.
         settings = {"arbiter": request.getfixturevalue(store).url(), "leader_lease_millis": ""}
