@@ -34,7 +34,6 @@ const (
 	KeyLeaderPriority                   = "leader_priority"
 	KeyPreferDatacenters                = "prefer_datacenters"
 	KeyLeaderLeaseMillis                = "leader_lease_millis"
-	KeyJobLeases                        = "job_leases"
 	KeyLastWill                         = "last_will"
 	KeyLastWillAwaitsChildren           = "last_will_awaits_children"
 	KeyWaitForName                      = "wait_for_name"
@@ -56,9 +55,7 @@ const (
 	KeyProfile                          = "profile"
 	KeyAdminAddress                     = "admin_address"
 	KeyAdminTokenFile                   = "admin_token_file"
-	KeyAdminRequiresKey                 = "admin_requires_key"
 	KeyArbiterPasswordFile              = "arbiter_password_file"
-	KeyDefaults                         = "defaults"
 )
 
 // Environment variables for the keys that the program does not set.
@@ -91,7 +88,6 @@ const (
 	EnvLeaderPriority                   = "SEAFOAM_LEADER_PRIORITY"
 	EnvPreferDatacenters                = "SEAFOAM_PREFER_DATACENTERS"
 	EnvLeaderLeaseMillis                = "SEAFOAM_LEADER_LEASE_MILLIS"
-	EnvJobLeases                        = "SEAFOAM_JOB_LEASES"
 	EnvLastWill                         = "SEAFOAM_LAST_WILL"
 	EnvLastWillAwaitsChildren           = "SEAFOAM_LAST_WILL_AWAITS_CHILDREN"
 	EnvWaitForName                      = "SEAFOAM_WAIT_FOR_NAME"
@@ -113,9 +109,7 @@ const (
 	EnvProfile                          = "SEAFOAM_PROFILE"
 	EnvAdminAddress                     = "SEAFOAM_ADMIN_ADDRESS"
 	EnvAdminTokenFile                   = "SEAFOAM_ADMIN_TOKEN_FILE"
-	EnvAdminRequiresKey                 = "SEAFOAM_ADMIN_REQUIRES_KEY"
 	EnvArbiterPasswordFile              = "SEAFOAM_ARBITER_PASSWORD_FILE"
-	EnvDefaults                         = "SEAFOAM_DEFAULTS"
 )
 
 // Default values as texts. An empty text means that the key is not set.
@@ -148,7 +142,6 @@ const (
 	DefaultLeaderPriority                   = "0"
 	DefaultPreferDatacenters                = ""
 	DefaultLeaderLeaseMillis                = "3000"
-	DefaultJobLeases                        = "false"
 	DefaultLastWill                         = "true"
 	DefaultLastWillAwaitsChildren           = "false"
 	DefaultWaitForName                      = "false"
@@ -170,9 +163,7 @@ const (
 	DefaultProfile                          = "fast"
 	DefaultAdminAddress                     = ""
 	DefaultAdminTokenFile                   = ""
-	DefaultAdminRequiresKey                 = "false"
 	DefaultArbiterPasswordFile              = ""
-	DefaultDefaults                         = ""
 )
 
 // Limits. Each name ends with its unit, or counts items.
@@ -231,7 +222,6 @@ var configKeys = []ConfigKey{
 	{"leader_priority", "SEAFOAM_LEADER_PRIORITY", "0", "a whole number from 0 to 255", true, false, "Candidates with a higher priority campaign first."},
 	{"prefer_datacenters", "SEAFOAM_PREFER_DATACENTERS", "", "a comma list of whole numbers from 0 to 254", false, false, "Datacenters in which the leader should run, in order of preference. Does not affect safety."},
 	{"leader_lease_millis", "SEAFOAM_LEADER_LEASE_MILLIS", "3000", "a whole number from 500 to 600000", false, false, "Duration of a leader's lease without renewal, in milliseconds. Default: `3000`; `5000` with PostgreSQL, `10000` with Kubernetes."},
-	{"job_leases", "SEAFOAM_JOB_LEASES", "false", "true or false", false, false, "Has no effect: with voters, each job has a lease of its own. It is accepted because nodes of 0.6.0 need `true`, so keep that value for as long as you might roll back."},
 	{"last_will", "SEAFOAM_LAST_WILL", "true", "true or false", false, false, "Let another member on this host report the exit of this process, so that its leadership and exclusive work move immediately. This node reports the exits of others too. Linux only."},
 	{"last_will_awaits_children", "SEAFOAM_LAST_WILL_AWAITS_CHILDREN", "false", "true or false", false, false, "Report the exit of this process only when its child processes have exited too. They inherit a file descriptor for this."},
 	{"wait_for_name", "SEAFOAM_WAIT_FOR_NAME", "false", "true or false", false, false, "If a running member has this node's name at the start, wait until it has exited instead of closing with `conflict`. Until then, this node is not a member and does not vote, lead or decide claims."},
@@ -253,9 +243,7 @@ var configKeys = []ConfigKey{
 	{"profile", "SEAFOAM_PROFILE", "fast", "one of fast, patient, one_second", false, false, "Set of defaults for the timing of the failure detector."},
 	{"admin_address", "SEAFOAM_ADMIN_ADDRESS", "", "ip:port, [ipv6]:port, localhost:port or unix:path; the port can be a range of at most 64 ports such as 7373-7390", false, false, "Address of the admin endpoint: members, statistics, metrics and actions over HTTP, and a live page. Not set by default. Port 0 takes any free port, a range such as `127.0.0.1:7373-7404` its first free port; `admin_address` then returns the address in use."},
 	{"admin_token_file", "SEAFOAM_ADMIN_TOKEN_FILE", "", "a path of up to 4096 bytes", false, false, "File with the token that clients of the admin endpoint must send. Required beyond loopback. Other users must not be able to read it (mode 0600). If root owns it, its group may."},
-	{"admin_requires_key", "SEAFOAM_ADMIN_REQUIRES_KEY", "false", "true or false", false, false, "Selects nothing: a node with a key always requires it from the clients of its admin endpoint. For an endpoint on loopback without `admin_token_file`, the node does not start if this is set to `false` with a key, or to `true` without one. Default: `true` with a key; otherwise `false`."},
 	{"arbiter_password_file", "SEAFOAM_ARBITER_PASSWORD_FILE", "", "a path of up to 4096 bytes", false, false, "File with the password for PostgreSQL, instead of the one in `arbiter`. It is read at each login, so the password can change without a restart."},
-	{"defaults", "SEAFOAM_DEFAULTS", "", "one of 0.2, 0.3, 0.4, 0.5, 0.6, 0.7", false, false, "Has no effect. It is accepted because nodes of 0.6.0 need `0.6`, so keep that value for as long as you might roll back."},
 }
 
 // WithClusterName sets cluster_name. Name of the cluster, part of every packet. A node ignores packets of other clusters. Leaders, jobs, tasks, locks, claims and maps require it, unless the cluster has voters. Groups require it too, unless the cluster has voters or a key.
@@ -454,13 +442,6 @@ func WithLeaderLeaseMillis(value int) Option {
 	return With("leader_lease_millis", strconv.Itoa(value))
 }
 
-// WithJobLeases sets job_leases. Has no effect: with voters, each job has a lease of its own. It is accepted because nodes of 0.6.0 need true, so keep that value for as long as you might roll back.
-//
-// Takes true or false; false by default.
-func WithJobLeases(value bool) Option {
-	return With("job_leases", strconv.FormatBool(value))
-}
-
 // WithLastWill sets last_will. Let another member on this host report the exit of this process, so that its leadership and exclusive work move immediately. This node reports the exits of others too. Linux only.
 //
 // Takes true or false; true by default.
@@ -608,25 +589,11 @@ func WithAdminTokenFile(value string) Option {
 	return With("admin_token_file", value)
 }
 
-// WithAdminRequiresKey sets admin_requires_key. Selects nothing: a node with a key always requires it from the clients of its admin endpoint. For an endpoint on loopback without admin_token_file, the node does not start if this is set to false with a key, or to true without one. Default: true with a key; otherwise false.
-//
-// Takes true or false.
-func WithAdminRequiresKey(value bool) Option {
-	return With("admin_requires_key", strconv.FormatBool(value))
-}
-
 // WithArbiterPasswordFile sets arbiter_password_file. File with the password for PostgreSQL, instead of the one in arbiter. It is read at each login, so the password can change without a restart.
 //
 // Takes a path of up to 4096 bytes.
 func WithArbiterPasswordFile(value string) Option {
 	return With("arbiter_password_file", value)
-}
-
-// WithDefaults sets defaults. Has no effect. It is accepted because nodes of 0.6.0 need 0.6, so keep that value for as long as you might roll back.
-//
-// Takes one of 0.2, 0.3, 0.4, 0.5, 0.6, 0.7.
-func WithDefaults(value string) Option {
-	return With("defaults", value)
 }
 
 // SetHeartbeatMillis changes heartbeat_millis. Probe interval of the failure detector, in milliseconds.

@@ -30,7 +30,7 @@ import (
 //		os.Stdout.Write(part)
 //	}
 //
-// Errors: ErrNotAvailable if the member runs seafoam 0.6.0; those of [Group.Request].
+// Errors: the same as [Group.Request].
 func (g *Group) Stream(ctx context.Context, node string, payload []byte) iter.Seq2[[]byte, error] {
 	return func(yield func([]byte, error) bool) {
 		if err := g.stream(ctx, node, payload, yield); err != nil {

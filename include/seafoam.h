@@ -557,14 +557,6 @@ enum {
 #define SEAFOAM_DEFAULT_LEADER_LEASE_MILLIS "3000"
 
 /**
- * Has no effect: with voters, each job has a lease of its own. It is accepted because nodes of 0.6.0 need `true`, so keep that value for as long as you might roll back.
- * Takes true or false; fixed at start.
- */
-#define SEAFOAM_KEY_JOB_LEASES "job_leases"
-#define SEAFOAM_ENV_JOB_LEASES "SEAFOAM_JOB_LEASES"
-#define SEAFOAM_DEFAULT_JOB_LEASES "false"
-
-/**
  * Let another member on this host report the exit of this process, so that its leadership and exclusive work move immediately. This node reports the exits of others too. Linux only.
  * Takes true or false; fixed at start.
  */
@@ -733,28 +725,12 @@ enum {
 #define SEAFOAM_DEFAULT_ADMIN_TOKEN_FILE ""
 
 /**
- * Selects nothing: a node with a key always requires it from the clients of its admin endpoint. For an endpoint on loopback without `admin_token_file`, the node does not start if this is set to `false` with a key, or to `true` without one. Default: `true` with a key; otherwise `false`.
- * Takes true or false; fixed at start.
- */
-#define SEAFOAM_KEY_ADMIN_REQUIRES_KEY "admin_requires_key"
-#define SEAFOAM_ENV_ADMIN_REQUIRES_KEY "SEAFOAM_ADMIN_REQUIRES_KEY"
-#define SEAFOAM_DEFAULT_ADMIN_REQUIRES_KEY "false"
-
-/**
  * File with the password for PostgreSQL, instead of the one in `arbiter`. It is read at each login, so the password can change without a restart.
  * Takes a path of up to 4096 bytes; fixed at start.
  */
 #define SEAFOAM_KEY_ARBITER_PASSWORD_FILE "arbiter_password_file"
 #define SEAFOAM_ENV_ARBITER_PASSWORD_FILE "SEAFOAM_ARBITER_PASSWORD_FILE"
 #define SEAFOAM_DEFAULT_ARBITER_PASSWORD_FILE ""
-
-/**
- * Has no effect. It is accepted because nodes of 0.6.0 need `0.6`, so keep that value for as long as you might roll back.
- * Takes one of 0.2, 0.3, 0.4, 0.5, 0.6, 0.7; fixed at start.
- */
-#define SEAFOAM_KEY_DEFAULTS "defaults"
-#define SEAFOAM_ENV_DEFAULTS "SEAFOAM_DEFAULTS"
-#define SEAFOAM_DEFAULT_DEFAULTS ""
 
 
 
@@ -2813,8 +2789,7 @@ seafoam_code seafoam_group_request(const seafoam_group *group,
  * Ownership: the payload is copied. Free `*parts` with `seafoam_events_free`.
  * Threads: any. Does not wait for the parts.
  *
- * Errors: `SEAFOAM_NOT_AVAILABLE` if the member runs seafoam 0.6.0; those of
- * `seafoam_group_request`.
+ * Errors: the same as `seafoam_group_request`.
  */
 seafoam_code seafoam_group_stream(const seafoam_group *group,
                                   const char *node,

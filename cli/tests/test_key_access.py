@@ -175,15 +175,6 @@ def test_a_process_on_another_port_gets_no_token_by_repeating_the_challenge(
     assert received == [None]
 
 
-def test_admin_requires_key_must_agree_with_the_keys(tmp_path: Path) -> None:
-    words = ("agent", "--listen-port=0", "--admin-address=127.0.0.1:0")
-    assert "keys_file" in errors_of(run(*words, "--admin-requires-key=true"), code=2)
-    opened = run(*words, "--admin-requires-key=false", env=environment(SEAFOAM_KEYS=new_key()))
-    assert "admin_token_file" in errors_of(opened, code=2)
-    with agent(tmp_path / "log", "--admin-requires-key=true", SEAFOAM_KEYS=new_key()) as node:
-        assert node.status("GET", "/members") == 401
-
-
 def test_a_secret_in_the_wrong_place_is_not_quoted() -> None:
     key, url = "q3Zx8Lk1Vb7Nw2Rt5Yh9Jm4Pc6Fd0Gs8Ua1Ke3Ho7Xi=", "postgres://shop:s3cret@db/shop"
     endpoint = ("--listen-port=0", "--admin-address=127.0.0.1:0")
@@ -201,7 +192,7 @@ def test_a_secret_in_the_wrong_place_is_not_quoted() -> None:
 
 
 @pytest.mark.parametrize("words", [("lead",), ("once", "tonight")], ids=lambda words: words[0])
-@pytest.mark.parametrize("option", [[], ["--hide-keys"], ["--pass-keys"]], ids="".join)
+@pytest.mark.parametrize("option", [[], ["--pass-keys"]], ids="".join)
 def test_the_command_gets_the_key_only_on_request(
     tmp_path: Path, words: tuple[str, ...], option: list[str]
 ) -> None:

@@ -76,14 +76,6 @@ def test_a_public_file_with_a_password_is_rejected(
             made.await_log("north", "listens on")
 
 
-def test_the_file_of_the_manual_of_0_6_0_is_accepted(made: Agents) -> None:
-    file = made.folder / "seafoam.toml"
-    file.write_text("defaults = 0.6")
-    made.start("north", f"--config={file}")
-    assert made.ask("status")[0] == 0
-    assert "no effect" not in made.log("north")
-
-
 def closed_port(made: Agents) -> str:
     """Return an address that refuses connections during the test."""
     reserved = made.stack.enter_context(socket.socket())

@@ -60,8 +60,7 @@ fn config_key(key: &ConfigKey) -> Value {
         Accepts::Bool => "bool",
         Accepts::OneOf(words) => {
             row["words"] = words.into();
-            // Versions cannot be the constants of an enum.
-            if key.name == "defaults" { "text" } else { "word" }
+            "word"
         }
         Accepts::Hosts(_) | Accepts::Lighthouses(_) | Accepts::Keys => "list of text",
         Accepts::Datacenters => "list of integer",
@@ -255,8 +254,6 @@ fn the_tables_list_every_public_method() {
     // Each language has its own form of `prepare` and of those after it.
     let beside = [
         "settings",
-        "all_settings",
-        "all_stats",
         "settled_with",
         "group_with",
         "claim_with",

@@ -34,8 +34,8 @@ released=$(git show "$commit:include/seafoam.h") || {
   echo "FAILED this clone lacks the release $commit; \`git fetch --unshallow\` brings it"
   exit 1
 }
-# A lock that was not acquired has no handle, so an application that asks 0.6.0 for its holder must fail to link.
-build released < <(grep -v '^seafoam_code seafoam_run_holder(' <<<"$released")
+# These settings are gone. An application that sets one fails to compile, or gets an error with its name.
+build released < <(grep -vE '^#define SEAFOAM_(KEY|ENV)_(DEFAULTS|JOB_LEASES|ADMIN_REQUIRES_KEY) ' <<<"$released")
 build current <../../include/seafoam.h
 sed '0,/  uint32_t nodes;/s//  uint32_t inserted;\n  uint32_t nodes;/; s/SEAFOAM_OK = 0/SEAFOAM_OK = 99/' \
   ../../include/seafoam.h | build control

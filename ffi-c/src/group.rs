@@ -372,8 +372,7 @@ pub(crate) fn seafoam_group_request(
 /// Ownership: the payload is copied. Free `*parts` with `seafoam_events_free`.
 /// Threads: any. Does not wait for the parts.
 ///
-/// Errors: `SEAFOAM_NOT_AVAILABLE` if the member runs seafoam 0.6.0; those of
-/// `seafoam_group_request`.
+/// Errors: the same as `seafoam_group_request`.
 pub(crate) fn seafoam_group_stream(
     group: &Group,
     node: &str,

@@ -212,7 +212,7 @@ public:
   ///
   /// Note: The handler sends the parts with `Request::send_part`.
   ///
-  /// Throws `not_available` if the member runs seafoam 0.6.0; those of `request`.
+  /// Throws the same as `request`.
   Parts stream(const NodeArgument& node, std::string_view bytes, Millis timeout) const {
     return Parts(Events(detail::obtain<Events::Owned>(seafoam_group_stream, raw(), node.c_str(),
                                                       payload(bytes), bytes.size(),

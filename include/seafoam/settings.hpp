@@ -206,13 +206,6 @@ public:
     return self().set("leader_lease_millis", std::to_string(value));
   }
 
-  /// Has no effect: with voters, each job has a lease of its own. It is accepted because nodes of
-  /// 0.6.0 need `true`, so keep that value for as long as you might roll back.
-  /// Takes true or false; default `false`; fixed at start.
-  Self& job_leases(detail::Flag value) {
-    return self().set("job_leases", value.text());
-  }
-
   /// Let another member on this host report the exit of this process, so that its leadership and
   /// exclusive work move immediately. This node reports the exits of others too. Linux only.
   /// Takes true or false; default `true`; fixed at start.
@@ -367,27 +360,11 @@ public:
     return self().set("admin_token_file", value);
   }
 
-  /// Selects nothing: a node with a key always requires it from the clients of its admin endpoint.
-  /// For an endpoint on loopback without `admin_token_file`, the node does not start if this is set
-  /// to `false` with a key, or to `true` without one. Default: `true` with a key; otherwise
-  /// `false`.
-  /// Takes true or false; fixed at start.
-  Self& admin_requires_key(detail::Flag value) {
-    return self().set("admin_requires_key", value.text());
-  }
-
   /// File with the password for PostgreSQL, instead of the one in `arbiter`. It is read at each
   /// login, so the password can change without a restart.
   /// Takes a path of up to 4096 bytes; fixed at start.
   Self& arbiter_password_file(std::string_view value) {
     return self().set("arbiter_password_file", value);
-  }
-
-  /// Has no effect. It is accepted because nodes of 0.6.0 need `0.6`, so keep that value for as
-  /// long as you might roll back.
-  /// Takes one of 0.2, 0.3, 0.4, 0.5, 0.6, 0.7; fixed at start.
-  Self& defaults(std::string_view value) {
-    return self().set("defaults", value);
   }
 
 protected:

@@ -61,8 +61,6 @@ export interface Settings {
   preferDatacenters: number[]
   /** Duration of a leader's lease without renewal, in milliseconds. Default: `3000`; `5000` with PostgreSQL, `10000` with Kubernetes. Environment: `SEAFOAM_LEADER_LEASE_MILLIS`. Takes a whole number from 500 to 600000. */
   leaderLeaseMillis: number
-  /** Has no effect: with voters, each job has a lease of its own. It is accepted because nodes of 0.6.0 need `true`, so keep that value for as long as you might roll back. Environment: `SEAFOAM_JOB_LEASES`. Default: `false`. Takes true or false. */
-  jobLeases: boolean
   /** Let another member on this host report the exit of this process, so that its leadership and exclusive work move immediately. This node reports the exits of others too. Linux only. Environment: `SEAFOAM_LAST_WILL`. Default: `true`. Takes true or false. */
   lastWill: boolean
   /** Report the exit of this process only when its child processes have exited too. They inherit a file descriptor for this. Environment: `SEAFOAM_LAST_WILL_AWAITS_CHILDREN`. Default: `false`. Takes true or false. */
@@ -105,12 +103,8 @@ export interface Settings {
   adminAddress: string
   /** File with the token that clients of the admin endpoint must send. Required beyond loopback. Other users must not be able to read it (mode 0600). If root owns it, its group may. Environment: `SEAFOAM_ADMIN_TOKEN_FILE`. Takes a path of up to 4096 bytes. */
   adminTokenFile: string
-  /** Selects nothing: a node with a key always requires it from the clients of its admin endpoint. For an endpoint on loopback without `admin_token_file`, the node does not start if this is set to `false` with a key, or to `true` without one. Default: `true` with a key; otherwise `false`. Environment: `SEAFOAM_ADMIN_REQUIRES_KEY`. Takes true or false. */
-  adminRequiresKey: boolean
   /** File with the password for PostgreSQL, instead of the one in `arbiter`. It is read at each login, so the password can change without a restart. Environment: `SEAFOAM_ARBITER_PASSWORD_FILE`. Takes a path of up to 4096 bytes. */
   arbiterPasswordFile: string
-  /** Has no effect. It is accepted because nodes of 0.6.0 need `0.6`, so keep that value for as long as you might roll back. Environment: `SEAFOAM_DEFAULTS`. Takes one of 0.2, 0.3, 0.4, 0.5, 0.6, 0.7. */
-  defaults: string
   // End of keys.
 }
 

@@ -287,7 +287,7 @@ export interface Group {
    *
    * Note: A handler that sends parts returns a generator.
    *
-   * @throws {SeafoamError} `not_available` if the member runs seafoam 0.6.0; those of `request`.
+   * @throws {SeafoamError} the same as `request`.
    */
   stream(node: NodeArgument, payload: string | Uint8Array, options?: GroupWaitOptions): Parts
   /**

@@ -6,8 +6,7 @@ use std::collections::BTreeMap;
 use pyo3::exceptions::PyTypeError;
 use pyo3::prelude::*;
 use pyo3::types::{
-    PyBool, PyByteArray, PyBytes, PyDict, PyFloat, PyInt, PyMapping, PyMemoryView, PyString,
-    PyTuple,
+    PyBool, PyByteArray, PyBytes, PyDict, PyInt, PyMapping, PyMemoryView, PyString, PyTuple,
 };
 use seafoam::api::config::find;
 use seafoam::api::text::shown;
@@ -179,10 +178,6 @@ fn try_scalar_text(key: &str, value: &Bound<'_, PyAny>) -> PyResult<Option<Strin
     if value.is_instance_of::<PyInt>() {
         // The text of an IntEnum member is its name, but the engine needs the number.
         return Ok(Some(value.call_method0("__index__")?.call_method0("__repr__")?.to_string()));
-    }
-    // YAML and TOML read a version without quotes as a number.
-    if key == "defaults" && value.is_instance_of::<PyFloat>() {
-        return Ok(Some(value.to_string()));
     }
     if let Some(count) = timedelta_in_unit_of(key, value) {
         return Ok(Some(count.to_string()));

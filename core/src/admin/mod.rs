@@ -67,18 +67,15 @@ impl Prepared {
     /// Takes the address in `admin_address`. Returns `None` if the key is not set.
     ///
     /// # Errors
-    /// `address_in_use`, `invalid_address`, `invalid_config` if the token cannot be read,
-    /// `admin_requires_key` contradicts the keys or the users of clients cannot be known, or `busy` if
-    /// the system has no resources left.
+    /// `address_in_use`, `invalid_address`, `invalid_config` if the token cannot be read or the users of
+    /// clients cannot be known, or `busy` if the system has no resources left.
     pub(crate) fn new(settings: &Settings) -> Result<Option<Self>> {
         let Some(address) = &settings.admin_address else { return Ok(None) };
         let mut guard = Guard::new(settings)?;
         let has_keys = !settings.keys.0.is_empty() || settings.keys_file.is_some();
-        // A token or a Unix socket already restricts the access.
+        // Otherwise each local user could control an encrypted cluster through loopback. A token or a Unix socket
+        // already restricts the access.
         let requires_key = has_keys && guard.is_open();
-        if guard.is_open() {
-            check_admin_requires_key(settings, has_keys)?;
-        }
         let runtime = Builder::new_current_thread().enable_all().build();
         let runtime = OwnRuntime(Some(runtime.map_err(|error| no_thread(&error))?));
         let listener = {
@@ -139,20 +136,6 @@ impl Prepared {
         logged!(Info, "the admin endpoint answers on {address}{page}");
         Ok(Endpoint { stop, ended })
     }
-}
-
-/// Fails if `admin_requires_key`, which applications of 0.6.0 set, promises another access than the keys give.
-fn check_admin_requires_key(settings: &Settings, has_keys: bool) -> Result<()> {
-    if !settings.is_given("admin_requires_key") || settings.admin_requires_key == has_keys {
-        return Ok(());
-    }
-    Err(Error::invalid(if has_keys {
-        "admin_requires_key = false is no longer supported, because a node with a key always requires it: \
-         remove the setting. For clients that must not have the key, set admin_token_file and give them \
-         its token"
-    } else {
-        "admin_requires_key = true needs a key: set keys or keys_file"
-    }))
 }
 
 impl Cluster {

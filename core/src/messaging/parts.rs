@@ -42,7 +42,7 @@ impl Group {
     /// ```
     ///
     /// # Errors
-    /// `not_available` if the member runs seafoam 0.6.0; those of [`request`](Self::request).
+    /// The same as [`request`](Self::request).
     pub fn stream(&self, node: &str, bytes: &[u8], timeout: Duration) -> Result<Parts> {
         let events = self.stream_events(node, bytes, timeout)?;
         Ok(Parts { events, batch: Vec::new(), end: None })

@@ -77,7 +77,7 @@ class Group(GroupCalls):
 
         Note: A handler that sends parts returns a generator. Leaving the loop cancels the request.
 
-        Raises `not_available` if the member runs seafoam 0.6.0; those of `request`.
+        Raises the same as `request`.
         """
         timeout = to_seconds("timeout", timeout)
         return Parts(self._native.stream_blocking(node, bytes, timeout), self._native)

@@ -183,12 +183,6 @@ class Options(TypedDict, total=False):
 
     Environment: SEAFOAM_LEADER_LEASE_MILLIS.
     """
-    job_leases: bool | str | None
-    """Has no effect: with voters, each job has a lease of its own. It is accepted because nodes of
-    0.6.0 need `true`, so keep that value for as long as you might roll back.
-
-    Environment: SEAFOAM_JOB_LEASES. Default: false.
-    """
     last_will: bool | str | None
     """Let another member on this host report the exit of this process, so that its leadership and
     exclusive work move immediately. This node reports the exits of others too. Linux only.
@@ -319,25 +313,11 @@ class Options(TypedDict, total=False):
 
     Environment: SEAFOAM_ADMIN_TOKEN_FILE.
     """
-    admin_requires_key: bool | str | None
-    """Selects nothing: a node with a key always requires it from the clients of its admin endpoint.
-    For an endpoint on loopback without `admin_token_file`, the node does not start if this is
-    set to `false` with a key, or to `true` without one. Default: `true` with a key; otherwise
-    `false`.
-
-    Environment: SEAFOAM_ADMIN_REQUIRES_KEY.
-    """
     arbiter_password_file: str | None
     """File with the password for PostgreSQL, instead of the one in `arbiter`. It is read at each
     login, so the password can change without a restart.
 
     Environment: SEAFOAM_ARBITER_PASSWORD_FILE.
-    """
-    defaults: str | None
-    """Has no effect. It is accepted because nodes of 0.6.0 need `0.6`, so keep that value for as
-    long as you might roll back.
-
-    Environment: SEAFOAM_DEFAULTS.
     """
     logger: ClusterLogger | None
     """Receives the log lines of this cluster, those of the start included. By default,

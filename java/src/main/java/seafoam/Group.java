@@ -378,8 +378,7 @@ public final class Group implements AutoCloseable {
    * unless it is complete. Reading throws if the response is broken. An interrupt cancels the
    * request, gives {@code CLOSED}, and stays set.
    *
-   * @throws SeafoamException {@code NOT_AVAILABLE} if the member runs seafoam 0.6.0; those of
-   *     {@link #request}.
+   * @throws SeafoamException the same as {@link #request}.
    */
   public Stream<byte[]> stream(String node, byte[] bytes, Duration timeout) {
     return parts(node, bytes, Arguments.millis(timeout)).stream();

@@ -36,7 +36,6 @@ final class Manifest {
           new Settings.Key("leader_priority", Settings.Shape.TEXT),
           new Settings.Key("prefer_datacenters", Settings.Shape.LIST),
           new Settings.Key("leader_lease_millis", Settings.Shape.TEXT),
-          new Settings.Key("job_leases", Settings.Shape.TEXT),
           new Settings.Key("last_will", Settings.Shape.TEXT),
           new Settings.Key("last_will_awaits_children", Settings.Shape.TEXT),
           new Settings.Key("wait_for_name", Settings.Shape.TEXT),
@@ -58,9 +57,7 @@ final class Manifest {
           new Settings.Key("profile", Settings.Shape.WORD),
           new Settings.Key("admin_address", Settings.Shape.TEXT),
           new Settings.Key("admin_token_file", Settings.Shape.TEXT),
-          new Settings.Key("admin_requires_key", Settings.Shape.TEXT),
-          new Settings.Key("arbiter_password_file", Settings.Shape.TEXT),
-          new Settings.Key("defaults", Settings.Shape.TEXT));
+          new Settings.Key("arbiter_password_file", Settings.Shape.TEXT));
 
   static final List<ClusterMetrics.Statistic> STATISTICS =
       List.of(
