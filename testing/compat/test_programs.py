@@ -43,10 +43,8 @@ RUNNERS = {
     "tests in go": "cd examples/go && go test -count=1 ./...",
 }
 
-# The steps of docs/reference/upgrading.md, as replacements in the files of the release.
-UPGRADE: dict[str, tuple[str, str]] = {
-    # Call `ready` before `owner`.
-}
+# The upgrade steps that the programs need, as a replacement for each file.
+UPGRADE: dict[str, tuple[str, str]] = {}
 
 
 def run(tree: Path, line: str) -> None:
