@@ -790,7 +790,7 @@ _RELEASE = (
     *_part(
         "compat",
         _compat("mixed clusters", "cluster state groups claims"),
-        _compat("upgrades of one machine and of voters", "machine job_leases"),
+        _compat("upgrades of one machine and of voters", "machine voters"),
         _compat("integrations, endpoint and command", "integrations admin command once"),
     ),
     *_part(

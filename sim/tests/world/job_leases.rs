@@ -5,7 +5,7 @@
 use std::time::Duration;
 
 use crate::steps::Steps;
-use crate::support::{has_leader, listing, millis, seconds};
+use crate::support::{has_leader, listing, millis, seconds, seeds, seeds_of_kinds};
 use seafoam_proto::{Config, limits};
 use seafoam_sim::World;
 
@@ -74,7 +74,7 @@ fn led(seed: u64) -> (World, usize) {
 
 #[test]
 fn a_job_moves_within_a_lease_after_a_crash_even_if_its_holder_led() {
-    for (seed, leads) in (0..8).flat_map(|seed| [(seed, false), (seed, true)]) {
+    for (seed, leads) in seeds(0..8).flat_map(|seed| [(seed, false), (seed, true)]) {
         let (mut world, follower) = led(seed);
         let node = if leads { world.leader() } else { follower };
         let term = give(&mut world, node, JOB);
@@ -105,7 +105,7 @@ fn the_first_job_begins_a_lease_after_the_start() {
 
 #[test]
 fn a_leaving_leader_hands_its_job_over_although_a_voter_without_a_disk_has_just_restarted() {
-    for seed in 0..4 {
+    for seed in seeds(0..4) {
         let mut world = start(seed, false);
         world.run(seconds(12));
         let leader = world.leader();
@@ -121,7 +121,7 @@ fn a_leaving_leader_hands_its_job_over_although_a_voter_without_a_disk_has_just_
 
 #[test]
 fn a_candidate_that_starts_before_the_voters_does_not_delay_the_first_job() {
-    for seed in 0..8 {
+    for seed in seeds(0..8) {
         let (mut world, _) = led(seed);
         (0..NODES).for_each(|node| world.crash(node));
         world.restart(3, &[0]);
@@ -146,7 +146,7 @@ fn a_process_that_wants_a_free_job_before_it_has_joined_gets_it_within_half_a_se
 
 #[test]
 fn a_job_continues_within_five_seconds_of_a_restart_of_all_voters() {
-    for seed in 0..8 {
+    for seed in seeds(0..8) {
         let (mut world, _) = led(seed);
         world.want_job(3, JOB);
         time_to_holder(&mut world, JOB, 0);
@@ -163,7 +163,7 @@ fn a_job_continues_within_five_seconds_of_a_restart_of_all_voters() {
 
 #[test]
 fn other_jobs_continue_when_the_leader_or_a_voter_crashes() {
-    for seed in 0..6 {
+    for seed in seeds_of_kinds(2, 0..6) {
         let (mut world, follower) = led(seed);
         give(&mut world, follower, JOB);
         let node = if seed % 2 == 0 { world.leader() } else { 2 };
@@ -299,7 +299,7 @@ fn a_job_moves_immediately_after_a_leave_or_a_last_will() {
 
 #[test]
 fn a_holder_that_wakes_from_a_pause_does_not_stop_its_successor() {
-    for seed in 0..12 {
+    for seed in seeds(0..12) {
         let (mut world, follower) = led(seed);
         let old = give(&mut world, follower, JOB);
         world.pause(follower, seconds(9));
