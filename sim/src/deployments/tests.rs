@@ -65,7 +65,13 @@ fn the_claims_of_commands_are_decided_once_a_replica_runs_again() {
 fn the_name_of_a_caller_that_has_vanished_is_decided() {
     let mut platform = started(&Options::default());
     let caller = platform.with_role(Role::Replica)[0];
+    // Its requests reach the voters, but nothing returns to it, and its exit goes unseen.
+    for other in platform.nodes() {
+        platform.world.network.cut_one_way(other, caller);
+    }
     platform.claim(caller, "nightly");
+    platform.wait(Duration::from_millis(500));
+    platform.world.network.silence(caller, true);
     platform.remove(caller);
     platform.claim(platform.with_role(Role::Replica)[0], "nightly");
     platform.wait(Duration::from_secs(40));

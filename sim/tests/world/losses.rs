@@ -378,24 +378,27 @@ fn a_process_that_has_lost_its_name_sends_no_message() {
     assert_eq!(posted.unwrap().unwrap_err().code(), ErrorCode::Closed);
 }
 
-/// The member learns of the restart only after the new process has joined its group, and then states its last departure.
+/// The member learns of the restart late, and then states its last departure to a node that has started since the leave.
 #[test]
 fn a_restart_after_a_leave_is_not_a_second_departure() {
     let (mut world, _) = chat(1, 1);
-    let start = |world: &mut World, seeds: &[usize]| {
+    let start = |world: &mut World, name: &str, seeds: &[usize]| {
         let node = world.start(&[]);
-        world.start_as(node, "restarted", seeds);
+        world.start_as(node, name, seeds);
         join(world, node);
         world.run(seconds(10));
         node
     };
-    let old = start(&mut world, &[0]);
+    let old = start(&mut world, "restarted", &[0]);
     leave_and_exit(&mut world, old);
     world.run(seconds(1));
-    let new = start(&mut world, &[]);
+    let newcomers = ["restarted", "other"].map(|name| start(&mut world, name, &[]));
     let status = |world: &World| world.view(0, "restarted").map(|node| node.status);
     assert_eq!(status(&world), Some(NodeStatus::Left));
-    world.contact(new, &[0]);
-    world.run(seconds(10));
-    assert_eq!((status(&world), received(&world, new)), (Some(NodeStatus::Alive), (0, 0)));
+    for node in newcomers {
+        world.contact(node, &[0]);
+        world.run(seconds(10));
+    }
+    assert_eq!(status(&world), Some(NodeStatus::Alive));
+    assert_eq!(newcomers.map(|node| received(&world, node)), [(0, 0); 2]);
 }

@@ -286,11 +286,12 @@ fn a_server_stays_listed_beside_workers_that_never_call_ready() {
 #[test]
 fn a_process_that_starts_while_all_copies_on_its_machine_are_paused_waits_for_them() {
     let map = &mut Shared::new(one_machine(), 2, MapOptions::default());
-    assert_eq!(map.count(0), Ok(1));
+    assert_eq!([0, 1].map(|node| map.count(node)), [Ok(1), Ok(2)]);
     (0..2).for_each(|node| map.world.pause(node, seconds(12)));
     let new = map.start();
-    assert_eq!(map.count(new).unwrap_err().code(), ErrorCode::NotAvailable);
+    assert_eq!(map.count(new).unwrap_err().code(), ErrorCode::Timeout);
     map.world.run(seconds(12));
     map.ready(new).unwrap();
-    assert_eq!(map.count(new), Ok(2));
+    // The call that has timed out may have taken effect.
+    assert!(matches!(map.count(new), Ok(3 | 4)));
 }
