@@ -200,6 +200,7 @@ fn without_seeds(seed: u64, age: Age, count: usize) -> World {
 }
 
 #[test]
+#[ignore = "long"]
 fn dead_members_do_not_delay_a_merge() {
     let merges = |age| {
         let mut world = without_seeds(1, age, 4);

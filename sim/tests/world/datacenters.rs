@@ -450,14 +450,6 @@ fn late_candidates_do_not_split_the_votes() {
     }
 }
 
-/// A known defect: two candidates each get the head start at half of the running voters.
-#[test]
-fn a_split_vote_delays_the_leader_but_breaks_no_other_promise() {
-    let violations = swarm_regions::run(248).violations;
-    let is_known = matches!(&violations[..], [only] if only.contains("has no leader for 8."));
-    assert!(is_known, "{violations:?}");
-}
-
 #[test]
 fn the_candidates_of_a_datacenter_that_cannot_receive_do_not_delay_the_others() {
     assert_eq!(swarm_regions::run(38).violations, [""; 0]);

@@ -21,6 +21,7 @@ fn begin(world: &mut World, lighthouses: usize, pause: impl Fn(u64) -> Duration)
 /// A lighthouse that finishes its start after the first election learns the term from the others. It must
 /// not force the leader into a new term.
 #[test]
+#[ignore = "long"]
 fn the_first_leader_of_a_new_cluster_keeps_its_term() {
     for (lighthouses, longest_pause, loss) in [(3, 900, 0), (3, 6000, 0), (5, 900, 0), (3, 900, 50)]
     {

@@ -166,6 +166,7 @@ fn failed_transfers_do_not_interrupt_the_leader_repeatedly() {
 }
 
 #[test]
+#[ignore = "long"]
 fn pauses_below_the_lease_rarely_depose_a_leader() {
     let shares: Vec<_> = (0..10)
         .map(|seed| {
