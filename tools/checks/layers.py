@@ -70,7 +70,7 @@ CONTROLS = {
     "coordination/work/jobs": "use crate::messaging::transport::Channel;\n",
     "messaging/groups/group": _method("Group", "self.on_incoming();"),
     "coordination/election/voter_list": _method("VoterList", "node.adopt_list();"),
-    "coordination/claims/kept_rows": _method("KeptRows", "keeper.continue_copies();"),
+    "coordination/claims/kept_rows": _method("KeptRows", "claims.can_stay_for_holders();"),
     "coordination/claims/keeper": _method("Keeper") * MOST_METHODS,
 }
 

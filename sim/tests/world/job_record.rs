@@ -30,7 +30,7 @@ fn no_job_runs_under_a_leader_whose_record_lacks_the_field_for_jobs() {
         let report = world.engine(node).unwrap().arbiter_trouble().unwrap();
         assert_eq!(
             (report.title, report.fix),
-            ("This node runs no jobs", "upgrade all nodes to 0.7.0 first")
+            ("This node runs no jobs", "if this lasts, upgrade all nodes to 0.7.0 first")
         );
     }
 

@@ -71,7 +71,9 @@ impl JobView {
         if record.jobs.is_some() {
             self.outdated_leader = None;
         } else if record.entry.leads && record.release == UNSTATED {
-            // Any holder omits the field while it waits for an unknown predecessor, which is no evidence.
+            // Any holder omits the field while it waits for an unknown predecessor, which is no evidence. A
+            // leader of 0.7.0 can omit it for up to a lease too. Waiting that long would let a job run twice beside
+            // 0.6.0, and the workers of 0.7.0 stop as well.
             self.outdated_leader = Some(record.label());
         }
     }
