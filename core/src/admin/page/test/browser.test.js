@@ -284,10 +284,14 @@ test('long names and other writing directions stay in their place', { skip: need
   await ownMock(t, '--members', '9', '--story', 'names')
   await open()
   await row('constructor').getByText('constructor=a\\u202eb').waitFor()
-  await page.locator('#verdict bdi').first().waitFor() // the verdict has its own request
-  const lefts = await page
-    .locator('#verdict bdi')
-    .evaluateAll((all) => all.map((each) => each.getBoundingClientRect().left))
+  // The verdict has its own request, and can be replaced between two calls.
+  const names = page.locator('#verdict bdi')
+  /** @type {number[]} */
+  let lefts = []
+  while (lefts.length === 0) {
+    await names.first().waitFor()
+    lefts = await names.evaluateAll((all) => all.map((each) => each.getBoundingClientRect().left))
+  }
   assert.deepEqual([lefts.length, lefts], [3, [...lefts].sort((a, b) => a - b)])
   await page.setViewportSize({ width: 360, height: 640 })
   const long = row('x'.repeat(253))

@@ -195,7 +195,11 @@ class LeadershipTest extends Support {
     assertEquals("began", next(seen));
     roleOf.apply(b).onLeadership(_ -> seen.add("successor"));
     contested.complete(registration);
-    assertEquals(List.of("returns", "successor"), List.of(next(seen), next(seen)));
+    assertEquals("returns", next(seen));
+    // The work runs again for as long as the leader has not heard of the other candidate.
+    for (var step = next(seen); !step.equals("successor"); step = next(seen)) {
+      assertEquals(List.of("began", "returns"), List.of(step, next(seen)));
+    }
   }
 
   @Test
