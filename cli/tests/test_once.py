@@ -115,6 +115,8 @@ class Unconfigured:
             yield
 
 
+# The kernel's names are shared, so the stores of two such tests would reject each other.
+default_name = pytest.mark.xdist_group("default name")
 RAN, SKIPPED = (0, "ran\n"), (0, "")
 BEYOND_LOOPBACK = ("--listen-ip=0.0.0.0", "--insecure=true", "--multicast-enabled=false")
 
@@ -126,6 +128,7 @@ def voter_beyond_loopback() -> tuple[str, ...]:
     return ("--cluster-name=shop", *own, *BEYOND_LOOPBACK)
 
 
+@default_name
 def test_a_node_on_loopback_does_not_replace_the_name(tmp_path: Path) -> None:
     user = Unconfigured(tmp_path, "user")
     assert user.once("job") == (2, "")
@@ -133,6 +136,7 @@ def test_a_node_on_loopback_does_not_replace_the_name(tmp_path: Path) -> None:
         assert user.once("job") == (2, "")
 
 
+@default_name
 def test_a_node_beyond_loopback_also_decides_and_is_then_required(tmp_path: Path) -> None:
     one, other = Unconfigured(tmp_path, "one"), Unconfigured(tmp_path, "other")
     assert one.earlier("before") == RAN
@@ -145,6 +149,7 @@ def test_a_node_beyond_loopback_also_decides_and_is_then_required(tmp_path: Path
 
 
 @pytest.mark.parametrize("first", ["true", "false"])
+@default_name
 def test_a_release_through_a_node_frees_the_name_on_each_host(tmp_path: Path, first: str) -> None:
     one, other = Unconfigured(tmp_path, "one"), Unconfigured(tmp_path, "other")
     with one.agent(*voter_beyond_loopback()):
@@ -153,6 +158,7 @@ def test_a_release_through_a_node_frees_the_name_on_each_host(tmp_path: Path, fi
         assert [one.once("migrate"), other.once("migrate")] == [RAN, SKIPPED]
 
 
+@default_name
 def test_an_earlier_record_counts_until_the_cluster_releases_its_name(tmp_path: Path) -> None:
     one, other = Unconfigured(tmp_path, "one"), Unconfigured(tmp_path, "other")
     assert [one.earlier(name, "false") for name in ("here", "both")] == [(1, "")] * 2
@@ -165,6 +171,7 @@ def test_an_earlier_record_counts_until_the_cluster_releases_its_name(tmp_path: 
         assert one.once("both") == RAN
 
 
+@default_name
 def test_a_user_without_a_home_does_not_repeat_what_a_node_has_decided(tmp_path: Path) -> None:
     host, user = Unconfigured(tmp_path, "host"), Unconfigured(tmp_path, "file/home")
     (tmp_path / "file").touch()
@@ -174,6 +181,7 @@ def test_a_user_without_a_home_does_not_repeat_what_a_node_has_decided(tmp_path:
     assert user.once("nightly", *words) == (125, "")
 
 
+@default_name
 def test_a_container_runs_the_command_that_a_node_beyond_loopback_grants(tmp_path: Path) -> None:
     user = Unconfigured(tmp_path, "user")
     user.env = without_arbiter(user.env) | {"container": "podman"}
