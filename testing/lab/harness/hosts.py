@@ -101,7 +101,7 @@ class Host:
 
 @contextlib.contextmanager
 def host(kind: Kind = "machine", *shared: Path) -> Iterator[Host]:
-    """Yield a host that sees the interpreter, the build and the examples, and may change `shared`."""
+    """Yield a host that sees the interpreter, the build and the examples. It can write `shared`."""
     interpreter = {
         Path(sys.prefix),
         Path(sys.base_prefix),
