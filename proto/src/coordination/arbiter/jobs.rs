@@ -96,11 +96,11 @@ impl JobView {
         self.interest > Interest::Holding(self.as_of)
     }
 
-    /// Returns when a node that does not hold the record reads it for its jobs. `announced_term` is the term of the
-    /// latest announcement.
-    pub(super) fn next_read(&self, lease: Duration, announced_term: u64) -> Time {
-        // Only a new leader can omit the field `jobs`, or change it.
-        let is_known = self.tokens.is_some() && self.term >= announced_term;
+    /// Returns when a node that does not hold the record reads it for its jobs. `leader_term` is the term of the
+    /// holder whose announcements this node hears.
+    pub(super) fn next_read(&self, lease: Duration, leader_term: Option<u64>) -> Time {
+        // Only a new leader can omit the field `jobs`, or change it. Without announcements, only a read shows one.
+        let is_known = self.tokens.is_some() && leader_term.is_some_and(|term| self.term >= term);
         match self.interest {
             _ if self.is_awaited() => self.as_of,
             Interest::None => Time::NEVER,

@@ -135,7 +135,7 @@ impl Arbiter {
             Some(at) if self.shares_keys && may_lead && now >= self.valid_until() => at + lease,
             Some(_) | None => Time::NEVER,
         };
-        let poll = poll.min(self.job_view.next_read(lease, self.announcements.term()));
+        let poll = poll.min(self.job_view.next_read(lease, self.assigner.map(|(_, term)| term)));
         // A takeover counts its pause from the last read, so polls stop shortly before it.
         // Otherwise they could postpone it forever.
         let next_read =
