@@ -85,7 +85,7 @@ def test_a_script_does_not_replace_an_arbiter_or_voters(host, variables, decider
     assert "the command did not run" in host.run(
         "seafoam once a --cluster-name shop -- true", "app"
     )
-    assert host.run("grep -r sesame /var/tmp /dev/shm /var/lib/app/.local") == ""
+    assert host.run("grep -r sesame /var/tmp/seafoam-* /dev/shm /var/lib/app/.local") == ""
     # Members and other clusters are not affected, nor is a node that names its own decider.
     assert result(host, "len(cluster.all_nodes())") == "1"
     assert result(host, NAME="blog") == "True"
@@ -119,7 +119,11 @@ def test_a_running_service_is_found_although_it_could_write_no_record(host, vari
 
 @pytest.mark.parametrize(
     "lost",
-    ["/var/tmp/* /dev/shm/*", "/var/tmp/* /var/lib/app/.local", "/dev/shm/* /var/lib/app/.local"],
+    [
+        "/var/tmp/seafoam-* /dev/shm/*",
+        "/var/tmp/seafoam-* /var/lib/app/.local",
+        "/dev/shm/* /var/lib/app/.local",
+    ],
 )
 def test_each_copy_of_the_record_is_enough(host, lost):
     """A unit can have a private /var/tmp and no home, and a reboot empties /dev/shm."""
@@ -153,7 +157,7 @@ def test_a_test_changes_nothing_for_the_service(host):
     assert result(host) == "False"
     host.run("rm -r /tmp/one")
     result(host, SEAFOAM_STORE_DIR="/tmp/two")
-    assert len(host.run("ls /var/tmp/*/*.temporary.*").splitlines()) == 1
+    assert len(host.run("ls /var/tmp/seafoam-*/*.temporary.*").splitlines()) == 1
 
 
 @pytest.mark.parametrize("variable", ["SEAFOAM_ARBITER", "XDG_STATE_HOME"])
@@ -216,7 +220,7 @@ def test_the_store_of_a_rejected_process_does_not_count(host):
 
 def test_a_damaged_entry_is_not_followed(host):
     assert result(host, SEAFOAM_ARBITER="/var/lib/app/store") == "True"
-    host.run("for file in /var/tmp/*/*; do printf /var/lib/app >$file; done", "app")
+    host.run("for file in /var/tmp/seafoam-*/*; do printf /var/lib/app >$file; done", "app")
     assert "cannot read" in result(host)
 
 
