@@ -17,7 +17,7 @@ from rig.production.conditions import CONNECTION_BUDGET, DATABASES, Conditions
 from rig.production.history import Operation
 from rig.production.replicas import MAP_USER
 from rig.production.site import STORE, Site, missing
-from rig.production.summary import describe, summarize
+from rig.production.summary import Summary, describe, summarize
 
 
 @pytest.fixture
@@ -38,12 +38,17 @@ def site(tmp_path: Path, decider: str) -> Iterator[Site]:
         yield site
 
 
+def assert_no_violation(summary: Summary) -> None:
+    # The violations come first, because a report may show only the first line.
+    assert not summary.violations, f"{summary.violations}{describe([summary])}"
+    assert summary.counts["success"] > 0
+
+
 def test_the_guarantees_hold_and_the_application_is_unharmed(site: Site) -> None:
     for fault in (faults.deploy, faults.store_link, faults.migration, faults.failover):
         site.inject(fault)
     summary = summarize(str(site.directory), site.history)
-    assert not summary.violations, describe([summary])
-    assert summary.counts["success"] > 0
+    assert_no_violation(summary)
     assert summary.most_connections > 0
     logins = [each for each in site.history.all(Operation) if each.kind == "login"]
     fastest_s = min(login.end - login.begin for login in logins if login.error is None)
@@ -55,8 +60,7 @@ def test_the_guarantees_hold_on_one_machine(site: Site) -> None:
     for fault in (faults.kill, faults.pause, faults.deploy, faults.kill_all):
         site.inject(fault)
     summary = summarize(str(site.directory), site.history)
-    assert not summary.violations, describe([summary])
-    assert summary.counts["success"] > 0
+    assert_no_violation(summary)
 
 
 def await_violation(site: Site, check: str, text: str) -> None:

@@ -279,7 +279,8 @@ class Replica:
             report_step("attempt")
             async with self._working(Hold("run", name, run.token, run.held)):
                 await asyncio.sleep(PERIOD_S)
-            if succeeds := run.attempt > number % 2:
+            # A function that has seen its stop has not succeeded, even if it returns.
+            if succeeds := run.held() and run.attempt > number % 2:
                 report_step("success")
             if DEFECT == "hides success" or not (succeeds or DEFECT == "hides failure"):
                 raise AttemptError
