@@ -161,6 +161,11 @@ seafoam_code seafoam_flat_serve_is_cancelled(const seafoam_group *group,
                                              bool *is_cancelled,
                                              seafoam_error **error);
 
+seafoam_code seafoam_flat_serve_remaining(const seafoam_group *group,
+                                          uint64_t id,
+                                          double *millis,
+                                          seafoam_error **error);
+
 seafoam_code seafoam_flat_serve_decline(const seafoam_group *group,
                                         uint64_t id,
                                         const char *reason,
@@ -171,6 +176,7 @@ seafoam_code seafoam_flat_serve_fail(const seafoam_group *group,
                                      const char *origin,
                                      uint64_t id,
                                      const char *reason,
+                                     int32_t code,
                                      char **line,
                                      seafoam_error **error);
 

@@ -16,6 +16,9 @@ const forever time.Duration = -1
 // contains more details. Only tests change it.
 var grace = 250 * time.Millisecond
 
+// clockTolerance covers the difference between the clocks of the engine and of the Go runtime.
+const clockTolerance = 10 * time.Millisecond
+
 // millis converts a timeout to milliseconds for the C functions, rounded up. A negative timeout
 // means no limit.
 func millis(timeout time.Duration) int64 {
@@ -119,8 +122,8 @@ func finishHandle[T any](finish *function, take func(raw uintptr) T) func(call u
 
 // withCause adds the context's error to a timeout that the context's deadline has caused.
 func withCause(ctx context.Context, err error) error {
-	_, hasDeadline := ctx.Deadline()
-	if failure, ok := errors.AsType[*Error](err); ok && hasDeadline && failure.Code == ErrTimeout {
+	failure, ok := errors.AsType[*Error](err)
+	if ok && failure.Code == ErrTimeout && !failure.IsMemberGone && remaining(ctx, time.Hour) <= clockTolerance {
 		failure.cause = context.DeadlineExceeded
 	}
 	return err

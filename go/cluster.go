@@ -207,29 +207,42 @@ func (c *Cluster) Leave(ctx context.Context) error {
 	return err
 }
 
-// Close stops the node and releases its sockets, timers and threads.
+// Close delivers the queued messages, stops the node, and releases its resources.
 //
-// Without an earlier [Cluster.Leave], the other members report the node as StatusDead. If a leave
-// is still in progress, the node takes up to 500 ms more to announce it to the members. Broadcasts
-// that were sent after the leave, and releases of locks that nobody has waited for, are delivered
-// within the same 500 ms.
+// The call waits up to 5 s until the healthy members have the messages, responses and broadcasts
+// that this node has accepted. Without an earlier [Cluster.Leave], the other members then report
+// the node as StatusDead. If a leave is still in progress, the node takes up to 500 ms more to
+// announce it to the members. Broadcasts that were sent after the leave, and releases of locks that
+// nobody has waited for, are delivered within the same 500 ms.
 //
 // The call does not wait for the application's work to stop. A node whose lead, job, exclusive key,
 // task or lock is still in use keeps renewing it in the background, and leaves when that work has
 // ended. Until then it keeps its port and state_dir, but never keeps the process from exiting.
 //
-// Closing takes much less than a second, or up to 2 s if the disk of state_dir does not respond.
+// The rest takes much less than a second, or up to 2 s if the disk of state_dir does not respond.
 // Calls that are still waiting, and all later calls, fail with ErrClosed. Subscriptions end with a
 // ClosedEvent. Callbacks have up to 1 s to handle the events that are still queued, and are not
 // called afterwards. It is safe to close the cluster more than once, and to close it from a
 // callback.
-func (c *Cluster) Close() error {
+//
+// Errors: ErrTimeout if messages were not delivered, unless [Cluster.Leave] has reported that.
+// After a timeout, the cluster is closed nevertheless.
+func (c *Cluster) Close() error { return c.stop(seafoamClusterClose) }
+
+// Abort stops the node as a crash would, for tests.
+//
+// The call does what [Cluster.Close] does, but drops the queued messages.
+//
+// Errors: ErrClosed.
+func (c *Cluster) Abort() error { return c.stop(seafoamClusterAbort) }
+
+func (c *Cluster) stop(with *function) error {
 	if !c.acquire() {
 		return nil
 	}
 	defer c.release()
 	_, _ = c.LocalNode() // sets lastLocal
-	err := seafoamClusterClose.try(c.raw)
+	err := with.try(c.raw)
 	for events := range c.groupEvents.Range {
 		events.(*Subscription).retire()
 		c.groupEvents.Delete(events)

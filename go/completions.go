@@ -10,16 +10,23 @@ import (
 // call needs no thread. It exists only while a cluster is open or a call waits.
 var completions completionQueue
 
+const maxSpareChannels = 1024
+
 type completionQueue struct {
-	// life guards users, raw and ended.
+	// life guards users, raw, ended and made.
 	life  sync.Mutex
 	users int
 	raw   uintptr
 	ended chan struct{}
+	// made gives new channels. One that a goroutine in a bubble of testing/synctest has made itself
+	// would crash the process when the reader, or a finalizer, uses it.
+	made chan chan struct{}
 
-	// lock guards lastTag and waiting.
+	// lock guards lastTag, waiting and spare.
 	lock    sync.Mutex
 	lastTag uint64
+	// spare has the channels of calls that have ended. A value that is left in one only causes a poll.
+	spare   []chan struct{}
 	waiting map[uint64]chan<- struct{}
 }
 
@@ -30,9 +37,31 @@ func (q *completionQueue) acquire() uintptr {
 	if q.users++; q.users == 1 {
 		q.raw, q.ended = seafoamCompletionsNew.call(), make(chan struct{})
 		poller, _ := newPoller(seafoamCompletionsFd, q.raw) // nil without a descriptor
+		q.made = make(chan chan struct{})
 		go q.read(q.raw, poller, q.ended)
+		go makeChannels(q.made, q.ended)
 	}
 	return q.raw
+}
+
+func makeChannels(made chan<- chan struct{}, ended <-chan struct{}) {
+	for {
+		select {
+		case made <- make(chan struct{}, 1):
+		case <-ended:
+			return
+		}
+	}
+}
+
+// newChannel returns a channel for one value, which goroutines outside of the caller's bubble can use.
+func (q *completionQueue) newChannel() chan struct{} {
+	q.life.Lock()
+	defer q.life.Unlock()
+	if q.users == 0 {
+		return make(chan struct{}, 1)
+	}
+	return <-q.made
 }
 
 func (q *completionQueue) release() {
@@ -41,6 +70,7 @@ func (q *completionQueue) release() {
 	if q.users--; q.users == 0 {
 		seafoamCompletionsClose.call(q.raw)
 		<-q.ended
+		q.spare = nil
 		seafoamCompletionsFree.call(q.raw)
 	}
 }
@@ -70,9 +100,21 @@ func (q *completionQueue) read(raw uintptr, poller waiter, ended chan<- struct{}
 	drain(millis(forever))
 }
 
+func (q *completionQueue) takeSpare() (wake chan struct{}) {
+	q.lock.Lock()
+	defer q.lock.Unlock()
+	if last := len(q.spare) - 1; last >= 0 {
+		wake, q.spare = q.spare[last], q.spare[:last]
+	}
+	return wake
+}
+
 // watch returns a channel that receives a value when the call should be polled.
 func (q *completionQueue) watch(call uintptr) (woken <-chan struct{}, stop func(), err error) {
-	raw, wake := q.acquire(), make(chan struct{}, 1)
+	raw, wake := q.acquire(), q.takeSpare()
+	if wake == nil {
+		wake = q.newChannel()
+	}
 	q.lock.Lock()
 	if q.waiting == nil {
 		q.waiting = map[uint64]chan<- struct{}{}
@@ -84,6 +126,9 @@ func (q *completionQueue) watch(call uintptr) (woken <-chan struct{}, stop func(
 	stop = func() {
 		q.lock.Lock()
 		delete(q.waiting, tag)
+		if len(q.spare) < maxSpareChannels {
+			q.spare = append(q.spare, wake)
+		}
 		q.lock.Unlock()
 		q.release()
 	}

@@ -16,8 +16,19 @@ type Error struct {
 	Code ErrorCode
 	// Message is a sentence that says what happened, to what, and what is accepted instead.
 	Message string
+	// IsMemberGone reports that an ErrTimeout came early, because the member has died, has left, is
+	// unreachable or has lost the request. It may have handled the message nevertheless.
+	IsMemberGone bool
+	// ApplicationCode is the code with which the handler of a request has rejected it, or 0.
+	ApplicationCode int32
 	// The context's error if its deadline ended the call.
 	cause error
+}
+
+// ApplicationError returns the error with which the handler of a request gives its caller a code other
+// than 0. The caller gets ErrNotAvailable with that ApplicationCode. Nothing is logged or counted.
+func ApplicationError(code int32, message string) error {
+	return &Error{Code: ErrNotAvailable, Message: message, ApplicationCode: code}
 }
 
 // Error returns the message and the name of the code.
@@ -55,7 +66,12 @@ func toError(code, failure uintptr) error {
 		return nil
 	}
 	defer seafoamErrorFree.call(failure)
-	return &Error{Code: ErrorCode(int32(code)), Message: readText(seafoamErrorMessage.call(failure))}
+	return &Error{
+		Code:            ErrorCode(int32(code)),
+		Message:         readText(seafoamErrorMessage.call(failure)),
+		IsMemberGone:    isTrue(seafoamErrorIsMemberGone.call(failure)),
+		ApplicationCode: int32(seafoamErrorApplicationCode.call(failure)),
+	}
 }
 
 func errClosed() error {

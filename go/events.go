@@ -278,5 +278,10 @@ func (f *flat) failure(record *flatEvent) error {
 	if record.number == 0 {
 		return nil
 	}
-	return &Error{Code: ErrorCode(record.number), Message: f.text(record.text)}
+	return &Error{
+		Code:            ErrorCode(record.number),
+		Message:         f.text(record.text),
+		IsMemberGone:    record.status != 0,
+		ApplicationCode: record.previous,
+	}
 }

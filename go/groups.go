@@ -1,7 +1,9 @@
 package seafoam
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"iter"
 	"runtime"
@@ -227,7 +229,8 @@ func (g *Group) Send(ctx context.Context, node string, payload []byte) error {
 //
 // Errors: ErrTimeout if the member has died, has left, is unreachable or did not respond in time;
 // ErrNotAvailable if the member's application rejected the request; ErrBusy if 16,384 requests to
-// the member are still unanswered; those of [Group.Send].
+// the member are still unanswered, or if the member is at the limit of [Group.SetMaxRequests];
+// those of [Group.Send].
 func (g *Group) Request(ctx context.Context, node string, payload []byte) ([]byte, error) {
 	return await(ctx, "request", func(call uintptr) error {
 		return g.callWith(seafoamGroupRequestAsync, pass().text("node", node).bytes(payload).word(timeoutOf(ctx, forever), call))
@@ -245,10 +248,14 @@ func takePayload(event uintptr) []byte {
 // The call yields one AnswerEvent for each member. That event contains an error if the member dies,
 // leaves, rejects the request, or does not respond in time.
 //
-// Note: The timeout is the deadline of ctx, or 5 s. To cancel the request, leave the loop;
-// cancelling ctx has no effect.
+// The call ends without an error only if each member has its event.
 //
-// Errors: ErrPayloadTooLarge, ErrBusy, ErrClosed.
+// Note: The timeout is the deadline of ctx, or 5 s. Leaving the loop or cancelling ctx cancels the
+// request. If the call itself fails after it has returned, the last event has that error, and this
+// node as its Node.
+//
+// Errors: ErrTimeout if this node has not found its cluster in time; ErrPayloadTooLarge, ErrBusy,
+// ErrClosed.
 func (g *Group) Ask(ctx context.Context, payload []byte) (iter.Seq[*AnswerEvent], error) {
 	raw, err := g.get(seafoamGroupAsk, pass().bytes(payload).word(timeoutOf(ctx, 5*time.Second)))
 	if err != nil {
@@ -261,13 +268,46 @@ func (g *Group) Ask(ctx context.Context, payload []byte) (iter.Seq[*AnswerEvent]
 	return func(yield func(*AnswerEvent) bool) {
 		defer runtime.KeepAlive(g) // a group that is collected leaves
 		defer answers.Close()
-		// The answers end by themselves at the deadline, with an error for each missing one.
-		for event := range answers.All(context.WithoutCancel(ctx)) {
-			if answer, ok := event.(*AnswerEvent); ok && !yield(answer) {
-				return
-			}
+		if err := eachAnswer(ctx, answers, yield); err != nil {
+			own, _ := g.cluster.LocalNode() // also known after Close
+			yield(&AnswerEvent{Node: cmp.Or(own, &Node{}), Error: withCause(ctx, err)})
 		}
 	}, nil
+}
+
+// eachAnswer returns nil if each member had its event, or if yield wants no more.
+func eachAnswer(ctx context.Context, answers *Subscription, yield func(*AnswerEvent) bool) error {
+	// The answers end by themselves at the deadline, with an error for each missing one.
+	waiting, cancel := context.WithCancel(context.WithoutCancel(ctx))
+	defer cancel()
+	defer context.AfterFunc(ctx, func() {
+		if errors.Is(ctx.Err(), context.Canceled) {
+			cancel()
+		}
+	})()
+	for event := range answers.All(waiting) {
+		if end, ok := event.(*ClosedEvent); ok {
+			return end.Error
+		}
+		if answer, ok := event.(*AnswerEvent); ok && !yield(answer) {
+			return nil
+		}
+	}
+	if waiting.Err() == nil {
+		return errClosed() // an earlier loop has read the answers
+	}
+	return contextError(ctx, "ask")
+}
+
+// SetMaxRequests limits the number of requests that this application has open in the group.
+//
+// A request counts from its arrival until its handler has ended, or until the reply. At the limit,
+// the callers of further requests get ErrBusy immediately, and can safely try another member. With
+// 0, which is the default, there is no such limit, and requests wait for a free handler.
+//
+// Errors: ErrClosed.
+func (g *Group) SetMaxRequests(count uint32) error {
+	return g.call(seafoamGroupSetMaxRequests, uintptr(count))
 }
 
 // Reply replies to a request or to an exchange of state.

@@ -34,6 +34,7 @@ void seafoam_changes_entry(void);
 void seafoam_changes_free(void);
 void seafoam_changes_kind(void);
 void seafoam_changes_length(void);
+void seafoam_cluster_abort(void);
 void seafoam_cluster_add_node(void);
 void seafoam_cluster_all_nodes(void);
 void seafoam_cluster_broadcast(void);
@@ -119,7 +120,9 @@ void seafoam_entry_key(void);
 void seafoam_entry_ttl_millis(void);
 void seafoam_entry_value(void);
 void seafoam_entry_version(void);
+void seafoam_error_application_code(void);
 void seafoam_error_free(void);
+void seafoam_error_is_member_gone(void);
 void seafoam_error_message(void);
 void seafoam_event_bytes(void);
 void seafoam_event_free(void);
@@ -164,6 +167,7 @@ void seafoam_flat_serve_lagged(void);
 void seafoam_flat_serve_log(void);
 void seafoam_flat_serve_part(void);
 void seafoam_flat_serve_reject(void);
+void seafoam_flat_serve_remaining(void);
 void seafoam_flat_serve_respond(void);
 void seafoam_flat_serve_room_async(void);
 void seafoam_flat_shared_check(void);
@@ -198,6 +202,7 @@ void seafoam_group_request_async(void);
 void seafoam_group_request_subject_async(void);
 void seafoam_group_send_async(void);
 void seafoam_group_send_within_async(void);
+void seafoam_group_set_max_requests(void);
 void seafoam_group_set_weight(void);
 void seafoam_group_settled_async(void);
 void seafoam_group_share(void);
@@ -356,6 +361,7 @@ static const struct {
   {"seafoam_changes_free", seafoam_changes_free},
   {"seafoam_changes_kind", seafoam_changes_kind},
   {"seafoam_changes_length", seafoam_changes_length},
+  {"seafoam_cluster_abort", seafoam_cluster_abort},
   {"seafoam_cluster_add_node", seafoam_cluster_add_node},
   {"seafoam_cluster_all_nodes", seafoam_cluster_all_nodes},
   {"seafoam_cluster_broadcast", seafoam_cluster_broadcast},
@@ -441,7 +447,9 @@ static const struct {
   {"seafoam_entry_ttl_millis", seafoam_entry_ttl_millis},
   {"seafoam_entry_value", seafoam_entry_value},
   {"seafoam_entry_version", seafoam_entry_version},
+  {"seafoam_error_application_code", seafoam_error_application_code},
   {"seafoam_error_free", seafoam_error_free},
+  {"seafoam_error_is_member_gone", seafoam_error_is_member_gone},
   {"seafoam_error_message", seafoam_error_message},
   {"seafoam_event_bytes", seafoam_event_bytes},
   {"seafoam_event_free", seafoam_event_free},
@@ -486,6 +494,7 @@ static const struct {
   {"seafoam_flat_serve_log", seafoam_flat_serve_log},
   {"seafoam_flat_serve_part", seafoam_flat_serve_part},
   {"seafoam_flat_serve_reject", seafoam_flat_serve_reject},
+  {"seafoam_flat_serve_remaining", seafoam_flat_serve_remaining},
   {"seafoam_flat_serve_respond", seafoam_flat_serve_respond},
   {"seafoam_flat_serve_room_async", seafoam_flat_serve_room_async},
   {"seafoam_flat_shared_check", seafoam_flat_shared_check},
@@ -520,6 +529,7 @@ static const struct {
   {"seafoam_group_request_subject_async", seafoam_group_request_subject_async},
   {"seafoam_group_send_async", seafoam_group_send_async},
   {"seafoam_group_send_within_async", seafoam_group_send_within_async},
+  {"seafoam_group_set_max_requests", seafoam_group_set_max_requests},
   {"seafoam_group_set_weight", seafoam_group_set_weight},
   {"seafoam_group_settled_async", seafoam_group_settled_async},
   {"seafoam_group_share", seafoam_group_share},

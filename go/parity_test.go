@@ -316,8 +316,8 @@ func TestCallsThatWaitTakeAContext(t *testing.T) {
 		waits[pascal(row["name"].(string))] = row["waits"].(bool)
 	}
 	for method := range cluster.Methods() {
-		if method.Name == "Close" || method.Name == "Events" || method.Name == "Leadership" || method.Name == "RunAsLeader" || slices.Contains(ownCalls, method.Name) {
-			continue // closing takes less than a second; events, tenures and functions of leaders end with their context
+		if method.Name == "Close" || method.Name == "Abort" || method.Name == "Events" || method.Name == "Leadership" || method.Name == "RunAsLeader" || slices.Contains(ownCalls, method.Name) {
+			continue // closing has its own limit; events, tenures and functions of leaders end with their context
 		}
 		takes := method.Type.NumIn() > 1 && method.Type.In(1).String() == "context.Context"
 		if takes != waits[method.Name] {

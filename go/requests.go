@@ -6,6 +6,7 @@ import (
 	"iter"
 	"runtime"
 	"sync"
+	"time"
 )
 
 // Stream sends a request to one member, and yields the parts of its response.
@@ -127,12 +128,23 @@ type openRequests struct {
 	cancels map[uint64]context.CancelFunc
 }
 
-// begin returns the context of a request, or nil if Serve has returned.
-func (o *openRequests) begin(id uint64) (ctx context.Context) {
+// begin returns the context of a request, or nil if Serve has returned. A negative timeout means none.
+func (o *openRequests) begin(id uint64, timeout time.Duration) (ctx context.Context) {
 	o.lock.Lock()
 	defer o.lock.Unlock()
-	if o.cancels != nil {
+	switch {
+	case o.cancels == nil:
+	case timeout < 0:
 		ctx, o.cancels[id] = context.WithCancel(o.parent)
+	default:
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(o.parent, timeout)
+		o.cancels[id] = func() {
+			// The notice of the expiry can precede the timer, which then gives the right error.
+			if remaining(ctx, forever) > clockTolerance {
+				cancel()
+			}
+		}
 	}
 	return ctx
 }

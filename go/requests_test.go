@@ -4,8 +4,10 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"slices"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"seafoam.internal/seafoam"
@@ -143,4 +145,39 @@ func TestGoroutinesThatShareAStreamAllWaitForItsReader(t *testing.T) {
 	if received != senders*parts*size {
 		t.Errorf("%d bytes have arrived", received)
 	}
+}
+
+func TestAskEndsWithTheErrorOfTheCall(t *testing.T) {
+	t.Parallel()
+	stranded := start(t, seafoam.WithInitialHosts("file:/no/such/file"))
+	group := must1(stranded.Group("workers"))(t)
+	answers := slices.Collect(must1(group.Ask(expiring(t, 100*time.Millisecond), nil))(t))
+	if len(answers) != 1 || answers[0].Node.Name != local(t, stranded).Name {
+		t.Fatalf("%v", answers)
+	}
+	failsWith(t, answers[0].Error, seafoam.ErrTimeout)
+}
+
+func TestCancellingAskStopsTheHandlers(t *testing.T) {
+	t.Parallel()
+	a, b, _ := pair(t, "chat")
+	began, stopped := serveUntilStopped(context.Background(), b)
+	ctx, cancel := context.WithCancel(expiring(t, time.Hour))
+	answers := must1(a.Ask(ctx, nil))(t)
+	receive(t, began, "the request")
+	cancel()
+	failsWith(t, slices.Collect(answers)[0].Error, context.Canceled)
+	receive(t, stopped, "the stop")
+}
+
+func TestABubbleCanCallAClusterFromOutside(t *testing.T) {
+	a, b, _ := pair(t, "chat")
+	serve(context.Background(), b, seafoam.Handlers{Request: func(_ *seafoam.Node, payload []byte) ([]byte, error) {
+		return payload, nil
+	}})
+	synctest.Test(t, func(t *testing.T) {
+		for range 20 {
+			must1(a.Request(t.Context(), "b", nil))(t)
+		}
+	})
 }

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"runtime/debug"
+	"time"
 	"unsafe"
 )
 
@@ -35,7 +36,7 @@ type Handlers struct {
 	// Presence receives a watched entry that is new or has a new value (joined), or that is gone.
 	Presence func(entry PresenceEntry, joined bool) error
 	// AnyRequest responds to the requests for which Request or SubjectRequest is nil. Its context has the
-	// values of that of Serve, and ends when the caller cancels the request or its timeout passes. It can
+	// values of that of Serve and the caller's deadline, and ends when the caller cancels the request. It can
 	// stream with [Request.SendPart]; a result that is not empty is then the last part.
 	AnyRequest func(ctx context.Context, request *Request) ([]byte, error)
 }
@@ -133,7 +134,7 @@ func (s *server) handle(event Event) (err error) {
 			err = errGoexit
 		}
 		if err != nil {
-			s.report(event.Kind(), cmp.Or(origin, &noNode).Name, id, err.Error(), stack)
+			s.report(event.Kind(), cmp.Or(origin, &noNode).Name, id, err, stack)
 		}
 	}()
 	err = s.call(event, id)
@@ -224,7 +225,9 @@ func (s *server) callAny(request *Request) error {
 	if s.AnyRequest == nil {
 		return s.group.call(seafoamFlatServeReject, id)
 	}
-	ctx := s.requests.begin(request.id)
+	var millis float64
+	_ = s.group.call(seafoamFlatServeRemaining, id, uintptr(unsafe.Pointer(&millis))) // the next call fails too
+	ctx := s.requests.begin(request.id, time.Duration(millis*float64(time.Millisecond)))
 	defer s.requests.stop(request.id)
 	// The notice of a cancellation can arrive before the context exists.
 	isCancelled, err := s.group.get(seafoamFlatServeIsCancelled, pass().word(id))
@@ -246,12 +249,16 @@ func (s *server) respond(id uint64, response []byte) error {
 	return s.group.callWith(seafoamFlatServeRespond, pass().word(uintptr(id)).bytes(response))
 }
 
-func (s *server) report(kind EventKind, origin string, id uint64, reason, stack string) {
+func (s *server) report(kind EventKind, origin string, id uint64, err error, stack string) {
+	reason, code := err.Error(), int32(0)
+	if failure, ok := errors.AsType[*Error](err); ok && failure.ApplicationCode != 0 {
+		reason, code = failure.Message, failure.ApplicationCode
+	}
 	var line uintptr
 	_ = s.group.call(seafoamFlatServeFail, uintptr(unsafe.Pointer(printable(kind.String()))),
 		uintptr(unsafe.Pointer(printable(origin))), uintptr(id), uintptr(unsafe.Pointer(printable(reason))),
-		uintptr(unsafe.Pointer(&line)))
-	if text := takeText(line); text != "" { // empty if the handler has only passed on its cancellation
+		uintptr(code), uintptr(unsafe.Pointer(&line)))
+	if text := takeText(line); text != "" { // empty if the handler has passed on its cancellation, or given a code
 		_ = s.group.call(seafoamFlatServeLog, uintptr(unsafe.Pointer(printable(text+": "+reason+stack))))
 	}
 }

@@ -56,6 +56,13 @@ func (s *servedGroup) respond(ctx context.Context, request *seafoam.Request) (re
 		return nil, errors.Join(err, request.SendPart(nil), request.SendPart([]byte("3")))
 	case "break":
 		return nil, cmp.Or(request.SendPart([]byte("1")), errors.New("broken"))
+	case "reject":
+		return nil, fmt.Errorf("order 7: %w", seafoam.ApplicationError(-404, "no such order"))
+	case "time":
+		if deadline, _ := ctx.Deadline(); time.Until(deadline) > 50*time.Minute && time.Until(deadline) <= time.Hour+time.Second {
+			return []byte("hour"), nil
+		}
+		return []byte("other"), nil
 	case "flood":
 		part := bytes.Repeat([]byte("x"), 16384)
 		for sent := 0; sent < 4096 && err == nil; sent++ {

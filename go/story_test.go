@@ -365,9 +365,14 @@ func (p *play) step(step step) error {
 	case !errors.As(err, &failure) || step.Error == nil || failure.Code.String() != *step.Error:
 		return fmt.Errorf("it failed with %w", err)
 	}
+	if failure.IsMemberGone && errors.Is(err, context.DeadlineExceeded) {
+		return fmt.Errorf("the loss of a member looks like a deadline: %w", err)
+	}
+	gone := map[bool]int{true: 1}[failure.IsMemberGone]
+	said := fmt.Sprintf("%s [gone %d] [code %d]", failure.Message, gone, failure.ApplicationCode)
 	for _, text := range step.Says {
-		if !strings.Contains(failure.Message, text) {
-			return fmt.Errorf("%q does not say %q", failure.Message, text)
+		if !strings.Contains(said, text) {
+			return fmt.Errorf("%q does not say %q", said, text)
 		}
 	}
 	return nil
@@ -426,6 +431,8 @@ func (p *play) make(step step) (wrong, err error) {
 	case "leave":
 		err = cluster.Leave(ctx)
 	case "close":
+		err = cluster.Abort()
+	case "flush":
 		err = cluster.Close()
 	case "set":
 		err = cluster.Set(step.Key, step.Value)
@@ -486,7 +493,8 @@ func (p *play) makeInGroup(ctx context.Context, group *seafoam.Group, step step)
 			outcome <- answer{payload, err}
 		}()
 	case "ask":
-		all, err := group.Ask(ctx, step.payload())
+		deadline, _ := ctx.Deadline() // the call outlasts the step
+		all, err := group.Ask(patient{context.Background(), deadline}, step.payload())
 		if err != nil {
 			return nil, err
 		}
@@ -505,6 +513,8 @@ func (p *play) makeInGroup(ctx context.Context, group *seafoam.Group, step step)
 		err = group.Refuse(p.streams[step.On].asked, *step.Text)
 	case "group_owners":
 		return step.groupOwners(group)
+	case "set_max_requests":
+		err = group.SetMaxRequests(uint32(*step.Members))
 	case "set_weight":
 		err = group.SetWeight(*step.Weight)
 	case "share":

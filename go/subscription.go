@@ -123,7 +123,7 @@ func (c *Cluster) Subscribe(options ...EventOption) (*Subscription, error) {
 
 // newSubscription takes over a C handle.
 func newSubscription(raw uintptr) (*Subscription, error) {
-	s := &Subscription{stream: &stream{}, turn: make(chan struct{}, 1), last: &noNode}
+	s := &Subscription{stream: &stream{}, turn: completions.newChannel(), last: &noNode}
 	s.own(raw, s.stream.free)
 	var err error
 	if s.waiter, err = newPoller(seafoamFlatEventsFd, raw); err != nil {

@@ -1086,10 +1086,12 @@ typedef struct {
   /**
    * Status: new status. Leader: scope, or -1 for the whole cluster. Validity: state. Link:
    * direction. Datacenter: 1 if it was lost, 0 if it has returned. Presence: 0 if it is gone.
+   * Answer and closed: `seafoam_error_is_member_gone` of the error.
    */
   int32_t status;
   /**
-   * Status: previous status. Validity: basis.
+   * Status: previous status. Validity: basis. Answer and closed:
+   * `seafoam_error_application_code` of the error.
    */
   int32_t previous;
   /**
@@ -1227,6 +1229,22 @@ seafoam_code seafoam_error_code(const seafoam_error *error);
  * Threads: any.
  */
 const char *seafoam_error_message(const seafoam_error *error);
+
+/**
+ * Returns whether a `SEAFOAM_TIMEOUT` came early, because the member has died, has left, is unreachable
+ * or has lost the request. It may have handled the message nevertheless. Returns false for NULL.
+ *
+ * Threads: any.
+ */
+bool seafoam_error_is_member_gone(const seafoam_error *error);
+
+/**
+ * Returns the code with which the handler of a request has rejected it (see `seafoam_outcome_reject`).
+ * Returns 0 if it gave none, and for NULL.
+ *
+ * Threads: any.
+ */
+int32_t seafoam_error_application_code(const seafoam_error *error);
 
 /**
  * Copies an error, for example one that is borrowed from an event. Returns NULL for NULL.
@@ -1532,33 +1550,46 @@ seafoam_code seafoam_cluster_leave(const seafoam_cluster *cluster,
                                    seafoam_error **error);
 
 /**
- * Stops the node and releases its sockets, timers and threads.
+ * Delivers the queued messages, stops the node, and releases its resources.
  *
- * Without an earlier `seafoam_cluster_leave`, the other members report the node as
- * `SEAFOAM_STATUS_DEAD`. If a leave is still in progress, the node takes up to 500 ms more to
- * announce it to the members. Broadcasts that were sent after the leave, and releases of locks
- * that nobody has waited for, are delivered within the same 500 ms.
+ * The call waits up to 5 s until the healthy members have the messages, responses and broadcasts
+ * that this node has accepted. Without an earlier `seafoam_cluster_leave`, the other members then
+ * report the node as `SEAFOAM_STATUS_DEAD`. If a leave is still in progress, the node takes up to
+ * 500 ms more to announce it to the members. Broadcasts that were sent after the leave, and
+ * releases of locks that nobody has waited for, are delivered within the same 500 ms.
  *
  * The call does not wait for the application's work to stop. A node whose lead, job, exclusive
  * key, task or lock is still in use keeps renewing it in the background, and leaves when that work
  * has ended. Until then it keeps its port and `state_dir`, but never keeps the process from
  * exiting.
  *
- * Closing takes much less than a second, or up to 2 s if the disk of `state_dir` does not respond.
- * Calls that are still waiting, and all later calls, fail with `SEAFOAM_CLOSED`. Subscriptions end
- * with a `SEAFOAM_EVENT_CLOSED` event. Callbacks have up to 1 s to handle the events that are
- * still queued, and are not called afterwards. It is safe to close the cluster more than once, and
- * to close it from a callback.
+ * The rest takes much less than a second, or up to 2 s if the disk of `state_dir` does not
+ * respond. Calls that are still waiting, and all later calls, fail with `SEAFOAM_CLOSED`.
+ * Subscriptions end with a `SEAFOAM_EVENT_CLOSED` event. Callbacks have up to 1 s to handle the
+ * events that are still queued, and are not called afterwards. It is safe to close the cluster
+ * more than once, and to close it from a callback.
  *
- * Note: The call does not wait for a callback that makes it. It fails with `SEAFOAM_TIMEOUT` if it
- * drops messages that wait for the node to find its cluster. The cluster is closed nevertheless.
+ * Note: The call does not wait for a callback that makes it.
  *
  * Ownership: the handle must still be freed with `seafoam_cluster_free`.
  * Threads: any. Waits up to 1 s for a running callback, unless that callback makes this call.
  *
- * Errors: `SEAFOAM_FORKED`.
+ * Errors: `SEAFOAM_TIMEOUT` if messages were not delivered, unless `seafoam_cluster_leave` has
+ * reported that; `SEAFOAM_FORKED`. After a timeout, the cluster is closed nevertheless.
  */
 seafoam_code seafoam_cluster_close(const seafoam_cluster *cluster, seafoam_error **error);
+
+/**
+ * Stops the node as a crash would, for tests.
+ *
+ * The call does what `seafoam_cluster_close` does, but drops the queued messages.
+ *
+ * Ownership: the handle must still be freed with `seafoam_cluster_free`.
+ * Threads: as for `seafoam_cluster_close`.
+ *
+ * Errors: `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
+ */
+seafoam_code seafoam_cluster_abort(const seafoam_cluster *cluster, seafoam_error **error);
 
 /**
  * Returns whether the cluster is closed, by the application or by itself.
@@ -2759,7 +2790,8 @@ seafoam_code seafoam_group_send_within(const seafoam_group *group,
  *
  * Errors: `SEAFOAM_TIMEOUT` if the member has died, has left, is unreachable or did not respond in
  * time; `SEAFOAM_NOT_AVAILABLE` if the member's application rejected the request; `SEAFOAM_BUSY`
- * if 16,384 requests to the member are still unanswered; those of `seafoam_group_send`.
+ * if 16,384 requests to the member are still unanswered, or if the member is at the limit of
+ * `seafoam_group_set_max_requests`; those of `seafoam_group_send`.
  */
 seafoam_code seafoam_group_request(const seafoam_group *group,
                                    const char *node,
@@ -2805,6 +2837,8 @@ seafoam_code seafoam_group_stream(const seafoam_group *group,
  * The call yields one `SEAFOAM_EVENT_ANSWER` event for each member. That event contains an error
  * if the member dies, leaves, rejects the request, or does not respond in time.
  *
+ * The call ends without an error only if each member has its event.
+ *
  * A negative `timeout_millis` waits without limit.
  *
  * Note: `*answers` ends with `SEAFOAM_EVENT_CLOSED`. `seafoam_event_error` reads an error.
@@ -2812,7 +2846,8 @@ seafoam_code seafoam_group_stream(const seafoam_group *group,
  * Ownership: the payload is copied. Free `*answers` with `seafoam_events_free`.
  * Threads: any. Does not wait for the answers.
  *
- * Errors: `SEAFOAM_PAYLOAD_TOO_LARGE`, `SEAFOAM_BUSY`, `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
+ * Errors: `SEAFOAM_TIMEOUT` if this node has not found its cluster in time;
+ * `SEAFOAM_PAYLOAD_TOO_LARGE`, `SEAFOAM_BUSY`, `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
  */
 seafoam_code seafoam_group_ask(const seafoam_group *group,
                                const void *bytes,
@@ -2915,6 +2950,22 @@ seafoam_code seafoam_group_owners(const seafoam_group *group,
 seafoam_code seafoam_group_set_weight(const seafoam_group *group,
                                       uint8_t weight,
                                       seafoam_error **error);
+
+/**
+ * Limits the number of requests that this application has open in the group.
+ *
+ * A request counts from its arrival until its handler has ended, or until the reply. At the limit,
+ * the callers of further requests get `SEAFOAM_BUSY` immediately, and can safely try another
+ * member. With 0, which is the default, there is no such limit, and requests wait for a free
+ * handler.
+ *
+ * Threads: any.
+ *
+ * Errors: `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
+ */
+seafoam_code seafoam_group_set_max_requests(const seafoam_group *group,
+                                            uint32_t count,
+                                            seafoam_error **error);
 
 /**
  * Divides keys of work among the members that list them.
@@ -4900,7 +4951,8 @@ void seafoam_run_free(seafoam_run *run);
  * Declares that this thread begins (true) or ends (false) a function that does the work of this run or
  * lock. If that function calls `seafoam_cluster_leave`, or as the leader `seafoam_cluster_resign`, the call
  * does not wait for it. The node keeps the run until `seafoam_run_end`. If the function of a task learns that
- * an earlier tenure, run or lock has ended, it counts as stopped. Does nothing for NULL.
+ * an earlier tenure, run or lock has ended, or reads the last event of a subscription during the shutdown,
+ * it counts as stopped. Does nothing for NULL.
  *
  * Threads: any. End the declaration on the same thread, before the next `seafoam_run_next`.
  */
@@ -4971,6 +5023,14 @@ seafoam_code seafoam_outcome_send_part(seafoam_outcome *outcome,
 bool seafoam_outcome_wait_cancelled(seafoam_outcome *outcome, int64_t timeout_millis);
 
 /**
+ * Returns the time until the caller's timeout in milliseconds, or a negative number if it has none. It
+ * is 0 once the caller has given up, for other events, and for NULL.
+ *
+ * Threads: any, until the handler returns.
+ */
+double seafoam_outcome_remaining_millis(const seafoam_outcome *outcome);
+
+/**
  * Reports that the handler has failed. The library logs and counts that, and rejects the event as
  * `seafoam_group_refuse` does. Does nothing if `outcome` is NULL.
  *
@@ -4978,6 +5038,18 @@ bool seafoam_outcome_wait_cancelled(seafoam_outcome *outcome, int64_t timeout_mi
  * Threads: any, until the handler returns.
  */
 void seafoam_outcome_fail(seafoam_outcome *outcome, const char *reason);
+
+/**
+ * Rejects a request with a code of the application, which its caller reads with
+ * `seafoam_error_application_code`. That is no failure, so nothing is logged or counted. With the code
+ * 0, or for another event, the call is `seafoam_outcome_fail`.
+ *
+ * Ownership: the string is copied. It can be NULL.
+ * Threads: any, until the handler returns.
+ */
+void seafoam_outcome_reject(seafoam_outcome *outcome,
+                            int32_t code,
+                            const char *reason);
 
 /**
  * Gets what the cluster has recorded about its tasks, sorted by name.
@@ -5964,6 +6036,17 @@ seafoam_code seafoam_cluster_leave_async(const seafoam_cluster *cluster,
  * Errors: those that are found before the call starts. All others arrive with its result.
  */
 seafoam_code seafoam_cluster_close_async(const seafoam_cluster *cluster,
+                                         seafoam_call **call,
+                                         seafoam_error **error);
+
+/**
+ * Starts `seafoam_cluster_abort`, whose result `seafoam_call_finish` gets.
+ *
+ * Ownership: the arguments are copied. Free `*call` with `seafoam_call_free`.
+ * Threads: any.
+ * Errors: those that are found before the call starts. All others arrive with its result.
+ */
+seafoam_code seafoam_cluster_abort_async(const seafoam_cluster *cluster,
                                          seafoam_call **call,
                                          seafoam_error **error);
 

@@ -38,6 +38,20 @@ export declare class SeafoamError extends Error {
   readonly name: 'SeafoamError'
   /** Kind of the failure. All languages have the same codes. */
   readonly code: ErrorCodeWord
+  /**
+   * Whether a `timeout` came early, because the member has died, has left, is unreachable or has lost
+   * the request. It may have handled the message nevertheless.
+   */
+  readonly isMemberGone: boolean
+  /** The code with which the handler of a request has rejected it, or null if it gave none. */
+  readonly applicationCode: number | null
+  /**
+   * Returns the error that the handler of a request throws to give its caller a code. The caller gets
+   * `not_available` with that `applicationCode`. Nothing is logged or counted.
+   *
+   * @throws {SeafoamError} `invalid_config` unless the code is a signed number of 32 bits other than 0.
+   */
+  static application(code: number, message: string, options?: ErrorOptions): SeafoamError
 }
 
 /**

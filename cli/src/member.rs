@@ -108,7 +108,7 @@ pub async fn leave(cluster: &Cluster) {
 
 /// Stops the member.
 pub async fn close(cluster: &Cluster) {
-    let _ = cluster.close().await; // fails only in a forked child
+    let _ = cluster.close().await; // the node logs a loss
     flush_log();
 }
 

@@ -300,7 +300,7 @@ fn the_table_of_groups_lists_every_public_method() {
         include_str!("../src/messaging/group.rs").split_once("impl Group {").expect("groups");
     // Other languages have optional arguments instead of these.
     let within = ["publish_within", "send_within", "publish_to", "post_to", "settled"];
-    let beside = ["name", "events", "any_events", "ask_some", "publish_all"];
+    let beside = ["name", "events", "any_events", "sender", "publish_all"];
     let for_bindings = [
         "hash_members",
         "owner_reference",

@@ -169,7 +169,26 @@ static void a_loop_over_parts_ends_only_if_the_response_is_complete() {
   server.join();
 }
 
+template <class Option>
+constexpr bool is_option = requires(const Cluster& cluster) { cluster.group("a", Option{}); };
+static_assert(is_option<bool> && is_option<seafoam::GroupOptions> && !is_option<int>);
+
+static void a_jthread_stops_serve_and_bytes_are_payloads() {
+  Pair pair("groups-jthread");
+  const Group a = pair.a.group("chat", {.weight = 0});
+  const Group b = pair.b.group("chat");
+  a.ready(2, check::deadline);
+  CHECK(a.owners("key", 2).size() == 1);
+  const auto echo = [](const seafoam::Request& request) { return std::string(request.bytes()); };
+  const std::jthread server(
+      [&](const std::stop_token& stop) { b.serve({.any_request = echo}, stop); });
+  const std::vector bytes{std::byte{'o'}, std::byte{'k'}};
+  CHECK(a.request("b", bytes, check::deadline) == "ok");
+  CHECK(a.request("b", std::span(bytes).first(1), check::deadline) == "o");
+}
+
 int main() {
+  RUN(a_jthread_stops_serve_and_bytes_are_payloads);
   RUN(a_loop_over_parts_ends_only_if_the_response_is_complete);
   RUN(serve_calls_the_handlers_of_subjects_and_presence);
   RUN(serve_calls_each_handler_and_survives_exceptions);

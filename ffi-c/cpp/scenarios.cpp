@@ -313,9 +313,11 @@ private:
       throw Wrong{text_of("step ", number + 1, ": ", failure.code(), " \"", failure.message(),
                           "\" instead of ", wanted)};
     }
+    const std::string said = text_of(failure.message(), " [gone ", int{failure.is_member_gone()},
+                                     "] [code ", failure.application_code().value_or(0), "]");
     for (const std::string& text : lines_of(step.says)) {
-      if (!failure.message().contains(text)) {
-        throw Wrong{text_of("step ", number + 1, ": ", failure.message(), " does not say ", text)};
+      if (!said.contains(text)) {
+        throw Wrong{text_of("step ", number + 1, ": ", said, " does not say ", text)};
       }
     }
   }
@@ -505,6 +507,8 @@ private:
       return check_names(
           step.names,
           group.owners(step.text, static_cast<std::uint32_t>(step.number), step.flag == 1));
+    case DO_SET_MAX_REQUESTS:
+      return group.set_max_requests(static_cast<std::uint32_t>(step.number));
     case DO_SET_WEIGHT:
       return group.set_weight(step.weight);
     case DO_SHARE:
@@ -562,6 +566,8 @@ private:
     case DO_LEAVE:
       return cluster.leave(Millis(DEADLINE_MILLIS));
     case DO_CLOSE:
+      return cluster.abort();
+    case DO_FLUSH:
       return cluster.close();
     case DO_SET:
       return cluster.set(step.text, step.value);

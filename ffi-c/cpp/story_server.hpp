@@ -66,6 +66,11 @@ private:
     } else if (script == "break") {
       request.send_part("1");
       throw std::runtime_error("broken");
+    } else if (script == "reject") {
+      throw seafoam::Error::application(-404, "no such order");
+    } else if (script == "time") {
+      const auto millis = request.remaining().value_or(seafoam::Millis(0)).count();
+      return millis > 3'000'000 && millis <= 3'600'000 ? "hour" : "other";
     } else if (script == "flood") {
       const std::string large(16384, 'x');
       for (int i = 0; i < 4096; i++) {

@@ -66,18 +66,13 @@ impl<T: Send + 'static> Operation for Pending<T> {
 /// An operation of the core whose value means nothing to C.
 pub(crate) struct WithoutValue<T> {
     inner: Pending<T>,
-    /// The result of an earlier step, until `poll` finds that `inner` has failed.
+    /// Success, until `poll` finds that `inner` has failed.
     result: Pending<()>,
 }
 
 impl<T> WithoutValue<T> {
     pub(crate) fn new(pending: Pending<T>) -> Self {
-        Self::after(Ok(()), pending)
-    }
-
-    /// Returns an operation that waits for `pending`, and then also fails if `earlier` is an error.
-    pub(crate) fn after(earlier: Result<()>, pending: Pending<T>) -> Self {
-        Self { inner: pending, result: Pending::ready(earlier) }
+        Self { inner: pending, result: Pending::ready(Ok(())) }
     }
 
     pub(crate) const fn inner(&self) -> &Pending<T> {

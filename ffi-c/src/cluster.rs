@@ -9,7 +9,6 @@ use seafoam_core::{
 };
 
 use crate::abi::Out;
-use crate::call::{WithoutValue, seafoam_call};
 use crate::config::seafoam_config;
 use crate::version::set_default_language;
 
@@ -227,34 +226,48 @@ pub(crate) fn seafoam_cluster_leave(cluster: &Cluster, timeout: Duration) -> Res
     call.wait()
 }
 
-/// Stops the node and releases its sockets, timers and threads.
+/// Delivers the queued messages, stops the node, and releases its resources.
 ///
-/// Without an earlier `seafoam_cluster_leave`, the other members report the node as
-/// `SEAFOAM_STATUS_DEAD`. If a leave is still in progress, the node takes up to 500 ms more to
-/// announce it to the members. Broadcasts that were sent after the leave, and releases of locks
-/// that nobody has waited for, are delivered within the same 500 ms.
+/// The call waits up to 5 s until the healthy members have the messages, responses and broadcasts
+/// that this node has accepted. Without an earlier `seafoam_cluster_leave`, the other members then
+/// report the node as `SEAFOAM_STATUS_DEAD`. If a leave is still in progress, the node takes up to
+/// 500 ms more to announce it to the members. Broadcasts that were sent after the leave, and
+/// releases of locks that nobody has waited for, are delivered within the same 500 ms.
 ///
 /// The call does not wait for the application's work to stop. A node whose lead, job, exclusive
 /// key, task or lock is still in use keeps renewing it in the background, and leaves when that work
 /// has ended. Until then it keeps its port and `state_dir`, but never keeps the process from
 /// exiting.
 ///
-/// Closing takes much less than a second, or up to 2 s if the disk of `state_dir` does not respond.
-/// Calls that are still waiting, and all later calls, fail with `SEAFOAM_CLOSED`. Subscriptions end
-/// with a `SEAFOAM_EVENT_CLOSED` event. Callbacks have up to 1 s to handle the events that are
-/// still queued, and are not called afterwards. It is safe to close the cluster more than once, and
-/// to close it from a callback.
+/// The rest takes much less than a second, or up to 2 s if the disk of `state_dir` does not
+/// respond. Calls that are still waiting, and all later calls, fail with `SEAFOAM_CLOSED`.
+/// Subscriptions end with a `SEAFOAM_EVENT_CLOSED` event. Callbacks have up to 1 s to handle the
+/// events that are still queued, and are not called afterwards. It is safe to close the cluster
+/// more than once, and to close it from a callback.
 ///
-/// Note: The call does not wait for a callback that makes it. It fails with `SEAFOAM_TIMEOUT` if it
-/// drops messages that wait for the node to find its cluster. The cluster is closed nevertheless.
+/// Note: The call does not wait for a callback that makes it.
 ///
 /// Ownership: the handle must still be freed with `seafoam_cluster_free`.
 /// Threads: any. Waits up to 1 s for a running callback, unless that callback makes this call.
 ///
-/// Errors: `SEAFOAM_FORKED`.
+/// Errors: `SEAFOAM_TIMEOUT` if messages were not delivered, unless `seafoam_cluster_leave` has
+/// reported that; `SEAFOAM_FORKED`. After a timeout, the cluster is closed nevertheless.
 pub(crate) fn seafoam_cluster_close(cluster: &Cluster) -> Result<()> {
-    let call = WithoutValue::after(cluster.check_delivery_at_close(), cluster.close());
-    seafoam_call::new(call).finish()
+    let call = cluster.close();
+    call.wait()
+}
+
+/// Stops the node as a crash would, for tests.
+///
+/// The call does what `seafoam_cluster_close` does, but drops the queued messages.
+///
+/// Ownership: the handle must still be freed with `seafoam_cluster_free`.
+/// Threads: as for `seafoam_cluster_close`.
+///
+/// Errors: `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
+pub(crate) fn seafoam_cluster_abort(cluster: &Cluster) -> Result<()> {
+    let call = cluster.abort();
+    call.wait()
 }
 
 /// Returns whether the cluster is closed, by the application or by itself.

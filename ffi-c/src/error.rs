@@ -38,6 +38,22 @@ pub(crate) fn seafoam_error_message(error: Option<&seafoam_error>) -> &CStr {
     error.map_or(c"", |error| &error.message)
 }
 
+/// Returns whether a `SEAFOAM_TIMEOUT` came early, because the member has died, has left, is unreachable
+/// or has lost the request. It may have handled the message nevertheless. Returns false for NULL.
+///
+/// Threads: any.
+pub(crate) fn seafoam_error_is_member_gone(error: &seafoam_error) -> bool {
+    error.error.is_member_gone()
+}
+
+/// Returns the code with which the handler of a request has rejected it (see `seafoam_outcome_reject`).
+/// Returns 0 if it gave none, and for NULL.
+///
+/// Threads: any.
+pub(crate) fn seafoam_error_application_code(error: &seafoam_error) -> i32 {
+    error.error.application_code().unwrap_or(0)
+}
+
 /// Copies an error, for example one that is borrowed from an event. Returns NULL for NULL.
 ///
 /// Ownership: free the result with `seafoam_error_free`.

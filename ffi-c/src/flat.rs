@@ -73,8 +73,10 @@ pub struct seafoam_flat_event {
     pub number: u64,
     /// Status: new status. Leader: scope, or -1 for the whole cluster. Validity: state. Link:
     /// direction. Datacenter: 1 if it was lost, 0 if it has returned. Presence: 0 if it is gone.
+    /// Answer and closed: `seafoam_error_is_member_gone` of the error.
     pub status: i32,
-    /// Status: previous status. Validity: basis.
+    /// Status: previous status. Validity: basis. Answer and closed:
+    /// `seafoam_error_application_code` of the error.
     pub previous: i32,
     /// Status: source. Broadcast: label. An empty label consists of `ip` and `port` of the origin
     /// and the index, as in `1.2.3.4:9999:7` or `[2001:db8::1]:9999:7`. Conflict: other address.

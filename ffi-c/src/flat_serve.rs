@@ -57,6 +57,12 @@ pub(crate) fn seafoam_flat_serve_is_cancelled(
     Ok(())
 }
 
+/// Gets the milliseconds until the caller of a request gives up, or a negative number if it has no timeout.
+pub(crate) fn seafoam_flat_serve_remaining(group: &Group, id: u64, millis: Out<f64>) -> Result<()> {
+    millis.put(crate::serve::remaining_millis(&group.dispatcher(), id));
+    Ok(())
+}
+
 /// Rejects a request whose handler has not begun, so that its caller can try another member.
 pub(crate) fn seafoam_flat_serve_decline(group: &Group, id: u64, reason: &str) -> Result<()> {
     group.dispatcher().decline(id, reason);
@@ -70,9 +76,10 @@ pub(crate) fn seafoam_flat_serve_fail(
     origin: &str,
     id: u64,
     reason: &str,
+    code: i32,
     line: Out<*mut c_char>,
 ) -> Result<()> {
-    line.give_text(&group.dispatcher().fail(kind, origin, id, reason));
+    line.give_text(&group.dispatcher().fail(kind, origin, id, reason, code));
     Ok(())
 }
 

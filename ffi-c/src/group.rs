@@ -340,7 +340,8 @@ pub(crate) fn seafoam_group_send_within(
 ///
 /// Errors: `SEAFOAM_TIMEOUT` if the member has died, has left, is unreachable or did not respond in
 /// time; `SEAFOAM_NOT_AVAILABLE` if the member's application rejected the request; `SEAFOAM_BUSY`
-/// if 16,384 requests to the member are still unanswered; those of `seafoam_group_send`.
+/// if 16,384 requests to the member are still unanswered, or if the member is at the limit of
+/// `seafoam_group_set_max_requests`; those of `seafoam_group_send`.
 pub(crate) fn seafoam_group_request(
     group: &Group,
     node: &str,
@@ -389,6 +390,8 @@ pub(crate) fn seafoam_group_stream(
 /// The call yields one `SEAFOAM_EVENT_ANSWER` event for each member. That event contains an error
 /// if the member dies, leaves, rejects the request, or does not respond in time.
 ///
+/// The call ends without an error only if each member has its event.
+///
 /// A negative `timeout_millis` waits without limit.
 ///
 /// Note: `*answers` ends with `SEAFOAM_EVENT_CLOSED`. `seafoam_event_error` reads an error.
@@ -396,7 +399,8 @@ pub(crate) fn seafoam_group_stream(
 /// Ownership: the payload is copied. Free `*answers` with `seafoam_events_free`.
 /// Threads: any. Does not wait for the answers.
 ///
-/// Errors: `SEAFOAM_PAYLOAD_TOO_LARGE`, `SEAFOAM_BUSY`, `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
+/// Errors: `SEAFOAM_TIMEOUT` if this node has not found its cluster in time;
+/// `SEAFOAM_PAYLOAD_TOO_LARGE`, `SEAFOAM_BUSY`, `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
 pub(crate) fn seafoam_group_ask(
     group: &Group,
     bytes: &[u8],
@@ -492,6 +496,20 @@ pub(crate) fn seafoam_group_owners(
 /// joined the group only to send; `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
 pub(crate) fn seafoam_group_set_weight(group: &Group, weight: u8) -> Result<()> {
     group.set_weight(weight)
+}
+
+/// Limits the number of requests that this application has open in the group.
+///
+/// A request counts from its arrival until its handler has ended, or until the reply. At the limit,
+/// the callers of further requests get `SEAFOAM_BUSY` immediately, and can safely try another
+/// member. With 0, which is the default, there is no such limit, and requests wait for a free
+/// handler.
+///
+/// Threads: any.
+///
+/// Errors: `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
+pub(crate) fn seafoam_group_set_max_requests(group: &Group, count: u32) -> Result<()> {
+    group.set_max_requests(count)
 }
 
 /// Divides keys of work among the members that list them.

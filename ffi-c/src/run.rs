@@ -305,7 +305,8 @@ pub(crate) fn seafoam_run_free(run: Box<seafoam_run>) {
 /// Declares that this thread begins (true) or ends (false) a function that does the work of this run or
 /// lock. If that function calls `seafoam_cluster_leave`, or as the leader `seafoam_cluster_resign`, the call
 /// does not wait for it. The node keeps the run until `seafoam_run_end`. If the function of a task learns that
-/// an earlier tenure, run or lock has ended, it counts as stopped. Does nothing for NULL.
+/// an earlier tenure, run or lock has ended, or reads the last event of a subscription during the shutdown,
+/// it counts as stopped. Does nothing for NULL.
 ///
 /// Threads: any. End the declaration on the same thread, before the next `seafoam_run_next`.
 pub(crate) fn seafoam_run_set_inside(run: &seafoam_run, is_inside: bool) {

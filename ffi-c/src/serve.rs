@@ -4,7 +4,7 @@ use std::ffi::{CStr, c_char, c_void};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
-use seafoam_core::unstable::{Dispatcher, Handled, serve_on_threads};
+use seafoam_core::unstable::{Dispatcher, Failure, Handled, serve_on_threads};
 use seafoam_core::{Error, EventType, Group, GroupEvent, Result};
 
 use crate::abi::{NonConst, SharedData, UserData, lock, read_bytes};
@@ -86,7 +86,7 @@ pub(crate) unsafe fn seafoam_outcome_respond(
     // SAFETY: the caller guarantees NULL, or `length` bytes.
     let response = unsafe { read_bytes(bytes, length, "bytes") };
     *lock(&outcome.handled) =
-        response.map(|bytes| Some(bytes.to_vec())).map_err(|error| error.to_string());
+        response.map(|bytes| Some(bytes.to_vec())).map_err(|error| Failure::new(error.to_string()));
 }
 
 /// Sends the next part of the response to a caller of `seafoam_group_stream`. Blocks while that
@@ -121,6 +121,18 @@ pub(crate) fn seafoam_outcome_wait_cancelled(
     outcome.request.is_some_and(|id| outcome.dispatcher().wait_cancelled(id, timeout))
 }
 
+/// Returns the time until the caller's timeout in milliseconds, or a negative number if it has none. It
+/// is 0 once the caller has given up, for other events, and for NULL.
+///
+/// Threads: any, until the handler returns.
+pub(crate) fn seafoam_outcome_remaining_millis(outcome: &seafoam_outcome) -> f64 {
+    outcome.request.map_or(0.0, |id| remaining_millis(&outcome.dispatcher(), id))
+}
+
+pub(crate) fn remaining_millis(dispatcher: &Dispatcher<'_>, id: u64) -> f64 {
+    dispatcher.remaining(id).map_or(-1.0, |remaining| remaining.as_secs_f64() * 1000.0)
+}
+
 /// Reports that the handler has failed. The library logs and counts that, and rejects the event as
 /// `seafoam_group_refuse` does. Does nothing if `outcome` is NULL.
 ///
@@ -130,7 +142,22 @@ pub(crate) unsafe fn seafoam_outcome_fail(
     outcome: &NonConst<seafoam_outcome>,
     reason: *const c_char,
 ) {
+    // SAFETY: the caller gives the same guarantee.
+    unsafe { seafoam_outcome_reject(outcome, 0, reason) }
+}
+
+/// Rejects a request with a code of the application, which its caller reads with
+/// `seafoam_error_application_code`. That is no failure, so nothing is logged or counted. With the code
+/// 0, or for another event, the call is `seafoam_outcome_fail`.
+///
+/// Ownership: the string is copied. It can be NULL.
+/// Threads: any, until the handler returns.
+pub(crate) unsafe fn seafoam_outcome_reject(
+    outcome: &NonConst<seafoam_outcome>,
+    code: i32,
+    reason: *const c_char,
+) {
     // SAFETY: the caller guarantees NULL, or bytes that end in NUL.
     let reason = if reason.is_null() { c"no reason" } else { unsafe { CStr::from_ptr(reason) } };
-    *lock(&outcome.handled) = Err(reason.to_string_lossy().into_owned());
+    *lock(&outcome.handled) = Err(Failure { reason: reason.to_string_lossy().into_owned(), code });
 }

@@ -918,6 +918,8 @@ static seafoam_code make_in_group(struct run* run, const struct step* step, seaf
     return seafoam_group_refuse(group, stream->asked, step->payload, error);
   case DO_GROUP_OWNERS:
     return group_owners(run, step, group, error);
+  case DO_SET_MAX_REQUESTS:
+    return seafoam_group_set_max_requests(group, (uint32_t)step->number, error);
   case DO_SET_WEIGHT:
     return seafoam_group_set_weight(group, step->weight, error);
   case DO_SHARE:
@@ -1057,6 +1059,8 @@ static seafoam_code make(struct run* run, const struct step* step, seafoam_error
   case DO_LEAVE:
     return seafoam_cluster_leave(cluster, DEADLINE_MILLIS, error);
   case DO_CLOSE:
+    return seafoam_cluster_abort(cluster, error);
+  case DO_FLUSH:
     return seafoam_cluster_close(cluster, error);
   case DO_SET:
     return seafoam_cluster_set(cluster, step->text, step->value, error);
@@ -1084,7 +1088,10 @@ static void make_step(struct run* run, size_t number) {
   seafoam_error* error = NULL;
   const seafoam_error* lent = step->action == DO_PARTS ? read_parts(run, step) : NULL;
   seafoam_code code = step->action == DO_PARTS ? seafoam_error_code(lent) : make(run, step, &error);
-  const char* message = seafoam_error_message(lent != NULL ? lent : error);
+  const seafoam_error* failure = lent != NULL ? lent : error;
+  char message[REPORT_BYTES / 2];
+  snprintf(message, sizeof message, "[gone %d] [code %d] %s", seafoam_error_is_member_gone(failure),
+           seafoam_error_application_code(failure), seafoam_error_message(failure));
   if (code != step->error) {
     FAIL(run, "step %zu: %s \"%s\" instead of %s", number + 1, seafoam_code_name(code), message,
          seafoam_code_name(step->error));

@@ -10,7 +10,7 @@
 
 #include "scenarios_table.h"
 
-enum script { WAIT, HOLD, DRIP, BREAK, FLOOD, ECHO };
+enum script { WAIT, HOLD, DRIP, BREAK, FLOOD, REJECT, TIME, ECHO };
 
 struct server {
   const seafoam_group* group; /* NULL unless it serves */
@@ -20,7 +20,7 @@ struct server {
 };
 
 static enum script script_of(const void* payload, size_t length) {
-  static const char* const words[] = {"wait", "hold", "drip", "break", "flood"};
+  static const char* const words[] = {"wait", "hold", "drip", "break", "flood", "reject", "time"};
   enum script script = WAIT;
   while (script < ECHO &&
          (strlen(words[script]) != length || memcmp(words[script], payload, length) != 0)) {
@@ -65,6 +65,15 @@ static bool follow(struct server* server, enum script script, seafoam_outcome* o
     }
     seafoam_outcome_respond(outcome, "", 0);
     return true;
+  case REJECT:
+    seafoam_outcome_reject(outcome, -404, "no such order");
+    return true;
+  case TIME: {
+    const double millis = seafoam_outcome_remaining_millis(outcome);
+    const char* response = millis > 3e6 && millis <= 3.6e6 ? "hour" : "other";
+    seafoam_outcome_respond(outcome, response, strlen(response));
+    return true;
+  }
   default:
     return true;
   }

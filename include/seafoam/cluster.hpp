@@ -167,24 +167,33 @@ public:
     return detail::attempt(error, seafoam_cluster_leave, raw(), detail::millis(timeout));
   }
 
-  /// Stops the node and releases its sockets, timers and threads.
+  /// Delivers the queued messages, stops the node, and releases its resources.
   ///
-  /// Without an earlier `leave`, the other members report the node as `dead`. If a leave is still
-  /// in progress, the node takes up to 500 ms more to announce it to the members. Broadcasts that
-  /// were sent after the leave, and releases of locks that nobody has waited for, are delivered
-  /// within the same 500 ms.
+  /// The call waits up to 5 s until the healthy members have the messages, responses and broadcasts
+  /// that this node has accepted. Without an earlier `leave`, the other members then report the
+  /// node as `dead`. If a leave is still in progress, the node takes up to 500 ms more to announce
+  /// it to the members. Broadcasts that were sent after the leave, and releases of locks that
+  /// nobody has waited for, are delivered within the same 500 ms.
   ///
   /// The call does not wait for the application's work to stop. A node whose lead, job, exclusive
   /// key, task or lock is still in use keeps renewing it in the background, and leaves when that
   /// work has ended. Until then it keeps its port and `state_dir`, but never keeps the process from
   /// exiting.
   ///
-  /// Closing takes much less than a second, or up to 2 s if the disk of `state_dir` does not
+  /// The rest takes much less than a second, or up to 2 s if the disk of `state_dir` does not
   /// respond. Calls that are still waiting, and all later calls, fail with `closed`. Subscriptions
   /// end with a `closed` event. Callbacks have up to 1 s to handle the events that are still
   /// queued, and are not called afterwards. It is safe to close the cluster more than once, and to
   /// close it from a callback.
+  ///
+  /// Throws `timeout` if messages were not delivered, unless `leave` has reported that. After a
+  /// timeout, the cluster is closed nevertheless.
   void close() const { detail::must(seafoam_cluster_close, raw()); }
+
+  /// Stops the node as a crash would, for tests.
+  ///
+  /// The call does what `close` does, but drops the queued messages.
+  void abort() const { detail::must(seafoam_cluster_abort, raw()); }
 
   /// Returns whether the cluster is closed, by the application or by itself.
   ///
@@ -452,9 +461,8 @@ public:
   ///
   /// Throws `payload_too_large` if the payload exceeds `max_broadcast_bytes` (256 by default, 1024
   /// at most); `busy` if the queue is full. On failure, nothing was sent.
-  std::string broadcast(std::string_view bytes) const {
-    return broadcast(bytes.data(), bytes.size());
-  }
+  std::string broadcast(Payload bytes) const { return broadcast(bytes.data(), bytes.size()); }
+  /// Sends the same from a pointer and a length.
   std::string broadcast(const void* bytes, std::size_t length) const {
     return detail::obtain<detail::OwnedText>(seafoam_cluster_broadcast, raw(),
                                              length == 0 ? "" : bytes, length)
@@ -462,7 +470,7 @@ public:
   }
   /// Sends a broadcast, as `broadcast` does. Returns `nullopt` and sets `error` instead of
   /// throwing.
-  std::optional<std::string> try_broadcast(Error& error, std::string_view bytes) const {
+  std::optional<std::string> try_broadcast(Error& error, Payload bytes) const {
     const auto label = detail::try_obtain<detail::OwnedText>(
         error, seafoam_cluster_broadcast, raw(), payload(bytes.data()), bytes.size());
     return label == nullptr ? std::nullopt : std::optional<std::string>(label.get());
@@ -479,7 +487,7 @@ public:
   /// payload exceeds `max_broadcast_bytes`; `busy` if the queue is full, or if 64 broadcasts are
   /// already waiting for their receipts. On failure, nothing was sent, unless the error says that
   /// the broadcast is still queued.
-  Receipt broadcast_with_receipt(std::string_view bytes, Millis timeout) const {
+  Receipt broadcast_with_receipt(Payload bytes, Millis timeout) const {
     const auto receipt = detail::obtain<detail::OwnedReceipt>(
         seafoam_cluster_broadcast_with_receipt, raw(), payload(bytes.data()), bytes.size(),
         detail::millis(timeout));
@@ -739,14 +747,18 @@ public:
   /// The name has 1 to 64 characters, which can be letters, digits and `._:/@-`. A node can be in
   /// up to 1024 groups.
   ///
-  /// With `shares_state`, this application exchanges its state with other members when it joins,
-  /// after a network partition, and once a minute; for that, it must reply to each `state` event.
-  /// This node owns keys in proportion to `weight`, from 0 to 100 (see `Group::set_weight`).
+  /// Example: `auto workers = cluster.group("workers", {.weight = 3})`
   ///
   /// Throws `invalid_config` for a name that is not accepted, or if `cluster_name` is required;
   /// `not_valid` if the node runs in a container and needs the setting `arbiter` there; `conflict`
   /// if this node is already in the group; `busy` if this node is in too many groups.
-  Group group(std::string_view name, bool shares_state = false, std::uint8_t weight = 1) const {
+  [[nodiscard]] Group group(std::string_view name, GroupOptions options = {}) const {
+    return Group::join(raw(), name, options.shares_state, options.weight);
+  }
+  /// Joins a group with the options as arguments. `shares_state` takes no number, which would look
+  /// like a weight.
+  [[nodiscard]] Group group(std::string_view name, std::same_as<bool> auto shares_state,
+                            std::uint8_t weight = 1) const {
     return Group::join(raw(), name, shares_state, weight);
   }
   /// Joins a group only to send messages and requests.
@@ -755,7 +767,7 @@ public:
   /// not wait for it, and it is never chosen as the owner of a key.
   ///
   /// Throws the same as `group`.
-  Group group_for_sending(std::string_view name) const {
+  [[nodiscard]] Group group_for_sending(std::string_view name) const {
     return Group::join_for_sending(raw(), name);
   }
 

@@ -2,6 +2,8 @@
 #ifndef SEAFOAM_ERROR_HPP
 #define SEAFOAM_ERROR_HPP
 
+#include <cstdint>
+#include <optional>
 #include <stdexcept>
 #include <string>
 #include <string_view>
@@ -20,14 +22,37 @@ public:
   /// Creates an object for a successful call.
   Error() : std::runtime_error("") {}
   Error(ErrorCode code, const std::string& message) : std::runtime_error(message), code_(code) {}
+  /// Copies an error of the C library.
+  explicit Error(const seafoam_error& error)
+      : std::runtime_error(seafoam_error_message(&error)),
+        code_(static_cast<ErrorCode>(seafoam_error_code(&error))),
+        is_member_gone_(seafoam_error_is_member_gone(&error)),
+        application_code_(seafoam_error_application_code(&error)) {}
+
+  /// Returns the error that the handler of a request throws to give its caller a code other than 0.
+  /// The caller gets `not_available` with that `application_code`. Nothing is logged or counted.
+  [[nodiscard]] static Error application(std::int32_t code, const std::string& message) {
+    Error error(ErrorCode::not_available, message);
+    error.application_code_ = code;
+    return error;
+  }
 
   ErrorCode code() const noexcept { return code_; }
   std::string_view message() const noexcept { return what(); }
+  /// Returns whether a `timeout` came early, because the member has died, has left, is unreachable
+  /// or has lost the request. It may have handled the message nevertheless.
+  bool is_member_gone() const noexcept { return is_member_gone_; }
+  /// Returns the code with which the handler of a request has rejected it, if it gave one.
+  std::optional<std::int32_t> application_code() const noexcept {
+    return application_code_ == 0 ? std::nullopt : std::optional(application_code_);
+  }
   /// Returns whether the call failed.
   explicit operator bool() const noexcept { return code_ != ErrorCode::ok; }
 
 private:
   ErrorCode code_ = ErrorCode::ok;
+  bool is_member_gone_ = false;
+  std::int32_t application_code_ = 0;
 };
 
 namespace detail {
@@ -49,7 +74,7 @@ public:
     if (raw_ == nullptr) {
       return Error(as_word, code == SEAFOAM_OK ? "" : seafoam_code_name(code));
     }
-    return Error(as_word, seafoam_error_message(raw_));
+    return Error(*raw_);
   }
 
 private:

@@ -164,7 +164,7 @@ public:
     if (error == nullptr) {
       return std::nullopt;
     }
-    return Error(static_cast<ErrorCode>(seafoam_error_code(error)), seafoam_error_message(error));
+    return Error(*error);
   }
 
   /// Returns the borrowed handle for functions of the C library, or null after a move.

@@ -7,10 +7,20 @@
 #include "parts.hpp"
 
 #include <optional>
+#include <stop_token>
 #include <string>
 #include <vector>
 
 namespace seafoam {
+
+/// How this node takes part in a group.
+struct GroupOptions {
+  /// Whether this application exchanges its state with other members when it joins, after a network
+  /// partition, and once a minute. For that, it must reply to each `state` event.
+  bool shares_state = false;
+  /// This node owns keys in proportion to it, from 0 to 100. See `Group::set_weight`.
+  std::uint8_t weight = 1;
+};
 
 /// This program's membership in a group, such as the processes that run the same service.
 ///
@@ -56,7 +66,10 @@ public:
   ///
   /// Throws `not_available` with the text of an exception if `stop_on_error` is set; the reason if
   /// the cluster closes itself.
-  void serve(Handlers handlers) const {
+  ///
+  /// A stop that is requested through `stop` has the effect of `leave`.
+  void serve(Handlers handlers, const std::stop_token& stop = {}) const {
+    const std::stop_callback on_stop(stop, [this] { leave(); });
     detail::must(seafoam_group_serve, raw(), detail::call_handler, &handlers,
                  handlers.stop_on_error);
   }
@@ -114,13 +127,13 @@ public:
   /// Throws `timeout` if the call waits for that until its timeout, or for 30 s if it has none;
   /// `payload_too_large`; `busy` if the send queue for a member is full (64 MiB). Nothing was sent
   /// in these cases.
-  Receipt publish(std::string_view bytes) const {
+  Receipt publish(Payload bytes) const {
     return receipt(seafoam_group_publish, payload(bytes), bytes.size());
   }
 
   /// Sends a message to all other members, and waits up to `timeout` for every member, even if its
   /// program does not read.
-  Receipt publish(std::string_view bytes, Millis timeout) const {
+  Receipt publish(Payload bytes, Millis timeout) const {
     return receipt(seafoam_group_publish_within, payload(bytes), bytes.size(),
                    detail::millis(timeout));
   }
@@ -128,7 +141,7 @@ public:
   /// Sends a message as `publish` does, without waiting.
   ///
   /// Throws the same as `publish`.
-  void post(std::string_view bytes) const {
+  void post(Payload bytes) const {
     detail::must(seafoam_group_post, raw(), payload(bytes), bytes.size());
   }
 
@@ -138,7 +151,7 @@ public:
   /// belong to a member of the group. With an empty list, it sends nothing.
   ///
   /// Throws the same as `publish`.
-  Receipt publish_to(const std::vector<std::string>& members, std::string_view bytes) const {
+  Receipt publish_to(const std::vector<std::string>& members, Payload bytes) const {
     const detail::TextArray names("members", members);
     return receipt(seafoam_group_publish_to, names.data(), names.size(), payload(bytes),
                    bytes.size());
@@ -146,8 +159,7 @@ public:
 
   /// Sends a message to the members with these names, and waits up to `timeout` for each, even if
   /// its program does not read.
-  Receipt publish_to(const std::vector<std::string>& members, std::string_view bytes,
-                     Millis timeout) const {
+  Receipt publish_to(const std::vector<std::string>& members, Payload bytes, Millis timeout) const {
     const detail::TextArray names("members", members);
     return receipt(seafoam_group_publish_to_within, names.data(), names.size(), payload(bytes),
                    bytes.size(), detail::millis(timeout));
@@ -156,7 +168,7 @@ public:
   /// Sends a message as `publish_to` does, without waiting.
   ///
   /// Throws the same as `publish`.
-  void post_to(const std::vector<std::string>& members, std::string_view bytes) const {
+  void post_to(const std::vector<std::string>& members, Payload bytes) const {
     const detail::TextArray names("members", members);
     detail::must(seafoam_group_post_to, raw(), names.data(), names.size(), payload(bytes),
                  bytes.size());
@@ -174,13 +186,13 @@ public:
   /// died or left; `timeout` if this node cannot reach the member for 10 s (the message can still
   /// arrive later); `not_available` if the member has joined the group only to send;
   /// `payload_too_large`; `busy` if the send queue for the member is full (64 MiB).
-  void send(const NodeArgument& node, std::string_view bytes) const {
+  void send(const NodeArgument& node, Payload bytes) const {
     detail::must(seafoam_group_send, raw(), node.c_str(), payload(bytes), bytes.size());
   }
 
   /// Sends a message to one member, and waits up to `timeout` for its program to have room. Throws
   /// `timeout` if there is none: the member can still get the message.
-  void send(const NodeArgument& node, std::string_view bytes, Millis timeout) const {
+  void send(const NodeArgument& node, Payload bytes, Millis timeout) const {
     detail::must(seafoam_group_send_within, raw(), node.c_str(), payload(bytes), bytes.size(),
                  detail::millis(timeout));
   }
@@ -194,8 +206,9 @@ public:
   ///
   /// Throws `timeout` if the member has died, has left, is unreachable or did not respond in time;
   /// `not_available` if the member's application rejected the request; `busy` if 16,384 requests to
-  /// the member are still unanswered; those of `send`.
-  std::string request(const NodeArgument& node, std::string_view bytes, Millis timeout) const {
+  /// the member are still unanswered, or if the member is at the limit of `set_max_requests`; those
+  /// of `send`.
+  std::string request(const NodeArgument& node, Payload bytes, Millis timeout) const {
     return response(seafoam_group_request, node.c_str(), bytes, timeout);
   }
 
@@ -213,7 +226,7 @@ public:
   /// Note: The handler sends the parts with `Request::send_part`.
   ///
   /// Throws the same as `request`.
-  Parts stream(const NodeArgument& node, std::string_view bytes, Millis timeout) const {
+  [[nodiscard]] Parts stream(const NodeArgument& node, Payload bytes, Millis timeout) const {
     return Parts(Events(detail::obtain<Events::Owned>(seafoam_group_stream, raw(), node.c_str(),
                                                       payload(bytes), bytes.size(),
                                                       detail::millis(timeout))));
@@ -224,10 +237,12 @@ public:
   /// The call yields one `answer` event for each member. That event contains an error if the member
   /// dies, leaves, rejects the request, or does not respond in time.
   ///
+  /// The call ends without an error only if each member has its event.
+  ///
   /// Note: The answers end with a `closed` event.
   ///
-  /// Throws `payload_too_large`, `busy`.
-  Events ask(std::string_view bytes, Millis timeout) const {
+  /// Throws `timeout` if this node has not found its cluster in time; `payload_too_large`, `busy`.
+  [[nodiscard]] Events ask(Payload bytes, Millis timeout) const {
     return Events(detail::obtain<Events::Owned>(seafoam_group_ask, raw(), payload(bytes),
                                                 bytes.size(), detail::millis(timeout)));
   }
@@ -243,7 +258,7 @@ public:
   /// the removed keys.
   ///
   /// Throws `payload_too_large`; `busy` if 64 MiB of responses are queued for that member.
-  void reply(std::uint64_t id, std::string_view bytes) const {
+  void reply(std::uint64_t id, Payload bytes) const {
     detail::must(seafoam_group_reply, raw(), id, payload(bytes), bytes.size());
   }
 
@@ -303,14 +318,14 @@ public:
   /// list members whose subscriptions this node did not know yet.
   ///
   /// Throws `invalid_config` for an invalid subject, or one with a wildcard; those of `publish`.
-  Receipt publish_subject(std::string_view subject, std::string_view bytes) const {
+  Receipt publish_subject(std::string_view subject, Payload bytes) const {
     const detail::Text text("subject", subject);
     return receipt(seafoam_group_publish_subject, text.c_str(), payload(bytes), bytes.size());
   }
 
   /// Sends a message to the subscribers of a subject, and waits up to `timeout` for each, even if
   /// its application does not read.
-  Receipt publish_subject(std::string_view subject, std::string_view bytes, Millis timeout) const {
+  Receipt publish_subject(std::string_view subject, Payload bytes, Millis timeout) const {
     const detail::Text text("subject", subject);
     return receipt(seafoam_group_publish_subject_within, text.c_str(), payload(bytes), bytes.size(),
                    detail::millis(timeout));
@@ -319,7 +334,7 @@ public:
   /// Sends a message as `publish_subject` does, without waiting.
   ///
   /// Throws the same as `publish_subject`.
-  void post_subject(std::string_view subject, std::string_view bytes) const {
+  void post_subject(std::string_view subject, Payload bytes) const {
     const detail::Text text("subject", subject);
     detail::must(seafoam_group_post_subject, raw(), text.c_str(), payload(bytes), bytes.size());
   }
@@ -333,8 +348,7 @@ public:
   /// subscriber rejected the request; `timeout` if the subscriber has died or did not respond in
   /// time; `invalid_config` for an invalid subject, or one with a wildcard; `payload_too_large`,
   /// `busy`.
-  std::string request_subject(std::string_view subject, std::string_view bytes,
-                              Millis timeout) const {
+  std::string request_subject(std::string_view subject, Payload bytes, Millis timeout) const {
     const detail::Text text("subject", subject);
     return response(seafoam_group_request_subject, text.c_str(), bytes, timeout);
   }
@@ -348,7 +362,7 @@ public:
   /// Throws `invalid_config` for an invalid subject, or for a key that is empty, contains control
   /// characters or is longer than 255 bytes; `payload_too_large` for a value of more than 1024
   /// bytes; `busy` if this node would have more than 100,000 entries.
-  void announce(std::string_view subject, std::string_view key, std::string_view value) const {
+  void announce(std::string_view subject, std::string_view key, Payload value) const {
     const detail::Text text("subject", subject);
     const detail::Text name("key", key);
     detail::must(seafoam_group_announce, raw(), text.c_str(), name.c_str(), payload(value),
@@ -426,6 +440,16 @@ public:
   /// only to send.
   void set_weight(std::uint8_t weight) const {
     detail::must(seafoam_group_set_weight, raw(), weight);
+  }
+
+  /// Limits the number of requests that this application has open in the group.
+  ///
+  /// A request counts from its arrival until its handler has ended, or until the reply. At the
+  /// limit, the callers of further requests get `busy` immediately, and can safely try another
+  /// member. With 0, which is the default, there is no such limit, and requests wait for a free
+  /// handler.
+  void set_max_requests(std::uint32_t count) const {
+    detail::must(seafoam_group_set_max_requests, raw(), count);
   }
 
   /// Divides keys of work among the members that list them.

@@ -3,6 +3,7 @@
 #define SEAFOAM_HANDLERS_HPP
 
 #include "callback.hpp"
+#include "payload.hpp"
 #include "presence.hpp"
 
 namespace seafoam {
@@ -23,12 +24,19 @@ public:
   /// Returns the payload.
   std::string_view bytes() const { return *event_.bytes(); }
 
+  /// Returns the time until the caller's timeout, or `nullopt` if it has none. It is zero once the
+  /// caller has given up. Pass it on as the timeout of further calls.
+  std::optional<Millis> remaining() const noexcept {
+    const double millis = seafoam_outcome_remaining_millis(outcome_);
+    return millis < 0 ? std::nullopt : std::optional(Millis(static_cast<Millis::rep>(millis)));
+  }
+
   /// Sends the next part of the response to a caller of `Group::stream`. Blocks while that caller
   /// has 1 MiB of unread parts. What the handler returns is the last part, unless it is empty.
   ///
   /// Throws `closed` if the request has been cancelled or has expired; `conflict` if the caller has
   /// not used `stream`; `payload_too_large`.
-  void send_part(std::string_view part) const {
+  void send_part(Payload part) const {
     detail::must(seafoam_outcome_send_part, outcome_, part.empty() ? "" : part.data(), part.size());
   }
 
@@ -52,32 +60,32 @@ struct Handlers {
   using Keys = std::vector<std::string>;
 
   /// Gets each message.
-  std::function<void(const Node& sender, std::string_view bytes)> message;
+  std::function<void(const Node& sender, std::string_view bytes)> message{};
   /// Returns the response to a request. It must be thread-safe.
-  std::function<std::string(const Node& sender, std::string_view bytes)> request;
+  std::function<std::string(const Node& sender, std::string_view bytes)> request{};
   /// Returns the state of this application.
-  std::function<std::string()> state;
+  std::function<std::string()> state{};
   /// Merges the state of another member.
-  std::function<void(const Node& member, std::string_view state)> merge;
+  std::function<void(const Node& member, std::string_view state)> merge{};
   /// Gets keys. The work on the removed ones must have stopped when it returns.
-  std::function<void(const Keys& added, const Keys& removed)> work;
+  std::function<void(const Keys& added, const Keys& removed)> work{};
   /// Gets each member that joins, or that leaves or dies.
-  std::function<void(const Node& member, bool joined)> member;
+  std::function<void(const Node& member, bool joined)> member{};
   /// Gets the number of missed messages, which is 0 if it is unknown. The default logs a warning.
-  std::function<void(std::uint64_t missed)> lagged;
+  std::function<void(std::uint64_t missed)> lagged{};
   /// Whether an exception of a function ends `serve`, unless that function handles a request.
   bool stop_on_error = false;
   /// Gets each message to a subscribed subject.
   std::function<void(const Node& sender, std::string_view subject, std::string_view bytes)>
-      subject_message;
+      subject_message{};
   /// Returns the response to a request to a subscribed subject. It must be thread-safe.
   std::function<std::string(const Node& sender, std::string_view subject, std::string_view bytes)>
-      subject_request;
+      subject_request{};
   /// Gets each watched entry that is new or has a new value (`joined`), or that is gone.
-  std::function<void(const PresenceEntry& entry, bool joined)> presence;
+  std::function<void(const PresenceEntry& entry, bool joined)> presence{};
   /// Returns the response to each request that has no other handler, with or without a subject. It
   /// can stream the response and notice a cancellation, and must be thread-safe.
-  std::function<std::string(const Request& request)> any_request;
+  std::function<std::string(const Request& request)> any_request{};
 };
 
 namespace detail {
@@ -121,8 +129,15 @@ inline std::optional<std::string> handle(const Handlers& handlers, const Event& 
 inline void call_handler(void* handlers, const seafoam_event* borrowed, seafoam_outcome* outcome) {
   const auto respond = [&] {
     const Event event = copy_of(borrowed);
-    if (const auto response = handle(*static_cast<const Handlers*>(handlers), event, outcome)) {
-      seafoam_outcome_respond(outcome, response->data(), response->size());
+    try {
+      if (const auto response = handle(*static_cast<const Handlers*>(handlers), event, outcome)) {
+        seafoam_outcome_respond(outcome, response->data(), response->size());
+      }
+    } catch (const Error& error) {
+      if (!error.application_code()) {
+        throw;
+      }
+      seafoam_outcome_reject(outcome, *error.application_code(), error.what());
     }
   };
   guarded(respond, [&](const char* why) noexcept { seafoam_outcome_fail(outcome, why); });

@@ -128,12 +128,23 @@ class Cluster {
 
   async close() {
     passAll()
-    await this.#settle(this.close, (handle) => handle.close())
-    await this.#listeners.finish()
-    this.#log?.close()
-    this.#log = null
-    this.#ending.forget()
-    disconnectIfIdle()
+    await this.#stop(this.close, (handle) => handle.close())
+  }
+
+  async abort() {
+    await this.#stop(this.abort, (handle) => handle.abort())
+  }
+
+  async #stop(from, call) {
+    try {
+      await this.#settle(from, call)
+    } finally {
+      await this.#listeners.finish()
+      this.#log?.close()
+      this.#log = null
+      this.#ending.forget()
+      disconnectIfIdle()
+    }
   }
 
   async [Symbol.asyncDispose]() {

@@ -8,6 +8,7 @@
 
 const { SocketAddress } = require('node:net')
 
+const { SeafoamError, inJavaScript, withDetails } = require('./errors.js')
 const {
   BATCH_EVENTS,
   BATCH_EVENTS_AT,
@@ -203,13 +204,10 @@ class Batch {
         id: this.u64(at + EVENT_NUMBER),
         bytes: this.bytes(at + EVENT_BYTES),
       }
-    if (kind === ANSWER)
-      return {
-        type: 'answer',
-        node: this.node(at + EVENT_NODE),
-        bytes: this.bytes(at + EVENT_BYTES),
-        error: readError(this, at),
-      }
+    if (kind === ANSWER) {
+      const node = this.node(at + EVENT_NODE)
+      return withError({ type: 'answer', node, bytes: this.bytes(at + EVENT_BYTES), error: null }, this, at)
+    }
     if (kind === PRESENCE) return readPresence(this, at)
     return eventKinds[kind] && readEvent(this, at, eventKinds[kind])
   }
@@ -273,7 +271,7 @@ function readEvent(batch, at, { word: type, fields }) {
         event[name] = batch.text(at + EVENT_TEXT)
         break
       case 'text or none':
-        event[name] = readError(batch, at)
+        withError(event, batch, at)
         break
       case 'bytes':
         event[name] = batch.bytes(at + EVENT_BYTES)
@@ -290,13 +288,21 @@ function readEvent(batch, at, { word: type, fields }) {
   return event
 }
 
-/**
- * Returns the reason why a cluster closed itself, as `code: message`, or null if the program closed
- * it.
- */
-function readError(batch, at) {
-  const code = batch.u64(at + EVENT_NUMBER)
-  return code === 0 ? null : `${errorCodes[code]}: ${batch.text(at + EVENT_TEXT)}`
+/** Sets `error` of an event to `code: message` or null. With an error, the event also gets `failure`. */
+function withError(event, batch, at) {
+  const number = batch.u64(at + EVENT_NUMBER)
+  if (number === 0) {
+    event.error = null
+    return event
+  }
+  const [code, message] = [errorCodes[number], batch.text(at + EVENT_TEXT)]
+  const failure = withDetails(new SeafoamError(code, inJavaScript(message)), {
+    isMemberGone: batch.i32(at + EVENT_STATUS) !== 0,
+    applicationCode: batch.i32(at + EVENT_PREVIOUS),
+  })
+  event.error = `${code}: ${message}`
+  // Not enumerable, so that events remain plain data for JSON and for worker threads.
+  return Object.defineProperty(event, 'failure', { value: failure })
 }
 
 function readWord(shape, word) {

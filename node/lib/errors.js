@@ -11,7 +11,17 @@ class SeafoamError extends Error {
     super(message, options)
     this.code = code
   }
+
+  static application(code, message, options) {
+    if (code === 0 || code !== (Number(code) | 0))
+      throw refused('code', code, 'a signed number of 32 bits other than 0')
+    return withDetails(new SeafoamError('not_available', message, options), { applicationCode: code })
+  }
 }
+Object.defineProperties(SeafoamError.prototype, {
+  isMemberGone: { value: false, writable: true },
+  applicationCode: { value: null, writable: true },
+})
 Object.defineProperty(SeafoamError.prototype, 'name', {
   value: 'SeafoamError',
   configurable: true,
@@ -36,6 +46,13 @@ function translate(error, from) {
   const translated = new SeafoamError(error.code, inJavaScript(error.message))
   if (from) Error.captureStackTrace(translated, from)
   return translated
+}
+
+/** Adds what distinguishes errors with the same code. The application's code is 0 if there is none. */
+function withDetails(error, { isMemberGone, applicationCode }) {
+  if (isMemberGone) error.isMemberGone = true
+  if (applicationCode) error.applicationCode = applicationCode
+  return error
 }
 
 /**
@@ -65,4 +82,4 @@ function describe(value) {
   return `a ${typeof value}`
 }
 
-module.exports = { SeafoamError, inJavaScript, translate, run, refused }
+module.exports = { SeafoamError, inJavaScript, translate, run, refused, withDetails }

@@ -1,7 +1,7 @@
 'use strict'
 
 const args = require('./args.js')
-const { SeafoamError, refused, run } = require('./errors.js')
+const { refused, run } = require('./errors.js')
 const { EventStream } = require('./events.js')
 const { KnownNodes } = require('./known-nodes.js')
 const { complete, keeping, onAbort } = require('./loop.js')
@@ -79,8 +79,8 @@ class Group {
       const bytes = args.bytes('payload', payload)
       if (options === undefined) return this.#outbox.publish(bytes, this.publish)
       const { to, subject, ...others } = args.options(options, ['to', 'subject', 'timeoutMillis', 'signal'])
-      const names = receivers(to, subject)
-      return this.#outbox.publishNow(bytes, this.publish, { names, subject, ...waitOptions(others) })
+      const given = { to: receivers(to, subject), ...waitOptions(others) }
+      return this.#outbox.publishNow(bytes, this.publish, given)
     } catch (error) {
       return Promise.reject(error)
     }
@@ -89,13 +89,9 @@ class Group {
   post(payload, options) {
     const bytes = args.bytes('payload', payload)
     const { to, subject } = args.options(options, ['to', 'subject'])
-    const names = receivers(to, subject)
+    const target = receivers(to, subject)
     this.#outbox.pass()
-    run(this.post, () => {
-      if (subject !== undefined) this.#native.postSubject(subject, bytes)
-      else if (names !== undefined) this.#native.postTo(names, bytes)
-      else this.#native.post(bytes)
-    })
+    run(this.post, () => this.#native.post(bytes, target))
   }
 
   async send(node, payload, options) {
@@ -158,7 +154,7 @@ class Group {
     const entries = []
     for await (const event of new EventStream(keeping(this, events), signal)) {
       if (event.type === 'presence') entries.push(entryOf(event))
-      else if (event.error != null) throw new SeafoamError('closed', event.error)
+      else if (event.failure) throw event.failure
     }
     return entries
   }
@@ -204,6 +200,10 @@ class Group {
 
   setWeight(weight) {
     run(this.setWeight, () => this.#native.setWeight(args.number('weight', weight)))
+  }
+
+  setMaxRequests(count) {
+    run(this.setMaxRequests, () => this.#native.setMaxRequests(args.number('count', count)))
   }
 
   share(keys, weight) {
@@ -302,12 +302,12 @@ class Group {
   }
 }
 
-/** Checks the options that choose the receivers of a message, and returns the names in `to`. */
+/** Checks the options that choose the receivers of a message, and returns the subject or the names in `to`. */
 function receivers(to, subject) {
   if (subject === undefined) return to === undefined ? undefined : args.nodeNames('to', to)
   args.text('subject', subject)
   if (to !== undefined) throw refused('subject', subject, 'no value if `to` has one')
-  return undefined
+  return subject
 }
 
 /** Returns the options of a call that waits for members only if it has a timeout. */
@@ -316,10 +316,11 @@ function waitOptions(options) {
   return { timeout: args.optionalNumber('timeoutMillis', timeoutMillis), signal: args.signal(signal) }
 }
 
-/** Yields the answers of a request, without the event that ends them. */
+/** Yields the answers of a request, and throws if some are missing. */
 async function* answers(stream) {
   for await (const event of stream) {
     if (event.type === 'answer') yield event
+    else if (event.failure) throw event.failure
   }
 }
 

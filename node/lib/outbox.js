@@ -42,14 +42,10 @@ class Outbox {
     return batch.receipt.then((receipt) => receiptOf(receipt, batch.count - 1 - index))
   }
 
-  /** Publishes a message by itself, after the collected ones. `names` or `subject` limits it to some members. */
-  async publishNow(bytes, from, { names, subject, timeout, signal } = {}) {
+  /** Publishes a message by itself, after the collected ones. `to` is a subject or a list of names. */
+  async publishNow(bytes, from, { to, timeout, signal } = {}) {
     this.pass()
-    const call = () => {
-      if (subject !== undefined) return this.#native.publishSubject(subject, bytes, timeout)
-      if (names !== undefined) return this.#native.publishTo(names, bytes, timeout)
-      return this.#native.publish(bytes, timeout)
-    }
+    const call = () => this.#native.publish(bytes, to, timeout)
     return receiptOf(await this.#send(call, callSite(from), signal), 0)
   }
 

@@ -1,6 +1,6 @@
 'use strict'
 
-const { SeafoamError, inJavaScript } = require('./errors.js')
+const { SeafoamError } = require('./errors.js')
 
 const DONE = Object.freeze({ value: undefined, done: true })
 
@@ -24,7 +24,7 @@ class Parts {
       const event = next instanceof Promise ? (await next).value : next
       if (event?.type === 'answer') return { value: event.bytes, done: false }
       if (this.#isOver || event?.error === null) return this.return()
-      throw errorOf(event?.error ?? 'closed: the response has ended before it was complete')
+      throw event?.failure ?? new SeafoamError('closed', 'the response has ended before it was complete')
     } catch (error) {
       this.return()
       throw error
@@ -45,12 +45,6 @@ class Parts {
   async [Symbol.asyncDispose]() {
     await this.return()
   }
-}
-
-/** Converts the error of an event, which has the form `code: message`. */
-function errorOf(text) {
-  const end = text.indexOf(': ')
-  return new SeafoamError(text.slice(0, end), inJavaScript(text.slice(end + 2)))
 }
 
 module.exports = { Parts }

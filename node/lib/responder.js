@@ -15,6 +15,17 @@ class RequestContext {
   #controller
   #reason
   #onStop
+  #native
+  #id
+
+  constructor(native, id) {
+    this.#native = native
+    this.#id = id
+  }
+
+  get remainingMillis() {
+    return this.#native.remainingMillis(this.#id)
+  }
 
   get signal() {
     this.#controller ??= new AbortController()
@@ -25,18 +36,22 @@ class RequestContext {
   static stop(context) {
     context.#reason ??= new SeafoamError('closed', 'the request was cancelled, or its time has passed')
     context.#controller?.abort(context.#reason)
-    context.#onStop?.(context.#reason)
+    for (const listener of context.#onStop ?? []) listener(context.#reason)
   }
 
-  /** Sets a function that gets the reason of a stop, at once if that has happened. */
+  /** Adds a function that gets the reason of a stop, at once if that has happened. */
   static onStop(context, listener) {
-    context.#onStop = listener
+    context.#onStop = [...(context.#onStop ?? []), listener]
     if (context.#reason !== undefined) listener(context.#reason)
   }
 
   /** Throws if the handler has a signal that is aborted. What it returns then must not look complete. */
   static throwIfAborted(context) {
     context.#controller?.signal.throwIfAborted()
+  }
+
+  static throwIfStopped(context) {
+    if (context.#reason !== undefined) throw context.#reason
   }
 
   /** Returns whether a handler has thrown this error because it was stopped. */
@@ -84,7 +99,7 @@ class Responder {
     if (handler === undefined) return this.#native.reject(id)
     // The request can have waited in a batch, behind a handler that blocked the event loop.
     if (this.#native.isCancelled(id)) return this.#native.decline(id)
-    const context = new RequestContext()
+    const context = new RequestContext(this.#native, id)
     try {
       const response =
         subject === undefined ? handler(sender, bytes, context) : handler(sender, subject, bytes, context)
@@ -111,7 +126,9 @@ class Responder {
 
   /** Reports the failure of the handler of any event. */
   report({ type, sender, node, id }, error) {
-    const line = this.#native.fail(type, (sender ?? node)?.name ?? '', id ?? 0, String(error))
+    const code = (error instanceof SeafoamError && error.applicationCode) || 0
+    const reason = code === 0 ? String(error) : error.message
+    const line = this.#native.fail(type, (sender ?? node)?.name ?? '', id ?? 0, reason, code)
     if (line !== '') this.#native.logFailure(`${line}: ${error?.stack ?? error}`)
   }
 
@@ -121,9 +138,9 @@ class Responder {
     try {
       const response = typeof returned.then === 'function' ? await returned : returned
       const hasParts = isStream(response)
-      if (hasParts) await this.#sendParts(id, stoppable(response, context), context)
+      const last = hasParts ? await this.#sendParts(id, stoppable(response, context), context) : response
       RequestContext.throwIfAborted(context)
-      this.respond(id, hasParts ? '' : response)
+      this.respond(id, last)
     } catch (error) {
       if (RequestContext.isStop(context, error)) this.#native.reject(id, 'the function was cancelled')
       else this.report(event, error)
@@ -132,20 +149,32 @@ class Responder {
     }
   }
 
-  /** Sends the parts of a response. A failure ends the generator, whose `finally` blocks then run. */
+  /**
+   * Sends the parts of a response, and returns the last one, which a generator has returned. A failure or a stop
+   * ends the iterator, so that `finally` blocks run and an idle source closes.
+   */
   async #sendParts(id, parts, context) {
     const stream = { id, context, sliceEnd: performance.now() + SLICE_MILLIS }
-    // Each `await` costs about as much as a small part, so neither loop has more than it needs.
-    if (Symbol.asyncIterator in parts) {
-      for await (const part of parts) {
-        const pause = this.#sendPart(stream, part)
+    const isAsync = Symbol.asyncIterator in parts
+    const source = isAsync ? parts[Symbol.asyncIterator]() : parts
+    let closing
+    const close = () => {
+      closing ??= Promise.try(() => source.return?.()).catch(() => {}) // the first error is reported
+      return closing
+    }
+    RequestContext.onStop(context, close)
+    try {
+      // Each `await` costs about as much as a small part, so the loop has no more than it needs.
+      for (;;) {
+        const { value, done } = isAsync ? await source.next() : source.next()
+        RequestContext.throwIfStopped(context) // a source that was closed looks complete
+        if (done) return value ?? ''
+        const pause = this.#sendPart(stream, value)
         if (pause !== undefined) await pause
       }
-    } else {
-      for (const part of parts) {
-        const pause = this.#sendPart(stream, part)
-        if (pause !== undefined) await pause
-      }
+    } catch (error) {
+      await close()
+      throw error
     }
   }
 

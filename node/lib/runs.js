@@ -39,7 +39,8 @@ async function nextRun(runner, from) {
 function expose(cluster, native, outer) {
   const token = native.token()
   const hold = new Hold(native.watch(), `the run with the token ${token} has ended`, outer)
-  const work = new Work(hold, (left) => left === cluster && native.noteLeave())
+  const noteLeave = (left) => left === cluster && native.noteLeave()
+  const work = new Work(hold, noteLeave, (events) => native.noteLastEvent(events))
   if (outer) work.watch(outer) // the function can watch the caller's signal unnoticed
   const run = {
     token,

@@ -11,14 +11,19 @@ const entered = new AsyncLocalStorage({ defaultValue: [] })
 class Work {
   #rank
   #noteLeave
+  #noteLastEvent
   /** The signals that the function may be watching: the caller's, and that of its own hold once it was read. */
   #watched = new Set()
   #hasSeenEnd = false
 
-  /** `noteLeave` gets the cluster whose `leave` the function has called. */
-  constructor(hold, noteLeave) {
+  /**
+   * `noteLeave` gets the cluster whose `leave` the function has called, and `noteLastEvent` a subscription of the
+   * addon that it has read to the end.
+   */
+  constructor(hold, noteLeave, noteLastEvent) {
     this.#rank = hold.rank
     this.#noteLeave = noteLeave
+    this.#noteLastEvent = noteLastEvent
   }
 
   /** Calls `callback` as this work. */
@@ -36,6 +41,7 @@ class Work {
     const hasSeenStop = this.#hasSeenEnd || this.#watched.values().some((signal) => signal.aborted)
     // Timers and sockets can keep this object, but must not keep its cluster.
     this.#noteLeave = null
+    this.#noteLastEvent = null
     this.#watched.clear()
     return hasSeenStop
   }
@@ -50,6 +56,16 @@ class Work {
   static showHeld(hold, isHeld) {
     if (!isHeld) for (const work of entered.getStore()) work.#hasSeenEnd ||= work.#rank > hold.rank
     return isHeld
+  }
+
+  /** Returns the work around the present code. */
+  static around() {
+    return entered.getStore()
+  }
+
+  /** Tells work that it gets the last event of a subscription, which a shutdown may have cut off. */
+  static showLastEvent(around, events) {
+    for (const work of around) work.#noteLastEvent?.(events)
   }
 
   /** Keeps a leave from stopping the tasks and locks that have called it, because they may be waiting for it. */

@@ -161,6 +161,11 @@ impl NativeCluster {
     }
 
     #[napi]
+    pub fn abort(&self) -> Result<NativePending> {
+        guard(|| Ok(NativePending::done(self.cluster.abort(), &self.bell)))
+    }
+
+    #[napi]
     pub fn log_lines(&self) -> Result<NativeClusterLogLines> {
         guard(|| Ok(NativeClusterLogLines::new(self.cluster.log_lines()?, &self.bell)))
     }

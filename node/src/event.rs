@@ -65,6 +65,10 @@ impl NativeEvents {
         Self { events: Some(events), source, batch: Vec::new(), errors: None }
     }
 
+    pub const fn events(&self) -> Option<&AnyEvents> {
+        self.events.as_ref()
+    }
+
     pub fn of_cluster(&self) -> Option<&seafoam::Events> {
         self.events.as_ref()?.of_cluster()
     }

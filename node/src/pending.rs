@@ -42,6 +42,8 @@ pub struct NativePending {
     source: Arc<Source>,
     /// `None` after `give_up`.
     try_take: Option<TryTake>,
+    /// The error that `take` has thrown.
+    error: Option<seafoam::Error>,
 }
 
 impl NativePending {
@@ -54,7 +56,7 @@ impl NativePending {
         let (bell, marked) = (Arc::clone(bell), Arc::clone(&source));
         pending.set_wake(Box::new(move || bell.mark(&marked)));
         let try_take: TryTake = Box::new(move || Ok(pending.try_take().transpose()?.map(&convert)));
-        Self { source, try_take: Some(try_take) }
+        Self { source, try_take: Some(try_take), error: None }
     }
 
     pub fn cluster(pending: Pending<Cluster>, bell: &Arc<Bell>) -> Self {
@@ -109,8 +111,23 @@ impl NativePending {
 
     /// Returns the result once, or null if it has not arrived. Throws the call's error.
     #[napi]
-    pub fn take(&self) -> Result<Option<Taken>> {
-        guard(|| self.try_take.as_ref().map_or(Ok(None), |try_take| try_take()))
+    pub fn take(&mut self) -> Result<Option<Taken>> {
+        guard(|| {
+            let taken = self.try_take.as_ref().map_or(Ok(None), |try_take| try_take());
+            taken.inspect_err(|error| self.error = Some(error.clone()))
+        })
+    }
+
+    /// Of the error that `take` has thrown.
+    #[napi(getter)]
+    pub fn is_member_gone(&self) -> bool {
+        self.error.as_ref().is_some_and(seafoam::Error::is_member_gone)
+    }
+
+    /// Of the error that `take` has thrown, or 0.
+    #[napi(getter)]
+    pub fn application_code(&self) -> i32 {
+        self.error.as_ref().and_then(seafoam::Error::application_code).unwrap_or(0)
     }
 
     /// Cancels the call if that is still possible. If it starts a cluster, that cluster is closed.

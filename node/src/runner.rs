@@ -6,6 +6,7 @@ use napi_derive::napi;
 use seafoam::{Cluster, LockOptions, Overlap, Run, Runner, TaskOptions};
 
 use crate::error::{Result, guard};
+use crate::event::NativeEvents;
 use crate::parse::{self, optional_millis};
 use crate::pending::NativePending;
 use crate::wake::Bell;
@@ -152,6 +153,13 @@ impl NativeRun {
     #[napi]
     pub fn watch(&self) -> NativePending {
         NativePending::flag(self.run.watch(), &self.bell)
+    }
+
+    #[napi]
+    pub fn note_last_event(&self, events: &NativeEvents) {
+        if let Some(events) = events.events() {
+            self.run.note_last_event(events);
+        }
     }
 
     #[napi]

@@ -66,7 +66,7 @@ describe('an invalidator', { concurrency: true }, () => {
       group.post(Buffer.concat([Buffer.from('prices\0'), Buffer.from(bytes)]))
     await until('the last key', () => calls.includes('last'))
     assert.deepEqual(calls.splice(0), ['ä', 'clear', 'clear', 'clear', 'clear', 'last'])
-    await one.close() // as in a crash
+    await one.abort()
     await until('clear after the death', () => calls.splice(0).includes('clear'))
     await two.close()
     await until('clear at the end of the cluster', () => calls.includes('clear'))
@@ -118,12 +118,12 @@ describe('the caches of a process', { concurrency: true }, () => {
     const knows = (node, count) => node.healthyNodes().filter(({ tags }) => tags.cache).length === count
     await until('all members', () => knows(one, 3) && knows(writer, 3))
     const name = nameOf(job)
-    await job.close()
+    await job.abort()
     await until('the first death', () => one.why(name).node.status === 'dead')
     await invalidator.invalidate('tea')
     await until('the key', () => calls.includes('tea'))
     assert.deepEqual(calls, ['tea'])
-    await writer.close()
+    await writer.close() // without a leave
     await until('clear after the second death', () => calls.includes('clear'))
   })
 

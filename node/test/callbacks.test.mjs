@@ -206,7 +206,7 @@ for (const { name, waits, arguments: shapes } of methods) {
     // Refusals are those of outside, and nothing else goes wrong.
     if (result instanceof Error) assert.match(result.code, /^(unknown_node|not_leader)$/)
     const { length } = one.isClosed() ? [] : one.allNodes()
-    assert.equal(length > 0, call !== 'close')
+    assert.equal(length > 0, !['close', 'abort'].includes(call))
   })
 }
 

@@ -28,7 +28,7 @@ describe('a node outside its cluster', { concurrency: true }, () => {
 
   test('rejects an invalidation, which need not be awaited', async (t) => {
     const cluster = await stranded()
-    t.after(() => cluster.close())
+    t.after(() => cluster.abort())
     const invalidator = new Invalidator('prices', { evict() {}, clear() {}, cluster })
     invalidator.invalidate('ignored')
     await assert.rejects(invalidator.invalidate('tea'), { code: 'timeout' })

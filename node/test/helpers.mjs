@@ -60,11 +60,11 @@ export const local = (clusterName, more = {}) => ({
   ...more,
 })
 
-/** Starts `count` nodes that know each other, and closes them when the test ends. */
+/** Starts `count` nodes that know each other, and stops them when the test ends. */
 export async function cluster(test, count = 1, more = {}) {
   const name = freshName()
   const nodes = []
-  test.after(() => Promise.all(nodes.map((node) => node.close())))
+  test.after(() => Promise.all(nodes.map((node) => node.abort())))
   for (let index = 0; index < count; index += 1) {
     const initialHosts = nodes.map(addressOf)
     nodes.push(await Cluster.start(local(name, { initialHosts, ...more })))
@@ -84,7 +84,7 @@ export async function newcomer(test, seed, more = {}) {
   const node = await Cluster.start(
     local(seed.get('clusterName'), { initialHosts: [addressOf(seed)], ...more }),
   )
-  test.after(() => node.close())
+  test.after(() => node.abort())
   return node
 }
 

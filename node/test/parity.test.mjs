@@ -241,7 +241,8 @@ test('fields of events are declared', () => {
       continue
     }
     const head = `export interface ${name[0].toUpperCase()}${camel(name).slice(1)}Event {`
-    assert.deepEqual(members(head), ['type', ...namesOf(fields)])
+    const own = namesOf(fields).includes('error') ? ['failure'] : []
+    assert.deepEqual(members(head), ['type', ...namesOf(fields), ...own])
     assert.match(body(head), new RegExp(`readonly type: '${name}'`))
   }
 })

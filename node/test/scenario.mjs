@@ -211,7 +211,7 @@ export class Run {
       for (const [index, step] of this.scenario.steps.entries()) await this.#step(index + 1, step)
       for (const [name, lines] of Object.entries(this.scenario.expect)) await this.#compare(name, lines)
     } finally {
-      for (const cluster of this.#clusters.values()) await cluster.close()
+      for (const cluster of this.#clusters.values()) await cluster.abort()
       for (const folder of this.#disks) rmSync(folder, { recursive: true })
     }
     for (const { serving } of this.#handlers.values()) await within('the end of serve', serving)
@@ -249,7 +249,8 @@ export class Run {
     assert.equal(failure?.code, step.error, `${at}: ${failure ?? 'did not fail'}`)
     for (const said of step.says ?? []) {
       const text = keys.has(said) ? camel(said) : said
-      assert.ok(failure.message.includes(text), `${at}: "${failure.message}" does not say "${text}"`)
+      const all = `${failure.message} [gone ${Number(failure.isMemberGone)}] [code ${failure.applicationCode ?? 0}]`
+      assert.ok(all.includes(text), `${at}: "${all}" does not say "${text}"`)
     }
   }
 
@@ -284,6 +285,7 @@ export class Run {
         const names = owners.map((owner) => owner.name)
         assert.deepEqual(names, step.names)
       },
+      set_max_requests: () => group.setMaxRequests(step.members),
       set_weight: () => group.setWeight(step.weight),
       share: () => group.share(step.keys),
       share_exclusively: () => group.shareExclusively(step.keys),
@@ -306,7 +308,8 @@ export class Run {
       leave_group: () => group.leave(),
       set_tags: () => node.setTags(step.tags),
       leave: () => node.leave({ timeoutMillis: deadlineMillis }),
-      close: () => node.close(),
+      close: () => node.abort(),
+      flush: () => node.close(),
       set: () => node.set(camel(step.key), step.value),
       add_node: () => node.addNode(address()),
       remove_node: () => node.removeNode(step.target),

@@ -2,6 +2,8 @@
 
 import { once } from 'node:events'
 
+import { SeafoamError } from '../index.mjs'
+
 export class StoryHandler {
   #states = new Map()
   #released = new Promise((resolve) => {
@@ -10,8 +12,8 @@ export class StoryHandler {
 
   constructor(group) {
     this.serving = group.serve({
-      request: (_sender, bytes, { signal }) => this.#handle(bytes, signal),
-      subjectRequest: (_sender, _subject, bytes, { signal }) => this.#handle(bytes, signal),
+      request: (_sender, bytes, context) => this.#handle(bytes, context),
+      subjectRequest: (_sender, _subject, bytes, context) => this.#handle(bytes, context),
     })
   }
 
@@ -19,7 +21,7 @@ export class StoryHandler {
     return this.#states.get(payload) ?? 'none'
   }
 
-  async #handle(bytes, signal) {
+  async #handle(bytes, { signal, remainingMillis }) {
     const payload = bytes.toString()
     const end = () => this.#states.set(payload, signal.aborted ? 'stopped' : 'ended')
     this.#states.set(payload, 'begun')
@@ -28,6 +30,8 @@ export class StoryHandler {
     if (payload === 'hold') await this.#released
     end()
     signal.throwIfAborted()
+    if (payload === 'reject') throw SeafoamError.application(-404, 'no such order')
+    if (payload === 'time') return remainingMillis > 3e6 && remainingMillis <= 3.6e6 ? 'hour' : 'other'
     return payload === 'hold' ? 'held' : bytes
   }
 
@@ -37,7 +41,8 @@ export class StoryHandler {
       yield '1'
       if (payload === 'break') throw new Error('broken')
       await this.#released
-      yield* ['', '3']
+      yield ''
+      return '3'
     } finally {
       end()
     }

@@ -3,6 +3,7 @@
 
 // Events and the ways to read them.
 
+import type { SeafoamError } from '../index.js'
 import type { Node, Validity } from './snapshots.js'
 import type { EventKindWord, LinkDirectionWord, NodeStatusWord } from './words.js'
 
@@ -165,6 +166,8 @@ export interface AnswerEvent {
   readonly bytes: Buffer
   /** Reason if there is no answer, as `code: message`. Otherwise null. */
   readonly error: string | null
+  /** The same reason as an error, if there is one. */
+  readonly failure?: SeafoamError
 }
 
 /** A group exchanges the state of its members. */
@@ -199,6 +202,8 @@ export interface ClosedEvent {
   readonly type: 'closed'
   /** Reason if the cluster closed itself, as `code: message`. Null if the program closed it. */
   readonly error: string | null
+  /** The same reason as an error, if there is one. */
+  readonly failure?: SeafoamError
 }
 
 /** Another member sent a message to a subject to which this one has subscribed. */

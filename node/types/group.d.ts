@@ -81,6 +81,8 @@ export type GroupEvent =
 export interface RequestContext {
   /** Aborted when the caller cancels the request or is gone, or when the request's timeout has passed. */
   readonly signal: AbortSignal
+  /** The time until the caller's timeout: 0 once it has given up, and `Infinity` if it has none. */
+  readonly remainingMillis: number
 }
 
 /** What a request handler returns: a payload, or the parts of a response to `stream`, such as a generator. */
@@ -212,6 +214,15 @@ export interface Group {
    */
   setWeight(weight: number): void
   /**
+   * Limits the number of requests that this application has open in the group.
+   *
+   * A request counts from its arrival until its handler has ended, or until the reply. At the
+   * limit, the callers of further requests get `busy` immediately, and can safely try another
+   * member. With 0, which is the default, there is no such limit, and requests wait for a free
+   * handler.
+   */
+  setMaxRequests(count: number): void
+  /**
    * Sends up to 64 MiB to all other members, in order, and returns a receipt.
    *
    * With `to`, only the listed members get the message; this node and nodes outside of the group
@@ -270,7 +281,8 @@ export interface Group {
    *
    * @throws {SeafoamError} `timeout` if the member has died, has left, is unreachable or did not
    * respond in time; `not_available` if the member's application rejected the request; `busy` if
-   * 16,384 requests to the member are still unanswered; those of `send`.
+   * 16,384 requests to the member are still unanswered, or if the member is at the limit of
+   * `setMaxRequests`; those of `send`.
    */
   request(node: NodeArgument, payload: string | Uint8Array, options?: GroupWaitOptions): Promise<Buffer>
   /**
@@ -296,9 +308,12 @@ export interface Group {
    * The call yields one `answer` event for each member. That event contains an error if the member
    * dies, leaves, rejects the request, or does not respond in time.
    *
+   * The call ends without an error only if each member has its event.
+   *
    * Example: `for await (const answer of group.ask('load?')) console.log(answer.bytes)`
    *
-   * @throws {SeafoamError} `payload_too_large`, `busy`.
+   * @throws {SeafoamError} `timeout` if this node has not found its cluster in time;
+   * `payload_too_large`, `busy`.
    */
   ask(payload: string | Uint8Array, options?: GroupWaitOptions): AsyncGenerator<AnswerEvent, void, undefined>
   /**

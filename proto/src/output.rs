@@ -155,6 +155,8 @@ pub enum Notice {
         ticket: u64,
         /// Whether the receiver has acknowledged the message. If not, it has been given up.
         acknowledged: bool,
+        /// Whether it was given up because the receiver has died or left.
+        is_member_gone: bool,
     },
     /// Result of a claim.
     Claimed {
@@ -242,7 +244,7 @@ pub enum Notice {
     },
     /// Result of a message to members of a group.
     GroupSent {
-        /// Number that was passed to [`crate::Engine::send_to_group`].
+        /// Number that was passed to [`crate::Engine::send_in_group`].
         ticket: u64,
         /// Number of the message in its group.
         number: u32,
@@ -250,10 +252,12 @@ pub enum Notice {
         confirmed: Vec<Arc<Node>>,
         /// Members that were gone before that, ordered by name.
         missing: Vec<Arc<Node>>,
+        /// Whether one of those has died, has left or is unreachable.
+        is_member_gone: bool,
     },
     /// The response of one member to a request, or a part or the end of a stream.
     GroupAnswer {
-        /// Number that was passed to [`crate::Engine::ask_group`].
+        /// Number that was passed to [`crate::Engine::send_in_group`].
         ticket: u64,
         /// The response, or the reason why there is none. `None` if no member was asked.
         event: Option<GroupEvent>,

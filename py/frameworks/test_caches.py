@@ -137,7 +137,7 @@ def test_each_doubt_empties_the_cache(cache: Cache, other: blocking.Cluster) -> 
     for body in (b"\1\xff", b"\7", b"\1fails", b"\1tea"):
         group.post(cache.frame(body))
     assert [cache.next() for _ in range(4)] == [ALL, ALL, ALL, "tea"]
-    other.close()  # without leaving
+    other.abort()
     assert cache.next() == ALL
 
 

@@ -3,7 +3,7 @@
 
 use std::collections::BTreeMap;
 use std::sync::OnceLock;
-use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use std::sync::atomic::{AtomicBool, Ordering};
 
 use pyo3::prelude::*;
 use pyo3::types::{PyDict, PyTuple, PyType};
@@ -40,12 +40,9 @@ pub(crate) struct ClusterBase {
     /// Whether the cluster was closed during its start. It then closes as soon as the start
     /// completes.
     close_after_start: AtomicBool,
+    is_for_workers: AtomicBool,
     running: OnceLock<Cluster>,
-    /// Key of the cluster in the list of running clusters.
-    number: u64,
 }
-
-static NEXT_NUMBER: AtomicU64 = AtomicU64::new(1);
 
 impl ClusterBase {
     pub(crate) fn cluster(&self) -> PyResult<&Cluster> {
@@ -98,7 +95,10 @@ impl Start {
             let text = "the cluster was closed while it started";
             return Err(failure(ErrorCode::Closed, text));
         }
-        process::register(base.number, cluster);
+        if base.is_for_workers.load(Ordering::Acquire) {
+            cluster.set_leaves_at_exit(); // the master of uWSGI calls `exit` without ending the interpreter
+        }
+        process::register(cluster);
         Ok(py.None())
     }
 }
@@ -136,8 +136,8 @@ impl ClusterBase {
             way_to_start: class.getattr("_WAY_TO_START")?.extract()?,
             begun: AtomicBool::new(false),
             close_after_start: AtomicBool::new(false),
+            is_for_workers: AtomicBool::new(false),
             running: OnceLock::new(),
-            number: NEXT_NUMBER.fetch_add(1, Ordering::Relaxed),
         })
     }
 
@@ -155,9 +155,9 @@ impl ClusterBase {
     }
 
     /// Selects the default ports for the workers of a server, and leaves at exit. Call this before the start.
-    fn _for_workers(&self) -> PyResult<()> {
+    fn _for_workers(&self) {
         self.setup.set_for_workers();
-        process::leave_at_exit(self.number)
+        self.is_for_workers.store(true, Ordering::Release);
     }
 
     /// Starts the node, which joins the cluster in the background.
@@ -210,12 +210,12 @@ impl ClusterBase {
 
     /// Returns None if the cluster is not running. If a start is in progress, the cluster closes
     /// when the start completes.
-    fn _close(&self, py: Python<'_>) -> Option<Pending> {
+    fn _close(&self, py: Python<'_>, aborts: bool) -> Option<Pending> {
         if self.begun.load(Ordering::Acquire) {
             self.close_after_start.store(true, Ordering::Release);
         }
         let cluster = self.running.get()?;
-        let closing = py.detach(|| cluster.close());
+        let closing = py.detach(|| if aborts { cluster.abort() } else { cluster.close() });
         process::forget_stopped();
         Some(Pending::nothing(closing))
     }

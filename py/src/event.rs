@@ -12,7 +12,7 @@ use seafoam::{
 use crate::held::Held;
 use crate::node::{Node, texts};
 use crate::record::record;
-use crate::words::Word;
+use crate::words::{Word, exception};
 
 /// An object of one of the classes of this module.
 pub(crate) type EventObject = Py<PyAny>;
@@ -25,6 +25,7 @@ macro_rules! event {
         $class:ident: $kind:ident $parts:tt => {
             $($(#[$about:meta])* $field:ident: $type:ty = $value:expr;)*
         }
+        $(+ { $($methods:tt)* })?
     ) => {
         record! {
             $(#[$meta])*
@@ -41,6 +42,8 @@ macro_rules! event {
                 fn kind(&self) -> Word<AnyEventKind> {
                     Word(AnyEventKind::$kind)
                 }
+
+                $($($methods)*)?
             }
         }
     };
@@ -51,21 +54,21 @@ macro_rules! event {
 macro_rules! events {
     ({$(
         $(#[$meta:meta])*
-        $class:ident: $kind:ident $parts:tt => $fields:tt
+        $class:ident: $kind:ident $parts:tt => $fields:tt $(+ $methods:tt)?
     )*} {$(
         $(#[$group_meta:meta])*
-        $group_class:ident: $group_kind:ident $group_parts:tt => $group_fields:tt
+        $group_class:ident: $group_kind:ident $group_parts:tt => $group_fields:tt $(+ $group_methods:tt)?
     )*}) => {
         $(event! {
             Event (Held)
             $(#[$meta])*
-            $class: $kind $parts => $fields
+            $class: $kind $parts => $fields $(+ $methods)?
         })*
 
         $(event! {
             GroupEvent (Arc<GroupEvent>)
             $(#[$group_meta])*
-            $group_class: $group_kind $group_parts => $group_fields
+            $group_class: $group_kind $group_parts => $group_fields $(+ $group_methods)?
         })*
 
         /// Creates the Python object of an event of the cluster. The payload is copied only when the
@@ -113,6 +116,13 @@ pub(crate) fn to_python(py: Python<'_>, event: AnyEvent) -> PyResult<EventObject
         AnyEvent::Cluster(event) => of_cluster(py, event),
         AnyEvent::Group(event) => of_group(py, event),
     }
+}
+
+/// An exception of the package.
+type SeafoamError = Py<PyAny>;
+
+fn exception_of(py: Python<'_>, error: Option<&seafoam::Error>) -> PyResult<Option<SeafoamError>> {
+    error.map(|error| exception(py, error).map(Bound::unbind)).transpose()
 }
 
 /// Returns an error that cannot occur, because only [`to_python`] creates these classes, each from
@@ -226,6 +236,13 @@ events! {{
     ClosedEvent: Closed { error } => {
         /// Reason (`code: message`) if the cluster closed by itself, or None.
         error: Option<String> = error.as_ref().map(ToString::to_string);
+    } + {
+        /// The same reason as an exception, or None.
+        #[getter]
+        fn failure(&self, py: Python<'_>) -> PyResult<Option<SeafoamError>> {
+            let Event::Closed { error } = &*self.0 else { return Err(of_another_kind()) };
+            exception_of(py, error.as_deref())
+        }
     }
 } {
     /// A member joined or left a group.
@@ -254,6 +271,13 @@ events! {{
         bytes: &[u8] = bytes;
         /// Reason (`code: message`) if there is no answer, or None.
         error: Option<String> = error.as_ref().map(ToString::to_string);
+    } + {
+        /// The same reason as an exception, or None.
+        #[getter]
+        fn failure(&self, py: Python<'_>) -> PyResult<Option<SeafoamError>> {
+            let GroupEvent::Answer { error, .. } = &*self.0 else { return Err(of_another_kind()) };
+            exception_of(py, error.as_deref())
+        }
     }
 
     /// A group exchanges the state of its members.

@@ -11,7 +11,7 @@
 
 // `cargo test --workspace --lib` cannot link this crate without its interpreter.
 #![cfg(not(test))]
-#![allow(unsafe_code)] // for one call each in `check_interpreter` and `leave_at_exit`
+#![allow(unsafe_code)] // for one call in `check_interpreter`
 
 mod arguments;
 mod caches;
@@ -153,6 +153,7 @@ fn _native(module: &Bound<'_, PyModule>) -> PyResult<()> {
     module.add_function(wrap_pyfunction!(pickling::node_of_fields, module)?)?;
     module.add_function(wrap_pyfunction!(pickling::record_of_fields, module)?)?;
     module.add_function(wrap_pyfunction!(process::close_all, module)?)?;
+    module.add_function(wrap_pyfunction!(runner::track_tasks, module)?)?;
     module.add_function(wrap_pyfunction!(log::log, module)?)?;
     module.add_function(wrap_pyfunction!(log::log_level, module)?)?;
     module.add_function(wrap_pyfunction!(log::set_log_level, module)?)?;

@@ -4,7 +4,7 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
 use pyo3::prelude::*;
-use seafoam::{Cluster, ErrorCode};
+use seafoam::{Cluster, ErrorCode, limits};
 
 use crate::error::failure;
 
@@ -40,13 +40,15 @@ pub(crate) fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
 /// if the program has dropped its objects, because it may only need the callbacks. Only threads
 /// that are attached to the interpreter take the lock, and they release it before they detach, so
 /// the lock is never held during a fork.
-static RUNNING: Mutex<Vec<(u64, Cluster)>> = Mutex::new(Vec::new());
+static RUNNING: Mutex<Vec<Cluster>> = Mutex::new(Vec::new());
 
-/// Maximum time that the interpreter waits at exit for all clusters to close.
-const CLOSE_ALL_TIMEOUT: Duration = Duration::from_secs(1);
+/// Maximum time that the interpreter waits at exit for all clusters to deliver their messages and to close.
+const CLOSE_ALL_TIMEOUT: Duration = limits::FLUSH.saturating_add(Duration::from_secs(1));
+/// Interval of the checks at exit.
+const EXIT_CHECK_INTERVAL: Duration = Duration::from_millis(20);
 
-pub(crate) fn register(number: u64, cluster: Cluster) {
-    lock(&RUNNING).push((number, cluster));
+pub(crate) fn register(cluster: Cluster) {
+    lock(&RUNNING).push(cluster);
     forget_stopped();
 }
 
@@ -54,42 +56,9 @@ pub(crate) fn register(number: u64, cluster: Cluster) {
 /// stays for work remains, because the exit must wait until the end of that work is recorded.
 pub(crate) fn forget_stopped() {
     let mut running = lock(&RUNNING);
-    let ended: Vec<_> = running.extract_if(.., |(_, cluster)| !cluster.is_node_running()).collect();
+    let ended: Vec<_> = running.extract_if(.., |cluster| !cluster.is_node_running()).collect();
     drop(running);
     drop(ended); // without the lock
-}
-
-/// Removes a cluster from the list. The caller drops it without holding the lock.
-pub(crate) fn unregister(number: u64) -> Option<Cluster> {
-    let mut running = lock(&RUNNING);
-    let place = running.iter().position(|(other, _)| *other == number)?;
-    Some(running.swap_remove(place).1)
-}
-
-/// Makes a cluster leave if the process calls `exit` without ending the interpreter, as the master of uWSGI does.
-#[cfg(unix)]
-pub(crate) fn leave_at_exit(number: u64) -> PyResult<()> {
-    use std::sync::atomic::{AtomicU64, Ordering};
-
-    const TIMEOUT: Duration = Duration::from_secs(5);
-    static NUMBER: AtomicU64 = AtomicU64::new(0);
-    fn leave() {
-        if let Some(cluster) = unregister(NUMBER.load(Ordering::Acquire)) {
-            let _unreportable = cluster.leave(TIMEOUT).wait_for(TIMEOUT);
-        }
-    }
-    NUMBER.store(number, Ordering::Release);
-    seafoam_os::call_at_exit(leave, TIMEOUT).map_err(|error| {
-        let text = format!("no thread for the leave at exit: {error}");
-        failure(ErrorCode::Busy, text.as_str())
-    })
-}
-
-/// Does nothing, because Windows ends the engine's thread before it runs the exit handlers of a library.
-#[cfg(not(unix))]
-#[allow(clippy::unnecessary_wraps)]
-pub(crate) fn leave_at_exit(_number: u64) -> PyResult<()> {
-    Ok(())
 }
 
 /// The signals that a thread blocks.
@@ -110,21 +79,21 @@ impl SignalMask {
     }
 }
 
-/// Closes every cluster of this process within one second, without announcing that the nodes leave.
+/// Closes every cluster of this process, without announcing that the nodes leave.
 /// Their last wills remain in force.
 #[pyfunction]
 pub(crate) fn close_all(py: Python<'_>) {
     let running = std::mem::take(&mut *lock(&RUNNING));
     // A node that has stayed for work first records its end, unless Ctrl-C is pressed. Work that is still running, on
     // a daemon thread, does not delay the exit.
-    while running.iter().any(|(_, cluster)| cluster.is_finishing()) && py.check_signals().is_ok() {
-        py.detach(|| std::thread::sleep(CLOSE_ALL_TIMEOUT / 50));
+    while running.iter().any(|cluster| cluster.is_finishing()) && py.check_signals().is_ok() {
+        py.detach(|| std::thread::sleep(EXIT_CHECK_INTERVAL));
     }
     py.detach(|| {
         let deadline = Instant::now() + CLOSE_ALL_TIMEOUT;
-        let closing: Vec<_> = running.iter().map(|(_, cluster)| cluster.close_at_exit()).collect();
+        let closing: Vec<_> = running.iter().map(|cluster| cluster.close_at_exit()).collect();
         for pending in closing {
-            // At exit, nothing is left to handle an error.
+            // At exit, nothing is left to handle an error. The node logs a loss of messages.
             let _ = pending.wait_for(deadline.saturating_duration_since(Instant::now()));
         }
     });

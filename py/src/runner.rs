@@ -1,7 +1,8 @@
 //! Scheduled tasks, locks and the functions of leaders. `_runs.py` has the loops.
 
 use pyo3::prelude::*;
-use seafoam::{LockOptions, Overlap, Run, Runner, TaskOptions};
+use pyo3::sync::PyOnceLock;
+use seafoam::{AnyEvents, LockOptions, Overlap, Run, Runner, TaskOptions};
 
 use crate::cluster::ClusterBase;
 use crate::error::{raise, refused};
@@ -125,7 +126,27 @@ impl NativeRunner {
     }
 }
 
-#[pyclass(frozen, module = "seafoam._native")]
+/// The context variable with weak references to the runs of the tasks around the running code.
+static TASKS: PyOnceLock<Py<PyAny>> = PyOnceLock::new();
+
+/// Stores that context variable. Only the first call has an effect.
+#[pyfunction]
+pub(crate) fn track_tasks(py: Python<'_>, variable: Bound<'_, PyAny>) {
+    TASKS.get_or_init(py, || variable.unbind());
+}
+
+/// Tells the tasks around the running code that it has read the last of these events. Runs no Python code.
+pub(crate) fn note_last_event(py: Python<'_>, events: &AnyEvents) -> PyResult<()> {
+    let Some(tasks) = TASKS.get(py) else { return Ok(()) };
+    for reference in tasks.bind(py).call_method0("get")?.try_iter()? {
+        if let Ok(run) = reference?.call0()?.cast::<NativeRun>() {
+            run.get().0.note_last_event(events);
+        }
+    }
+    Ok(())
+}
+
+#[pyclass(frozen, weakref, module = "seafoam._native")]
 pub(crate) struct NativeRun(Run);
 
 #[pymethods]

@@ -4,12 +4,13 @@
 use std::sync::Arc;
 
 use pyo3::prelude::*;
+use seafoam::unstable::Target;
 use seafoam_sim::cluster::Group;
 
 use crate::arguments::{NodeArguments, Payload};
 use crate::config::bytes_of;
 use crate::event::{EventObject, of_group};
-use crate::group::{PresenceEntry, Receivers, check_role};
+use crate::group::{PresenceEntry, check_role, target};
 use crate::node::{Node, nodes};
 use crate::sim::{SimCluster, SimTicket, span};
 
@@ -65,12 +66,13 @@ impl SimGroup {
         to: Option<&NodeArguments<'_>>,
         subject: Option<&str>,
     ) -> PyResult<SimTicket> {
-        let (to, payload) = (Receivers::parse(to, subject)?, bytes_of("bytes", bytes)?);
+        let (to, payload) = (target(to, subject)?, bytes_of("bytes", bytes)?);
         let ticket = self.call(|cluster, group| match &to {
-            Receivers::All => cluster.send_to_group(group, None, &payload),
-            Receivers::Subscribers(subject) => cluster.publish_subject(group, subject, &payload),
-            Receivers::Named(names) => {
-                let names: Vec<_> = names.iter().map(String::as_str).collect();
+            Target::Subject(subject) => cluster.publish_subject(group, subject, &payload),
+            Target::All => cluster.send_to_group(group, None, &payload),
+            Target::Member(name) => cluster.send_to_group(group, Some(name), &payload),
+            Target::Members(names) => {
+                let names: Vec<_> = names.iter().map(AsRef::as_ref).collect();
                 cluster.publish_to(group, &names, &payload)
             }
         });

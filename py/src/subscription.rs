@@ -18,6 +18,7 @@ use crate::green::GreenSelect;
 use crate::held::give_back;
 use crate::pending::{SLICE, limit, timedelta_seconds};
 use crate::process::{Home, lock};
+use crate::runner::note_last_event;
 use crate::wake::{Bell, WakeHub};
 
 /// Maximum number of events that are handed over at once. A large batch is efficient, but it must
@@ -78,6 +79,11 @@ impl Subscription {
         if let Some(events) = self.events.of_cluster() {
             events.set_paused(is_paused);
         }
+    }
+
+    /// Declares that the application gets the last event now.
+    fn note_last_event(&self, py: Python<'_>) -> PyResult<()> {
+        note_last_event(py, &self.events)
     }
 
     /// Returns whether events are waiting.
@@ -206,6 +212,9 @@ impl BlockingEvents {
         self.readers.fetch_add(1, Ordering::AcqRel);
         let waited = self.wait(py, timeout, mode);
         self.readers.fetch_sub(1, Ordering::AcqRel);
+        if matches!(waited, Ok(Waited::Ended)) {
+            note_last_event(py, &self.events)?; // another reader can have taken that event
+        }
         waited
     }
 
@@ -272,6 +281,14 @@ impl BlockingEvents {
         (mode.take)(&mut ready).map(Waited::Ready)
     }
 
+    /// Converts an event that the application gets now.
+    fn hand_over(&self, py: Python<'_>, event: AnyEvent) -> PyResult<EventObject> {
+        if event.is_last() {
+            note_last_event(py, &self.events)?;
+        }
+        to_python(py, event)
+    }
+
     fn timed_out(timeout: Option<Duration>) -> PyErr {
         let seconds = timeout.unwrap_or_default().as_secs_f64();
         let text = format!("no event came within {seconds} s; the subscription goes on");
@@ -288,10 +305,10 @@ impl BlockingEvents {
     /// Return the next event. The iteration ends after CLOSED.
     fn __next__(&self, py: Python<'_>) -> PyResult<EventObject> {
         if let Some(event) = self.pop() {
-            return to_python(py, event);
+            return self.hand_over(py, event);
         }
         match self.fill(py, self.timeout, &ONE_EVENT)? {
-            Waited::Ready(event) => to_python(py, event),
+            Waited::Ready(event) => self.hand_over(py, event),
             Waited::Ended => Err(PyStopIteration::new_err(())),
             Waited::TimedOut => Err(Self::timed_out(self.timeout)),
         }
@@ -307,10 +324,10 @@ impl BlockingEvents {
     ) -> PyResult<Option<EventObject>> {
         let timeout = limit(timeout.map(timeout_seconds).transpose()?)?;
         if let Some(event) = self.pop() {
-            return to_python(py, event).map(Some);
+            return self.hand_over(py, event).map(Some);
         }
         match self.fill(py, timeout, &ONE_EVENT)? {
-            Waited::Ready(event) => to_python(py, event).map(Some),
+            Waited::Ready(event) => self.hand_over(py, event).map(Some),
             Waited::Ended | Waited::TimedOut => Ok(None),
         }
     }
@@ -327,7 +344,7 @@ impl BlockingEvents {
     ) -> PyResult<Vec<EventObject>> {
         let timeout = limit(timeout.map(timeout_seconds).transpose()?)?;
         match self.fill(py, timeout, &ALL_EVENTS)? {
-            Waited::Ready(events) => list(py, events.into_iter()),
+            Waited::Ready(events) => events.into_iter().map(|it| self.hand_over(py, it)).collect(),
             Waited::Ended | Waited::TimedOut => Ok(Vec::new()),
         }
     }

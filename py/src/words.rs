@@ -132,6 +132,12 @@ pub(crate) fn exception<'py>(py: Python<'py>, error: &Error) -> PyResult<Bound<'
         .ok_or_else(|| PyRuntimeError::new_err("an error code without an exception"))?;
     let exception = class.bind(py).call1((error.message(),))?;
     exception.setattr("code", Word(error.code()))?;
+    if error.is_member_gone() {
+        exception.setattr("is_member_gone", true)?;
+    }
+    if let Some(code) = error.application_code() {
+        exception.setattr("application_code", code)?;
+    }
     Ok(exception)
 }
 

@@ -53,7 +53,7 @@ PLAIN_CALLS: dict[str, list[str]] = {
     "share": ["keys"],
     "share_exclusively": ["keys"],
     "set_tags": ["tags"],
-    "close": [],
+    "set_max_requests": ["members"],
     "set": ["key", "value"],
     "remove_node": ["target"],
     "forget": ["target"],
@@ -347,11 +347,7 @@ class Asyncio(Driver):
 
     def serve(self, group: seafoam.Group) -> StoryHandler:
         handler = AsyncHandler(self._loop)
-        handler.serving = self.begin(
-            group.serve,
-            request=lambda _sender, payload: handler.handle(payload),
-            subject_request=lambda _sender, _subject, payload: handler.handle(payload),
-        )
+        handler.serving = self.begin(group.serve, any_request=handler.handle)
         return handler
 
     def begin_cancellable(self, group: seafoam.Group, *given: Any) -> Callable[[], object]:
@@ -461,7 +457,7 @@ class Run:
                 self.compare(name, lines)
         finally:
             for cluster in self.clusters.values():
-                self.driver.call(cluster.close)
+                self.driver.call(cluster.abort)
             self.disks.close()
         for handler in self.handlers.values():
             handler.serving.result(DEADLINE)
@@ -493,8 +489,10 @@ class Run:
             assert "error" not in step, "did not fail"
             return
         assert str(failure.code) == step.get("error"), f"failed with {failure}"
-        missing = [text for text in step.get("says", []) if text not in failure.message]
-        assert not missing, f"{failure.message!r} does not say {missing}"
+        said = f"{failure.message} [gone {failure.is_member_gone:d}]"
+        said += f" [code {failure.application_code or 0}]"
+        missing = [text for text in step.get("says", []) if text not in said]
+        assert not missing, f"{said!r} does not say {missing}"
 
     def do_start(self, step: Step) -> None:
         node = step["node"]
@@ -833,6 +831,12 @@ class Run:
         self.made(
             step, step["do"], *(payload_of(step) if it == PAYLOAD else step[it] for it in fields)
         )
+
+    def do_close(self, step: Step) -> None:
+        self.made(step, "abort")
+
+    def do_flush(self, step: Step) -> None:
+        self.made(step, "close")
 
     def do_call(self, step: Step) -> None:
         self.made(step, step["call"])

@@ -8,7 +8,7 @@ from concurrent.futures import Future
 from contextlib import contextmanager
 from itertools import repeat
 
-from seafoam import blocking
+from seafoam import Request, SeafoamError, blocking
 from support import SECONDS
 
 STREAMED = (b"drip", b"break", b"flood")
@@ -16,6 +16,14 @@ STREAMED = (b"drip", b"break", b"flood")
 
 class StoppedError(Exception):
     """Ends a handler on a thread whose request was cancelled."""
+
+
+def plain_response(request: Request) -> bytes:
+    if request.bytes == b"reject":
+        raise SeafoamError.application(-404, "no such order")
+    if request.bytes == b"time":
+        return b"hour" if 3000 < (request.remaining() or 0) <= 3600 else b"other"
+    return request.bytes
 
 
 class StoryHandler(ABC):
@@ -60,7 +68,7 @@ class ThreadHandler(StoryHandler):
             if payload == b"hold":
                 assert self._released.wait(SECONDS)
                 return b"held"
-            return payload
+            return plain_response(request)
 
     def _parts(self, payload: bytes) -> Iterator[bytes]:
         with self.noting(payload):
@@ -71,7 +79,8 @@ class ThreadHandler(StoryHandler):
             if payload == b"break":
                 raise RuntimeError("broken")
             assert self._released.wait(SECONDS)
-            yield from (b"", b"3")
+            yield b""
+            return b"3"
 
 
 class AsyncHandler(StoryHandler):
@@ -82,7 +91,8 @@ class AsyncHandler(StoryHandler):
     def release(self) -> None:
         self._loop.call_soon_threadsafe(self._released.set)
 
-    async def handle(self, payload: bytes) -> bytes | AsyncIterator[bytes]:
+    async def handle(self, request: Request) -> bytes | AsyncIterator[bytes]:
+        payload = request.bytes
         if payload in STREAMED:
             return self._parts(payload)
         with self.noting(payload):
@@ -91,7 +101,7 @@ class AsyncHandler(StoryHandler):
             if payload == b"hold":
                 await self._released.wait()
                 return b"held"
-            return payload
+            return plain_response(request)
 
     async def _parts(self, payload: bytes) -> AsyncIterator[bytes]:
         with self.noting(payload):

@@ -72,7 +72,6 @@ def test_the_exception_of_a_block_takes_precedence_over_unsent_messages() -> Non
     def post() -> None:
         with blocking.Cluster(**stranded()) as cluster:
             cluster.broadcast(b"lost")
-            cluster.close()
             raise KeyError
 
     with pytest.raises(KeyError):

@@ -34,6 +34,7 @@ mod random;
 mod run;
 #[cfg(feature = "command")]
 pub mod scenario;
+mod sending;
 #[doc(hidden)]
 pub mod trace;
 mod world;
@@ -67,4 +68,6 @@ pub use membership::swarm_options;
 pub use messaging::swarm_groups;
 pub use network::{Bandwidth, Bursts, Delay, Network};
 pub use random::Random;
+#[doc(hidden)]
+pub use sending::Sending;
 pub use world::World;

@@ -177,7 +177,7 @@ impl Trace {
         match notice {
             Notice::Event(event) => self.text(format_args!("{event:?}")),
             Notice::Pong { ticket, millis } => self.text(format_args!("pong {ticket} {millis:?}")),
-            Notice::Sent { ticket, acknowledged } => {
+            Notice::Sent { ticket, acknowledged, .. } => {
                 self.text(format_args!("sent {ticket} {acknowledged}"));
             }
             Notice::Keys { ticket, outcome } => {
@@ -194,7 +194,7 @@ impl Trace {
             }
             Notice::GroupCurrent { group } => self.text(format_args!("group current {group}")),
             Notice::GroupSize { .. } => {} // it follows from the members
-            Notice::GroupSent { ticket, number, confirmed, missing } => {
+            Notice::GroupSent { ticket, number, confirmed, missing, .. } => {
                 let (confirmed, missing) = (confirmed.len(), missing.len());
                 self.text(format_args!("group sent {ticket} {number} {confirmed} {missing}"));
             }

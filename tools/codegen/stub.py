@@ -20,6 +20,7 @@ from typing import Any, ClassVar, Final, Literal, Self, disjoint_base, final, ty
 from seafoam import Event
 from seafoam._arguments import Kinds, Payload
 from seafoam._duration import Duration, Remember
+from seafoam._errors import SeafoamError
 from seafoam._locks import HoldTimes
 from seafoam._words import {", ".join(it.name for it in VOCABULARIES)}
 

@@ -36,7 +36,7 @@ mod unix;
 pub mod will;
 
 #[cfg(unix)]
-pub use exit::call_at_exit;
+pub use exit::ExitWatch;
 #[doc(hidden)]
 pub use files::read_into;
 pub use named::{NamedSocket, PeerProcess, TEST_LOCK_DIR, user_id};

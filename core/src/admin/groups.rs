@@ -3,13 +3,13 @@
 //! A client cannot subscribe, watch or announce here, because that would change the events and the entries of the
 //! application.
 
-use seafoam_proto::unstable::SubjectCall;
+use seafoam_proto::unstable::{Response, SubjectCall, Target};
 
 use super::answer::{Outcome, respond};
 use super::asked::Asked;
 use super::{describe, model};
 use crate::GroupEvent;
-use crate::messaging::{group, subjects};
+use crate::messaging::sender::Sender;
 use crate::shared::calls::Call;
 
 /// Number of presence entries in a response, if the client gives no limit.
@@ -19,20 +19,23 @@ const MOST_ENTRIES: usize = 100_000;
 
 pub(super) async fn publish(asked: Asked) -> Outcome {
     let (group, shared) = (asked.group()?, &asked.cluster()?.shared);
-    let receipt = match asked.query.get("subject") {
-        Some(subject) => subjects::publish(shared, group, subject, &asked.body, None),
-        None => group::publish(shared, group, &[asked.body[..].into()], None),
-    };
+    let subject = asked.query.get("subject");
+    let target = subject.map_or(Target::All, |subject| Target::Subject(subject.into()));
+    let receipt = Sender { shared, group }.publish(target, &asked.body, None);
     respond(describe::receipt(&receipt.await?))
 }
 
 pub(super) async fn ask(asked: Asked) -> Outcome {
     let (group, timeout) = (asked.group()?, asked.timeout()?);
-    let answers = group::ask(&asked.cluster()?.shared, (group, None), &asked.body, timeout)?;
+    let shared = &asked.cluster()?.shared;
+    let answers =
+        Sender { shared, group }.answers(Target::All, &asked.body, Response::Whole, timeout)?;
     let mut replies = Vec::new();
     while let Some(event) = answers.recv().await {
         if let GroupEvent::Answer { node, bytes, error } = &*event {
             replies.push(describe::reply(&node.name, bytes, error.as_deref()));
+        } else if let GroupEvent::Closed { error: Some(error) } = &*event {
+            return Err(crate::Error::clone(error).into());
         }
     }
     respond(replies)
@@ -41,8 +44,10 @@ pub(super) async fn ask(asked: Asked) -> Outcome {
 pub(super) async fn request(asked: Asked) -> Outcome {
     let group = asked.group()?;
     let subject = asked.query.required("subject", "a subject such as price.tea")?;
-    let (request, timeout) = (subjects::request(group, subject, &asked.body), asked.timeout()?);
-    let response = asked.cluster()?.shared.send_call(Call::RequestEvent, request, Some(timeout));
+    let (target, timeout) = (Target::Subject(subject.into()), asked.timeout()?);
+    let shared = &asked.cluster()?.shared;
+    let response =
+        Sender { shared, group }.request(Call::RequestEvent, target, &asked.body, timeout);
     let GroupEvent::Answer { node, bytes, .. } = response.await? else {
         unreachable!("the result of a request is an answer event");
     };

@@ -131,27 +131,44 @@ impl Cluster {
         self.shared.leave(timeout)
     }
 
-    /// Stops the node and releases its sockets, timers and threads.
+    /// Delivers the queued messages, stops the node, and releases its resources.
     ///
-    /// Without an earlier [`leave`](Self::leave), the other members report the node as
-    /// [`Dead`](crate::NodeStatus::Dead). If a leave is still in progress, the node takes up to
-    /// 500 ms more to announce it to the members. Broadcasts that were sent after the leave, and
-    /// releases of locks that nobody has waited for, are delivered within the same 500 ms.
+    /// The call waits up to 5 s until the healthy members have the messages, responses and
+    /// broadcasts that this node has accepted. Without an earlier [`leave`](Self::leave), the other
+    /// members then report the node as [`Dead`](crate::NodeStatus::Dead). If a leave is still in
+    /// progress, the node takes up to 500 ms more to announce it to the members. Broadcasts that
+    /// were sent after the leave, and releases of locks that nobody has waited for, are delivered
+    /// within the same 500 ms.
     ///
     /// The call does not wait for the application's work to stop. A node whose lead, job, exclusive
     /// key, task or lock is still in use keeps renewing it in the background, and leaves when that
     /// work has ended. Until then it keeps its port and `state_dir`, but never keeps the process
     /// from exiting.
     ///
-    /// Closing takes much less than a second, or up to 2 s if the disk of `state_dir` does not
+    /// The rest takes much less than a second, or up to 2 s if the disk of `state_dir` does not
     /// respond. Calls that are still waiting, and all later calls, fail with `closed`.
     /// Subscriptions end with a [`Closed`](crate::Event::Closed) event. Callbacks have up to 1 s to
     /// handle the events that are still queued, and are not called afterwards. It is safe to close
     /// the cluster more than once, and to close it from a callback.
     ///
     /// # Errors
-    /// `forked`.
+    /// `timeout` if messages were not delivered, unless [`leave`](Self::leave) has reported that;
+    /// `forked`. After a timeout, the cluster is closed nevertheless.
     pub fn close(&self) -> Pending<()> {
+        self.shared.close()
+    }
+
+    /// Stops the node as a crash would, for tests.
+    ///
+    /// The call does what [`close`](Self::close) does, but drops the queued messages.
+    ///
+    /// # Errors
+    /// `closed`, `forked`.
+    pub fn abort(&self) -> Pending<()> {
+        // A `close` that is in progress keeps its promise.
+        if self.shared.check().is_ok() {
+            self.shared.leaving.is_aborted.store(true, std::sync::atomic::Ordering::Release);
+        }
         self.shared.close()
     }
 

@@ -1,6 +1,9 @@
 //! Starts a cluster with its runtime and its admin endpoint, and releases them when it closes.
 
+use std::future::poll_fn;
+use std::pin::pin;
 use std::sync::Arc;
+use std::task::Poll;
 use std::time::Duration;
 
 use seafoam_stores::unstable::StoreFactory;
@@ -17,6 +20,7 @@ use crate::runtime::{Launch, Origins, StandIns, look_for_predecessor, prepare_se
 use crate::shared::pending::{Pending, pending};
 use crate::shared::{Outlets, Shared};
 use crate::system::executor::{EngineThread, Tasks};
+use crate::system::exit::ExitDelay;
 use crate::system::fork::Home;
 use crate::{Config, Result, Settings, admin};
 
@@ -127,12 +131,13 @@ async fn bring_up(
         Ok(endpoint) => (endpoint, Ok(Cluster { shared: handle })),
         Err(error) => (None, Err(error)), // the last handle is dropped, which closes the cluster
     };
+    let exit_delay = ExitDelay::new();
     // Releases everything when the cluster closes, and then completes the calls of `close`. These do not wait
     // for work that still has a hold.
     engine_thread.spawn(outlets.log.mark_task(async move {
         // The engine ends first, unless it stays for work: then it ends after `close` has completed.
         let mut engine = Some((running, thread));
-        shared.closing.closed().await;
+        flush_at_end(&shared, exit_delay).await;
         let mut stopped_thread = None;
         if let Some((running, thread)) = engine.take_if(|_| !shared.closing.has_stayed()) {
             running.end().await;
@@ -141,7 +146,7 @@ async fn bring_up(
         if let Some(endpoint) = endpoint {
             endpoint.end().await;
         }
-        shared.waiters.freed().deliver();
+        shared.waiters.freed(|| shared.result_of_close()).deliver();
         shared.callbacks.join().await;
         leadership_callbacks.join().await;
         // The last work can have ended meanwhile, for example with a callback.
@@ -153,7 +158,7 @@ async fn bring_up(
         }
         drop(stopped_thread);
         shared.log.end();
-        shared.waiters.released().deliver();
+        shared.waiters.released(|| shared.result_of_close()).deliver();
         if let Some((running, _thread)) = engine {
             shared.closing.stopped().await;
             running.end().await;
@@ -161,4 +166,24 @@ async fn bring_up(
         shared.closing.finish();
     }));
     outcome
+}
+
+/// Waits until the cluster has closed, and has delivered what the application has sent. The exit of the process waits
+/// for that delivery too, whether the cluster is closed or not.
+async fn flush_at_end(shared: &Arc<Shared>, mut exit_delay: ExitDelay) {
+    let mut closed = pin!(shared.closing.closed());
+    let is_closed = {
+        let mut exiting = pin!(exit_delay.exiting());
+        poll_fn(|context| match closed.as_mut().poll(context) {
+            Poll::Ready(()) => Poll::Ready(true),
+            Poll::Pending => exiting.as_mut().poll(context).map(|()| false),
+        })
+        .await
+    };
+    if is_closed {
+        return shared.flush_after_close().await;
+    }
+    shared.flush_at_exit().await;
+    drop(exit_delay);
+    closed.await;
 }

@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use crate::api::field::FlatEvent;
 use crate::batch::Flat;
+use crate::events::hub::Hub;
 use crate::events::{Events, Wake};
 use crate::shared::pending::Pending;
 use crate::{Event, EventKinds, GroupEvent, Result};
@@ -31,6 +32,15 @@ impl From<Arc<GroupEvent>> for AnyEvent {
 }
 
 impl AnyEvent {
+    /// Returns whether this is the closed event.
+    #[must_use]
+    pub fn is_last(&self) -> bool {
+        match self {
+            Self::Cluster(event) => matches!(**event, Event::Closed { .. }),
+            Self::Group(event) => matches!(**event, GroupEvent::Closed { .. }),
+        }
+    }
+
     fn into_cluster(self) -> Option<Arc<Event>> {
         match self {
             Self::Cluster(event) => Some(event),
@@ -136,6 +146,11 @@ impl AnyEvents {
     #[must_use]
     pub fn is_ended(&self) -> bool {
         of_either!(self, events => events.is_ended())
+    }
+
+    /// Returns whether the shutdown of the cluster with this hub ends these events.
+    pub(crate) fn is_cut_off_by(&self, hub: &Arc<Hub>) -> bool {
+        of_either!(self, events => Arc::ptr_eq(&events.hub, hub) && events.on_cut_off().is_some())
     }
 
     /// Ends the subscription. Readers receive the queued events and then the closed event.

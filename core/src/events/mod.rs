@@ -78,8 +78,22 @@ impl<E: EventType> Events<E> {
     pub fn next_timeout(&self, timeout: Duration) -> Result<Option<Arc<E>>> {
         let mut inner = self.wait_for_event(timeout)?;
         let event = inner.next_event();
-        self.queue.after_read(inner);
+        self.after_read(inner);
         event.map_err(|_| self.hub.closed_error())
+    }
+
+    fn after_read(&self, inner: MutexGuard<'_, Inner<E>>) {
+        let is_ended = inner.ended;
+        self.queue.after_read(inner);
+        if is_ended && let Some(note) = self.on_cut_off() {
+            note(&self.hub);
+        }
+    }
+
+    /// Returns the function of the hub if the shutdown of the cluster ends these events, and not the application.
+    /// The results of a call do not count, because they end with an error then.
+    fn on_cut_off(&self) -> Option<&fn(&Hub)> {
+        self.hub.on_cut_off.get().filter(|_| self.queue.canceller.is_none())
     }
 
     /// Like [`drain`](Self::drain), but blocks this thread for up to `timeout` if no event is
@@ -114,7 +128,7 @@ impl<E: EventType> Events<E> {
         }
         let mut inner = self.wait_for_event(timeout)?;
         let count = inner.drain(into, most);
-        self.queue.after_read(inner);
+        self.after_read(inner);
         count.map_err(|_| self.hub.closed_error())
     }
 

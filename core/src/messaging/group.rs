@@ -1,12 +1,11 @@
 //! [`Group`]: members that exchange ordered messages, requests and answers.
 
-use std::borrow::Cow;
 use std::fmt;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
-use seafoam_proto::unstable::SubjectCall;
+use seafoam_proto::unstable::{GroupMessage, Response, SubjectCall, Target};
 use seafoam_proto::{Engine, Time};
 
 use crate::cluster::Cluster;
@@ -15,11 +14,11 @@ use crate::coordination::usage::Feature;
 use crate::events::Events;
 use crate::events::any_event::AnyEvents;
 use crate::events::queue::Queue;
+use crate::messaging::sender::Sender;
 use crate::messaging::serve::Serving;
 use crate::shared::Shared;
 use crate::shared::calls::{Call, Reply};
-use crate::shared::outgoing::{GroupSend, Outgoing};
-use crate::shared::pending::{Pending, Promise};
+use crate::shared::pending::Pending;
 use crate::shared::waiters::Wanted;
 use crate::{GroupEvent, Node, Receipt, Result};
 
@@ -274,7 +273,7 @@ impl Group {
     #[doc(hidden)]
     pub fn queue_during_name_wait(&self) -> Result<()> {
         self.shared.with_engine(|engine, _| {
-            let name = engine.check_group_messages(self.id, &[])?;
+            let name = engine.name_for_sending(self.id)?;
             self.shared.backlog.add_patient_group(name);
             Ok(())
         })
@@ -294,6 +293,13 @@ impl Group {
         AnyEvents::Group(Arc::clone(&self.events))
     }
 
+    /// Returns the path of all messages, for a binding whose calls take the target as an argument.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn sender(&self) -> Sender<'_> {
+        Sender { shared: &self.shared, group: self.id }
+    }
+
     /// Sends up to 64 MiB to all other members, in order, and returns a receipt.
     ///
     /// The call applies backpressure: it completes when each member has queued the message for its
@@ -308,7 +314,7 @@ impl Group {
     /// `payload_too_large`; `busy` if the send queue for a member is full (64 MiB); `closed`,
     /// `forked`. Nothing was sent in these cases.
     pub fn publish(&self, bytes: &[u8]) -> Pending<Receipt> {
-        self.shared.publish_to_group(self.id, bytes.into())
+        self.sender().publish(Target::All, bytes, None)
     }
 
     /// Sends a message as [`publish`](Self::publish) does, but waits up to `timeout` for every member,
@@ -318,7 +324,7 @@ impl Group {
     /// # Errors
     /// Those of `publish`.
     pub fn publish_within(&self, bytes: &[u8], timeout: Duration) -> Pending<Receipt> {
-        self.publish_all(&[bytes.into()], Some(timeout))
+        self.sender().publish(Target::All, bytes, Some(timeout))
     }
 
     /// Sends a message as [`publish`](Self::publish) does, without waiting.
@@ -326,9 +332,7 @@ impl Group {
     /// # Errors
     /// The same as [`publish`](Self::publish).
     pub fn post(&self, bytes: &[u8]) -> Result<()> {
-        let payloads = [bytes.into()];
-        let messages = GroupSend::Messages { to: None, payloads: (&payloads).into() };
-        self.shared.post(Outgoing::InGroup(self.id, messages))
+        self.sender().post(Target::All, bytes)
     }
 
     /// Sends a message as [`publish`](Self::publish) does, but only to some members.
@@ -344,7 +348,7 @@ impl Group {
         bytes: &[u8],
         timeout: Option<Duration>,
     ) -> Pending<Receipt> {
-        self.shared.send_call(Call::Receipt, self.to_part(members, bytes), timeout)
+        self.sender().publish(Target::members(members), bytes, timeout)
     }
 
     /// Sends a message as [`publish_to`](Self::publish_to) does, without waiting.
@@ -352,12 +356,7 @@ impl Group {
     /// # Errors
     /// The same as [`publish`](Self::publish).
     pub fn post_to(&self, members: &[impl AsRef<str>], bytes: &[u8]) -> Result<()> {
-        self.shared.post(self.to_part(members, bytes))
-    }
-
-    fn to_part<'a>(&self, members: &'a [impl AsRef<str>], bytes: &[u8]) -> Outgoing<'a> {
-        let names = members.iter().map(|name| name.as_ref().into()).collect();
-        Outgoing::InGroup(self.id, GroupSend::ToPart { names, payload: bytes.into() })
+        self.sender().post(Target::members(members), bytes)
     }
 
     /// Sends several messages to all other members, for a binding that collects them. One receipt
@@ -368,7 +367,7 @@ impl Group {
         messages: &[Arc<[u8]>],
         timeout: Option<Duration>,
     ) -> Pending<Receipt> {
-        publish(&self.shared, self.id, messages, timeout)
+        self.sender().call(Call::Receipt, GroupMessage::batch(None, messages), timeout)
     }
 
     /// Sends up to 64 MiB to one member, in order.
@@ -400,9 +399,8 @@ impl Group {
     }
 
     fn send_with(&self, node: &str, bytes: &[u8], timeout: Option<Duration>) -> Pending<()> {
-        let payloads = [bytes.into()];
-        let messages = GroupSend::Messages { to: Some(node.into()), payloads: (&payloads).into() };
-        self.shared.send_call(Call::send(node), Outgoing::InGroup(self.id, messages), timeout)
+        let message = GroupMessage::new(Target::Member(node.into()), bytes, Response::None);
+        self.sender().call(Call::send(node), message, timeout)
     }
 
     /// Sends a request to one member and returns its response.
@@ -415,9 +413,10 @@ impl Group {
     /// # Errors
     /// `timeout` if the member has died, has left, is unreachable or did not respond in time;
     /// `not_available` if the member's application rejected the request; `busy` if 16,384 requests
-    /// to the member are still unanswered; those of [`send`](Self::send).
+    /// to the member are still unanswered, or if the member is at the limit of
+    /// [`set_max_requests`](Self::set_max_requests); those of [`send`](Self::send).
     pub fn request(&self, node: &str, bytes: &[u8], timeout: Duration) -> Pending<Arc<[u8]>> {
-        self.request_as(Call::Request, node, bytes, timeout)
+        self.sender().request(Call::Request, Target::Member(node.into()), bytes, timeout)
     }
 
     /// Sends a request as [`request`](Self::request) does, and returns the whole event of the response.
@@ -428,19 +427,7 @@ impl Group {
         bytes: &[u8],
         timeout: Duration,
     ) -> Pending<GroupEvent> {
-        self.request_as(Call::RequestEvent, node, bytes, timeout)
-    }
-
-    fn request_as<T>(
-        &self,
-        kind: fn(Promise<T>) -> Call,
-        node: &str,
-        bytes: &[u8],
-        timeout: Duration,
-    ) -> Pending<T> {
-        let request =
-            GroupSend::Request { to: Some(node.into()), payload: bytes.into(), is_stream: false };
-        self.shared.send_call(kind, Outgoing::InGroup(self.id, request), Some(timeout))
+        self.sender().request(Call::RequestEvent, Target::Member(node.into()), bytes, timeout)
     }
 
     /// Sends a request to all other members, and yields their responses.
@@ -449,21 +436,26 @@ impl Group {
     /// contains an error if the member dies, leaves, rejects the request, or does not respond in
     /// time.
     ///
+    /// The call ends without an error only if each member has its event.
+    ///
     /// # Errors
-    /// `payload_too_large`, `busy`, `closed`, `forked`.
+    /// `timeout` if this node has not found its cluster in time; `payload_too_large`, `busy`,
+    /// `closed`, `forked`.
     pub fn ask(&self, bytes: &[u8], timeout: Duration) -> Result<Events<GroupEvent>> {
-        self.ask_some(None, bytes, timeout)
+        self.sender().answers(Target::All, bytes, Response::Whole, timeout)
     }
 
-    /// Asks all other members, or the one with this name or address.
-    #[doc(hidden)]
-    pub fn ask_some(
-        &self,
-        node: Option<&str>,
-        bytes: &[u8],
-        timeout: Duration,
-    ) -> Result<Events<GroupEvent>> {
-        ask(&self.shared, (self.id, node), bytes, timeout)
+    /// Limits the number of requests that this application has open in the group.
+    ///
+    /// A request counts from its arrival until its handler has ended, or until the reply. At the
+    /// limit, the callers of further requests get `busy` immediately, and can safely try another
+    /// member. With 0, which is the default, there is no such limit, and requests wait for a free
+    /// handler.
+    ///
+    /// # Errors
+    /// `closed`, `forked`.
+    pub fn set_max_requests(&self, count: u32) -> Result<()> {
+        self.shared.with_engine(|engine, now| engine.set_max_requests(now, self.id, count))
     }
 
     /// Replies to a request or to an exchange of state.
@@ -690,31 +682,6 @@ impl fmt::Debug for Group {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_struct("Group").field("name", &self.name).finish_non_exhaustive()
     }
-}
-
-/// Sends messages to all other members of a group that this node has joined.
-pub(crate) fn publish(
-    shared: &Handle,
-    group: u64,
-    messages: &[Arc<[u8]>],
-    timeout: Option<Duration>,
-) -> Pending<Receipt> {
-    let messages = GroupSend::Messages { to: None, payloads: messages.into() };
-    shared.send_call(Call::Receipt, Outgoing::InGroup(group, messages), timeout)
-}
-
-/// Asks all other members of a group that this node has joined, or the one with this name or address.
-pub(crate) fn ask(
-    shared: &Arc<Handle>,
-    (group, node): (u64, Option<&str>),
-    bytes: &[u8],
-    timeout: Duration,
-) -> Result<Events<GroupEvent>> {
-    let request =
-        GroupSend::Request { to: node.map(Cow::from), payload: bytes.into(), is_stream: false };
-    results_as_events(shared, |engine, now, ticket| {
-        shared.submit(engine, now, Outgoing::InGroup(group, request), Some(ticket), Some(timeout))
-    })
 }
 
 /// Runs a command whose results the engine reports one by one, with the ticket that `command` gets.

@@ -6,5 +6,6 @@ mod owners;
 pub(crate) mod parts;
 pub(crate) mod presence;
 pub(crate) mod rooms;
+pub(crate) mod sender;
 pub(crate) mod serve;
 pub(crate) mod subjects;

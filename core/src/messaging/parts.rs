@@ -2,17 +2,14 @@
 
 use std::future::poll_fn;
 use std::pin::Pin;
-use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Arc, Weak};
+use std::sync::Arc;
 use std::task::{Context, Poll, ready};
 use std::time::Duration;
 
+use seafoam_proto::unstable::{Response, Target};
+
 use crate::events::Events;
-use crate::events::queue::Queue;
 use crate::messaging::group::Group;
-use crate::shared::Shared;
-use crate::shared::calls::{Call, Reply};
-use crate::shared::outgoing::{GroupSend, Outgoing};
 use crate::{Error, GroupEvent, Result, limits};
 
 /// Maximum number of parts in one read of the queue.
@@ -57,38 +54,8 @@ impl Group {
         bytes: &[u8],
         timeout: Duration,
     ) -> Result<Events<GroupEvent>> {
-        let shared = &self.shared;
-        shared.check()?;
-        let ticket = shared.calls.ticket();
-        let queue = queue_of_parts(shared, ticket);
-        shared.calls.insert(ticket, Call::Stream(Arc::clone(&queue)));
-        let request =
-            GroupSend::Request { to: Some(node.into()), payload: bytes.into(), is_stream: true };
-        let request = Outgoing::InGroup(self.id, request);
-        shared
-            .with_engine(|engine, now| {
-                shared.submit(engine, now, request, Some(ticket), Some(timeout))
-            })
-            .inspect_err(|error| shared.calls.complete(ticket, Reply::Failed(error.clone())))?;
-        Ok(Events { queue, hub: Arc::clone(&shared.hub) })
+        self.sender().answers(Target::Member(node.into()), bytes, Response::Parts, timeout)
     }
-}
-
-/// Creates the queue of a stream, which returns credit for the parts that the application has read.
-fn queue_of_parts(shared: &Arc<Shared>, ticket: u64) -> Arc<Queue<GroupEvent>> {
-    let canceller = shared.calls.canceller(ticket).urgent();
-    let (shared, reported) = (Arc::downgrade(shared), AtomicU64::new(0));
-    Arc::new_cyclic(|queue: &Weak<Queue<GroupEvent>>| {
-        let queue = Weak::clone(queue);
-        let on_read = move |_, _| {
-            let (Some(shared), Some(queue)) = (shared.upgrade(), queue.upgrade()) else { return };
-            let Some(read) = queue.inner.lock().count_read() else { return };
-            let parts = read.saturating_sub(reported.fetch_max(read, Ordering::Relaxed)) as usize;
-            // This fails only if the engine has stopped.
-            let _ = shared.with_kept_engine(|engine, now| engine.stream_read(now, ticket, parts));
-        };
-        Queue::for_parts(Box::new(on_read), canceller)
-    })
 }
 
 /// The parts of a response, from [`Group::stream`]. Async code awaits [`recv`](Self::recv), or uses it as a

@@ -71,8 +71,11 @@ pub(crate) enum Reply {
     Pong(Option<f64>),
     Sent {
         acknowledged: bool,
+        is_member_gone: bool,
     },
     Receipt(Receipt),
+    /// A receipt that lacks a member which has died, has left or is unreachable.
+    ReceiptWithoutMember(Receipt),
     /// One answer to a request. There is no event if the group has no member to ask.
     Answer {
         event: Option<GroupEvent>,
@@ -110,11 +113,18 @@ impl Call {
             (Self::Ping(promise, to), Reply::Pong(millis)) => {
                 promise.deliver(millis.ok_or_else(|| no_pong(&to)));
             }
-            (Self::Send(promise, to), Reply::Sent { acknowledged }) => {
+            (
+                Self::Send(promise, to),
+                Reply::Sent { is_member_gone: true, .. } | Reply::ReceiptWithoutMember(_),
+            ) => {
+                promise.deliver(Err(member_gone(&to)));
+            }
+            (Self::Send(promise, to), Reply::Sent { acknowledged, .. }) => {
                 promise.deliver(ensure(acknowledged, || not_acknowledged(&to)));
             }
+            (call, Reply::ReceiptWithoutMember(receipt)) => call.complete(Reply::Receipt(receipt)),
             (Self::Send(promise, to), Reply::Receipt(receipt)) => {
-                promise.deliver(ensure(receipt.is_complete(), || not_in_group(&to)));
+                promise.deliver(ensure(receipt.is_complete(), || no_room(&to)));
             }
             (Self::Receipt(promise), Reply::Receipt(receipt)) => promise.deliver(Ok(receipt)),
             (Self::Receipts(promises), Reply::Receipt(last)) => deliver_receipts(promises, last),
@@ -138,7 +148,7 @@ impl Call {
                 Self::Stream(queue),
                 Reply::Answer { event: Some(end @ GroupEvent::Closed { .. }), .. },
             ) => queue.push([Arc::new(end)]),
-            (Self::Change(promise), Reply::Sent { acknowledged }) => {
+            (Self::Change(promise), Reply::Sent { acknowledged, .. }) => {
                 promise.deliver(ensure(acknowledged, left_group));
             }
             (Self::Presence(promise, entries), Reply::Answer { event, .. }) => {
@@ -163,8 +173,8 @@ impl Call {
                 promise.deliver(ensure(done, no_successor));
             }
             (call, Reply::Map(reply)) => call.complete_for_map(reply),
-            (call, Reply::Failed(error)) => call.fail(Some(error)),
-            (call, _) => call.fail(Some(wrong_reply())),
+            (call, Reply::Failed(error)) => call.fail(&error),
+            (call, _) => call.fail(&wrong_reply()),
         }
     }
 
@@ -176,13 +186,13 @@ impl Call {
             (Self::MapCounter(promise), MapReply::Counter(counter)) => promise.deliver(Ok(counter)),
             (Self::MapChanges(promise), MapReply::Changes(changes)) => promise.deliver(Ok(changes)),
             (Self::MapKey(receive), reply) => receive(Ok(reply)),
-            (call, _) => call.fail(Some(wrong_reply())),
+            (call, _) => call.fail(&wrong_reply()),
         }
     }
 
-    /// Ends the call without a result. `reason` is `None` if the application has closed the cluster.
-    fn fail(self, reason: Option<Error>) {
-        let error = || reason.clone().unwrap_or_else(Error::closed);
+    /// Ends the call without a result.
+    fn fail(self, reason: &Error) {
+        let error = || reason.clone();
         match self {
             Self::Ping(promise, _) => promise.deliver(Err(error())),
             Self::Send(promise, _) | Self::Resign(promise) | Self::Change(promise) => {
@@ -207,10 +217,7 @@ impl Call {
             Self::MapCounter(promise) => promise.deliver(Err(error())),
             Self::MapChanges(promise) => promise.deliver(Err(error())),
             Self::MapKey(receive) => receive(Err(error())),
-            Self::Ask(queue) => {
-                queue.push([Arc::new(GroupEvent::Closed { error: reason.map(Arc::new) })]);
-            }
-            Self::Stream(queue) => {
+            Self::Ask(queue) | Self::Stream(queue) => {
                 queue.push([Arc::new(GroupEvent::Closed { error: Some(Arc::new(error())) })]);
             }
         }
@@ -230,6 +237,8 @@ struct State {
     waiting: Ordered<u64, Call>,
     /// Reason why the cluster is closed, once it is. No call can wait after that.
     closed: Option<Error>,
+    /// The tickets of the calls that have failed for that reason, which the engine still has.
+    closed_tickets: Vec<u64>,
 }
 
 impl Calls {
@@ -264,9 +273,9 @@ impl Calls {
         let mut state = self.state.lock();
         match state.closed.clone() {
             None => state.waiting.insert(ticket, call),
-            closed => {
+            Some(reason) => {
                 drop(state);
-                call.fail(closed);
+                call.fail(&reason);
             }
         }
     }
@@ -331,15 +340,21 @@ impl Calls {
         }
     }
 
-    /// Fails all calls, because the cluster has closed. `reason` is set if it closed itself.
-    pub(crate) fn close(&self, reason: Option<&Error>) {
+    /// Fails all calls, because the cluster has closed.
+    pub(crate) fn close(&self, reason: &Error) {
         let mut state = self.state.lock();
-        state.closed = Some(reason.cloned().unwrap_or_else(Error::closed));
+        state.closed = Some(reason.clone());
         let waiting = std::mem::take(&mut state.waiting);
+        state.closed_tickets = waiting.keys_of(|_| true);
         drop(state);
         for call in waiting.into_values() {
-            call.fail(reason.cloned());
+            call.fail(reason);
         }
+    }
+
+    /// Returns the tickets of the calls that [`close`](Self::close) has failed.
+    pub(super) fn take_closed(&self) -> Vec<u64> {
+        std::mem::take(&mut self.state.lock().closed_tickets)
     }
 }
 
@@ -371,17 +386,20 @@ fn no_pong(to: &str) -> Error {
 fn not_acknowledged(to: &str) -> Error {
     let within = limits::MESSAGE_TIME.as_millis();
     let text = format!(
-        "{to} is dead, has left, was restarted, or did not acknowledge the message within {within} \
-         ms; it may have received the message nevertheless"
+        "{to} did not acknowledge the message within {within} ms; it may have received the message nevertheless"
     );
     Error::timeout(text)
 }
 
-fn not_in_group(to: &str) -> Error {
+fn no_room(to: &str) -> Error {
+    Error::timeout(format!("{to} has not taken the message in time; it can still arrive"))
+}
+
+fn member_gone(to: &str) -> Error {
     let text = format!(
-        "{to} has died or left the group, or is unreachable; it may have received the message nevertheless"
+        "{to} has died, has left or is unreachable; it may have received the message nevertheless"
     );
-    Error::timeout(text)
+    Error::member_gone(text)
 }
 
 pub(super) fn left_group() -> Error {
@@ -429,7 +447,7 @@ mod tests {
     fn closing_fails_waiting_calls_and_later_ones_with_the_reason() {
         let (calls, reason) = (Calls::default(), Error::conflict("name in use"));
         let (_, earlier) = claim(&calls);
-        calls.close(Some(&reason));
+        calls.close(&reason);
         for call in [earlier, claim(&calls).1] {
             assert_eq!(call.try_take(), Some(Err(reason.clone())));
         }

@@ -3,7 +3,8 @@
 //! Work that blocks in `leave` or `resign` cannot end before that call returns. The call therefore does not wait for
 //! it. Nothing is released because of that: the node keeps the hold until it is given back.
 //!
-//! A task that learns of the end of an earlier hold may return early, so its return no longer proves success.
+//! A task that learns of the end of an earlier hold may return early, so its return no longer proves success. So may
+//! one that reads the last event of a subscription or group which the shutdown has ended.
 
 use std::cell::RefCell;
 use std::sync::Arc;
@@ -13,6 +14,7 @@ use seafoam_proto::unstable::HoldKey;
 use super::Shared;
 use super::holders::WorkEvent;
 use super::stop_signal::StopSignal;
+use crate::events::hub::Hub;
 use crate::sync::Mutex;
 
 /// What a function of the application is called for.
@@ -27,7 +29,7 @@ pub(crate) enum Work {
 /// A call of the application that is in progress.
 #[derive(Clone)]
 struct Dispatch {
-    /// The address of the cluster.
+    /// The address of the cluster's [`Hub`].
     cluster: usize,
     work: Work,
     /// Set for the run of a task.
@@ -48,7 +50,23 @@ impl Drop for Return<'_> {
     }
 }
 
+/// Notes that the caller has read the last of some events, which the shutdown of the cluster with this hub has ended.
+fn note_cut_off(hub: &Hub) {
+    let _thread_exits = DISPATCHED.try_with(|calls| {
+        let calls = calls.borrow();
+        let of_cluster = calls.iter().filter(|call| call.cluster == std::ptr::from_ref(hub).addr());
+        of_cluster
+            .filter_map(|call| call.stop_signal.as_ref())
+            .for_each(|it| it.lock().note_seen());
+    });
+}
+
 impl Shared {
+    /// Declares that the shutdown has begun, so that a task which reads a last event has seen its stop.
+    pub(super) fn expect_cut_off_readers(&self) {
+        self.hub.on_cut_off.get_or_init(|| note_cut_off);
+    }
+
     /// Calls a function of the application that belongs to `work`. A task passes its `stop_signal`.
     pub(crate) fn dispatch<T>(
         &self,
@@ -108,6 +126,6 @@ impl Shared {
     }
 
     fn address(&self) -> usize {
-        std::ptr::from_ref(self).addr()
+        Arc::as_ptr(&self.hub).addr()
     }
 }

@@ -40,6 +40,12 @@ impl Loss {
         state.result()
     }
 
+    /// Returns the result of `close`, which repeats no error of `leave`.
+    pub(super) fn result_of_close(&self) -> Result<()> {
+        let has_failed_leave = self.0.lock().has_failed_leave;
+        if has_failed_leave { Ok(()) } else { self.take_unreported() }
+    }
+
     /// Fails with the loss, unless the application knows of it.
     pub(super) fn take_unreported(&self) -> Result<()> {
         let mut state = self.0.lock();

@@ -12,6 +12,7 @@ pub(crate) mod connections;
 mod counters;
 pub(crate) mod dispatch;
 mod expiry;
+mod flush;
 pub(crate) mod holders;
 pub(crate) mod holds;
 mod inboxes;
@@ -39,7 +40,7 @@ use std::sync::{Arc, OnceLock, Weak};
 use std::time::Duration;
 
 use seafoam_proto::secure::KeyList;
-use seafoam_proto::unstable::{FramePath, HoldKey};
+use seafoam_proto::unstable::{FramePath, GroupCall, GroupMessage, HoldKey};
 use seafoam_proto::{Engine, LocalNode, Time};
 use tokio::sync::{Notify, Semaphore};
 
@@ -66,7 +67,7 @@ use inboxes::Inboxes;
 use leaving::Leaving;
 use machine::Machine;
 use outbox::{Burst, Outbox};
-use outgoing::{GroupSend, Outgoing};
+use outgoing::Outgoing;
 use peers::PeerAddresses;
 use search::Search;
 use seeds::Seeds;
@@ -350,28 +351,27 @@ impl Shared {
         pending.cancel_on_drop(if is_request { canceller.urgent() } else { canceller })
     }
 
-    /// Publishes a message to a group. During a burst of short messages, it goes through the [`Outbox`].
-    pub(crate) fn publish_to_group(&self, group: u64, payload: Arc<[u8]>) -> Pending<Receipt> {
-        if let Err(error) = self.check() {
-            return Pending::ready(Err(error));
+    /// Publishes a message to all members of a group, through the [`Outbox`] during a burst. Returns `None` if the
+    /// message is too long for that.
+    pub(crate) fn publish_short(&self, group: u64, bytes: &[u8]) -> Option<Pending<Receipt>> {
+        if bytes.len() > limits::OUTBOX_MESSAGE_BYTES || self.check().is_err() {
+            return None;
         }
-        let is_short = payload.len() <= limits::OUTBOX_MESSAGE_BYTES;
-        let added =
-            if is_short { self.outbox.add(group, payload, &self.wake) } else { Err(payload) };
         // The outbox has not taken the message, so it goes to the engine directly.
-        added.unwrap_or_else(|payload| {
+        let send_directly = |payload| {
             self.call(Call::Receipt, |engine, now, ticket| {
                 let payloads = [payload];
-                let messages = GroupSend::Messages { to: None, payloads: (&payloads).into() };
-                self.submit(engine, now, Outgoing::InGroup(group, messages), Some(ticket), None)?;
-                let is_burst = is_short && self.batching.is_burst(now);
+                let outgoing = Outgoing::InGroup(group, GroupMessage::batch(None, &payloads)?);
+                self.submit(engine, now, outgoing, Some(ticket), None)?;
                 // The outbox would overtake the backlog.
-                if is_burst && !self.backlog.is_open() && engine.group_others(group) > 0 {
+                let may_open = self.batching.is_burst(now) && !self.backlog.is_open();
+                if may_open && engine.group_others(group) > 0 {
                     self.outbox.open(group);
                 }
                 Ok(())
             })
-        })
+        };
+        Some(self.outbox.add(group, bytes.into(), &self.wake).unwrap_or_else(send_directly))
     }
 
     /// Fails if this node has no peers. `what` names the call.
@@ -391,8 +391,10 @@ impl Shared {
     fn empty_outbox(&self, engine: &mut Engine, now: Time) -> Option<(u64, Reply)> {
         let Burst { group, payloads, promises } = self.outbox.take()?;
         let ticket = self.calls.add(Call::Receipts(promises));
-        let error = engine.send_to_group(now, (group, None), &payloads, ticket).err()?;
-        Some((ticket, Reply::Failed(error)))
+        let call = Some(GroupCall { ticket, timeout: None });
+        let sent = GroupMessage::batch(None, &payloads)
+            .and_then(|messages| engine.send_in_group(now, group, &messages, call));
+        Some((ticket, Reply::Failed(sent.err()?)))
     }
 
     /// Wakes the calls that wait for a hold. Returns the results of `ready` and `leave` that are

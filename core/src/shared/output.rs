@@ -199,8 +199,8 @@ impl Shared {
         match notice {
             Notice::Event(event) => return Some(event),
             Notice::Pong { ticket, millis } => output.reply(ticket, Reply::Pong(millis)),
-            Notice::Sent { ticket, acknowledged } => {
-                output.reply(ticket, Reply::Sent { acknowledged });
+            Notice::Sent { ticket, acknowledged, is_member_gone } => {
+                output.reply(ticket, Reply::Sent { acknowledged, is_member_gone });
             }
             Notice::Keys { ticket, outcome } => output.reply(ticket, Reply::Keys(outcome)),
             Notice::Claimed { ticket, result } => output.reply(ticket, Reply::Claimed(result)),
@@ -230,12 +230,15 @@ impl Shared {
                 self.inboxes.set_others(group, others);
                 output.changed = true;
             }
-            Notice::GroupSent { ticket, number, confirmed, missing } => {
+            Notice::GroupSent { ticket, number, confirmed, missing, is_member_gone } => {
                 // The address is read once, because it has a lock.
                 let earlier = output.receipts.last().and_then(|(_, receipt)| receipt.label.parts());
                 let address = earlier.map_or_else(|| self.advertised(), |(address, _)| address);
-                let label = Label::new(address, number);
-                output.receipts.push((ticket, Receipt { label, confirmed, missing }));
+                let receipt = Receipt { label: Label::new(address, number), confirmed, missing };
+                match is_member_gone {
+                    true => output.reply(ticket, Reply::ReceiptWithoutMember(receipt)),
+                    false => output.receipts.push((ticket, receipt)),
+                }
             }
             // Under the engine's lock, so that the last result cannot overtake this one on another thread.
             Notice::GroupAnswer { ticket, event, is_last: false } => {

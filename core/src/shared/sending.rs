@@ -25,11 +25,6 @@ impl Shared {
         })
     }
 
-    /// Sends something without a report of the outcome.
-    pub(crate) fn post(&self, outgoing: Outgoing<'_>) -> Result<()> {
-        self.with_engine(|engine, now| self.submit(engine, now, outgoing, None, None))
-    }
-
     /// Passes a message or request to the engine, or lets it wait for the first search. Each one that is
     /// addressed to all members, or to one that may be unknown, must take this path.
     pub(crate) fn submit(

@@ -187,6 +187,12 @@ impl Drop for EngineThread {
 /// Starts the engine thread with its runtime.
 fn start() -> std::io::Result<Running> {
     let runtime = Builder::new_current_thread().enable_io().enable_time().build()?;
+    #[cfg(unix)]
+    runtime.spawn({
+        // Here, because the process can exit before the thread has begun.
+        let _entered = runtime.enter();
+        Box::pin(super::exit::watch()) as Task
+    });
     let running =
         Running { handle: runtime.handle().clone(), users: 1, end: Arc::new(Notify::new()) };
     let end = Arc::clone(&running.end);

@@ -10,6 +10,7 @@ use std::time::{Duration, Instant};
 
 use seafoam::Cluster;
 use seafoam_proto::unstable::pair_limits::FIRST_WINDOW_BYTES;
+use seafoam_proto::unstable::{GroupCall, GroupMessage};
 use seafoam_proto::{Engine, GroupAction, IoAction, LocalNode, TcpProbeResult, Time, Transmit};
 
 use crate::net_support::{LONG, address, config, eventually, free_ports};
@@ -123,10 +124,11 @@ impl ByHand {
     /// Begins a message to a member, and returns the connection after `sent` bytes of its payload.
     pub fn begin(&self, to: &Cluster, payload: &Arc<[u8]>, sent: usize) -> Connection {
         let name = to.local_node().unwrap().name.clone();
-        let message = std::slice::from_ref(payload);
+        let message = GroupMessage::batch(Some(&name), std::slice::from_ref(payload)).unwrap();
+        let call = Some(GroupCall { ticket: 1, timeout: None });
         eventually("the receiver is known", || {
             let (mut engine, now) = self.shared.engine();
-            engine.send_to_group(now, (self.group, Some(&name)), message, 1).is_ok()
+            engine.send_in_group(now, self.group, &message, call).is_ok()
         });
         let mut connect = None;
         eventually("the engine wants a connection", || {

@@ -220,25 +220,26 @@ fn the_end_of_a_scope_reports_undelivered_messages_unless_the_application_knows(
         for _ in 0..=own_calls {
             let _ignored = script.leave(timeout).wait();
         }
-        script.close().wait().unwrap();
+        let result = script.close().wait().and_then(|()| script.check_delivery());
+        assert_eq!(result.is_ok(), own_calls > 0);
         if own_calls == 0 {
-            assert_timeout(&script.check_delivery().unwrap_err(), "1 queued messages");
+            assert_timeout(&result.unwrap_err(), "1 queued messages");
         }
         assert_eq!(script.check_delivery(), Ok(()));
     }
 }
 
 #[test]
-fn a_scope_that_ends_with_close_reports_messages_that_no_leave_has_reported() {
+fn close_reports_messages_that_no_leave_has_reported() {
     let script = Scene::new().script;
     script.broadcast(b"lost").unwrap();
-    assert_timeout(&script.check_delivery_at_close().unwrap_err(), "1 queued messages");
-    assert_eq!(script.check_delivery_at_close(), Ok(()));
+    assert_timeout(&script.close().wait().unwrap_err(), "1 queued messages");
+    assert_eq!(script.close().wait(), Ok(()));
 
     let script = Scene::new().script;
     script.broadcast(b"lost").unwrap();
     assert_timeout(&script.leave(SHORT * 10).wait().unwrap_err(), "1 queued messages");
-    assert_eq!(script.check_delivery_at_close(), Ok(()));
+    assert_eq!(script.close().wait(), Ok(()));
 }
 
 #[test]

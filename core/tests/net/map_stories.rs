@@ -74,7 +74,7 @@ impl<'a> Play<'a> {
             "start" => self.start(story, step),
             "ready" => cluster().ready(count(&step["members"]), false, LONG).wait()?,
             "leave" => cluster().leave(LONG).wait()?,
-            "close" => cluster().close().wait()?,
+            "close" => cluster().abort().wait()?,
             "maps" => eventually(&step.to_string(), || {
                 cluster().maps().unwrap().iter().map(info_line).eq(texts(&step["entries"]))
             }),

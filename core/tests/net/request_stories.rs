@@ -68,7 +68,7 @@ impl Server {
                 (0..4096).try_for_each(|_| request.send_part(LARGE))?;
                 Ok(Vec::new())
             }
-            other => Ok(other.to_vec()),
+            _ => plain_response(request).map_err(|error| error as _),
         }
     }
 
@@ -110,8 +110,19 @@ impl Server {
                 }
                 Ok(Vec::new())
             }
-            other => Ok(other.to_vec()),
+            _ => plain_response(request),
         }
+    }
+}
+
+fn plain_response(
+    request: &Request,
+) -> std::result::Result<Vec<u8>, Box<dyn std::error::Error + Send + Sync>> {
+    let seconds = request.remaining().unwrap_or_default().as_secs();
+    match request.bytes() {
+        b"reject" => Err(seafoam::Error::application(-404, "no such order").into()),
+        b"time" if (3001..=3600).contains(&seconds) => Ok(b"hour".to_vec()),
+        other => Ok(other.to_vec()),
     }
 }
 
@@ -173,13 +184,16 @@ impl<'a> Play<'a> {
                 let config = config(&self.cluster_name).name(node).initial_hosts(seeds);
                 self.clusters.insert(node, start(config));
             }
-            "close" => self.clusters[node].close().wait()?,
+            "close" => self.clusters[node].abort().wait()?,
             "join_group" => {
                 self.groups.insert(name, self.clusters[node].group(text(&step["group"]))?);
             }
             "ready" => self.groups[on].ready(count(&step["members"]), LONG).wait()?,
             "leave_group" => self.groups[on].leave(),
             "await" => await_departure(&self.groups[on], text(&step["line"])),
+            "set_max_requests" => {
+                self.groups[on].set_max_requests(count(&step["members"]) as u32)?;
+            }
             "serve" => self.serve(on),
             "release" => self.servers[on].0.is_released.store(true, SeqCst),
             "handler" => eventually(&step.to_string(), || {
@@ -224,12 +238,17 @@ fn play(story: &Value, is_async: bool) {
     let mut play = Play { is_async, cluster_name: cluster_name(), ..Play::default() };
     for step in story["steps"].as_array().unwrap() {
         let error = play.make(step).err();
-        let message = error.as_ref().map(ToString::to_string).unwrap_or_default();
+        let describe = |error: &seafoam::Error| {
+            let (gone, code) =
+                (u8::from(error.is_member_gone()), error.application_code().unwrap_or(0));
+            format!("{error} [gone {gone}] [code {code}]")
+        };
+        let message = error.as_ref().map(describe).unwrap_or_default();
         let code = error.map(|error| error.code().word());
         assert_eq!(code, step["error"].as_str(), "{step}: {message}");
         assert!(texts(&step["says"]).iter().all(|part| message.contains(part)), "{message}");
     }
-    play.clusters.values().for_each(|cluster| cluster.close().wait().unwrap());
+    play.clusters.values().for_each(|cluster| cluster.abort().wait().unwrap());
     for (server, thread) in play.servers.into_values() {
         server.is_released.store(true, SeqCst);
         thread.join().unwrap().unwrap();

@@ -49,17 +49,18 @@ fn stalled_streams_have_bounded_memory_and_delay_neither_messages_nor_requests()
         Handlers::new().on_message(|_, _| Ok(message.send(())?)).on_any_request(|request| {
             if request.bytes() == b"flood" { flood(request, &sent) } else { Ok(vec![1]) }
         });
-    let (count, window) =
-        (Concurrency::THREADS.requests + 2, limits::STREAM_WINDOW_BYTES / LARGE.len());
+    // Together they exceed the total limit, beyond which each stream can add one part.
+    let count = Concurrency::THREADS.requests + 2;
+    let full = limits::STREAMS_BYTES.div_ceil(LARGE.len() + limits::GROUP_ITEM_BYTES);
     let messages = Mutex::new(messages);
     pair.serve(handlers, || {
         let stream = |_| pair.client.stream("b", b"flood", LONG).unwrap();
         let _unread: Vec<_> = (0..count).map(stream).collect();
-        eventually("all windows are full", || sent.load(SeqCst) >= count * window);
+        eventually("the limit is reached", || sent.load(SeqCst) + count >= full);
         pair.client.post(b"").unwrap();
         messages.lock().unwrap().recv_timeout(LONG).unwrap();
         assert_eq!(pair.request(b"").unwrap(), [1]);
-        assert_eq!(sent.load(SeqCst), count * window);
+        assert!(sent.load(SeqCst) <= full + count);
     });
     assert_eq!(pair.clusters[1].stats().unwrap().group_failures, 0, "a cancellation is no failure");
 }

@@ -136,10 +136,9 @@ pub fn join(cluster: &str, seed: &Cluster) -> Cluster {
     start(config(cluster).initial_hosts([address(seed).as_str()]))
 }
 
-/// Closes a cluster without leaving, which looks like a crash to the other members, and waits until
-/// everything is released.
+/// Stops a cluster as a crash would, and waits until everything is released.
 pub fn crash(cluster: Cluster) {
-    cluster.close().wait().expect("it closes");
+    cluster.abort().wait().expect("it stops");
 }
 
 pub fn leave(cluster: &Cluster) {

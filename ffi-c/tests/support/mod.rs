@@ -165,6 +165,8 @@ pub const OWN: &[&str] = &[
     "seafoam_string_free",
     "seafoam_error_code",
     "seafoam_error_message",
+    "seafoam_error_is_member_gone",
+    "seafoam_error_application_code",
     "seafoam_error_clone",
     "seafoam_error_free",
     "seafoam_call_poll",

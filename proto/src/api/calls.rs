@@ -44,7 +44,9 @@ pub const CLUSTER_CALLS: &[Call] = calls! {
     leave(timeout: "duration") -> "nothing", waits,
         "Announces that this node leaves, so that members do not report it as dead.";
     close() -> "nothing", waits,
-        "Stops the node and releases its sockets, timers and threads.";
+        "Delivers the queued messages, stops the node, and releases its resources.";
+    abort() -> "nothing", waits,
+        "Stops the node as a crash would, for tests.";
     is_closed() -> "bool", now,
         "Returns whether the cluster is closed, by the application or by itself.";
     local_node() -> "Node", now,
@@ -224,6 +226,8 @@ pub const GROUP_CALLS: &[Call] = calls! {
         "Sends up to 64 MiB to one member, in order.";
     post(bytes: "bytes or text") -> "nothing", now,
         "Sends a message as `publish` does, without waiting.";
+    set_max_requests(count: "u32") -> "nothing", now,
+        "Limits the number of requests that this application has open in the group.";
     request(node: "node argument", bytes: "bytes or text", timeout: "duration") -> "bytes", waits,
         "Sends a request to one member and returns its response.";
     stream(node: "node argument", bytes: "bytes or text", timeout: "duration") -> "parts", now,

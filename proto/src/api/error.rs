@@ -38,7 +38,7 @@ pub struct Error {
     cause: Option<Cause>,
 }
 
-/// A distinction between errors with the same code, on which the command `seafoam` acts.
+/// A distinction between errors with the same code.
 #[doc(hidden)]
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Cause {
@@ -49,6 +49,10 @@ pub enum Cause {
     StateDirInUse,
     /// Another node refuses this one, because its member table is full.
     TableFull,
+    /// See [`Error::is_member_gone`].
+    MemberGone,
+    /// See [`Error::application_code`].
+    Application(i32),
 }
 
 /// Result of a call that can fail.
@@ -85,6 +89,21 @@ impl Error {
         Self { code, message: message.into(), cause: None }
     }
 
+    /// Creates the error with which the handler of a request passes a code to its caller, who gets `not_available`
+    /// with that [`application_code`](Self::application_code). The code 0 stands for none.
+    #[must_use]
+    pub fn application(code: i32, message: impl Into<String>) -> Self {
+        Self {
+            cause: (code != 0).then_some(Cause::Application(code)),
+            ..Self::not_available(message)
+        }
+    }
+
+    #[doc(hidden)]
+    pub fn member_gone(message: impl Into<String>) -> Self {
+        Self::timeout(message).with_cause(Cause::MemberGone)
+    }
+
     /// Returns the kind of the error.
     #[must_use]
     pub const fn code(&self) -> ErrorCode {
@@ -95,6 +114,19 @@ impl Error {
     #[must_use]
     pub fn message(&self) -> &str {
         &self.message
+    }
+
+    /// Returns whether a `timeout` came early, because the member has died, has left, is unreachable or has lost
+    /// the request. It may have handled the message nevertheless.
+    #[must_use]
+    pub fn is_member_gone(&self) -> bool {
+        self.is_caused_by(Cause::MemberGone)
+    }
+
+    /// Returns the code with which the handler of a request has rejected it, if it gave one.
+    #[must_use]
+    pub const fn application_code(&self) -> Option<i32> {
+        if let Some(Cause::Application(code)) = self.cause { Some(code) } else { None }
     }
 
     #[doc(hidden)]

@@ -123,6 +123,8 @@ impl Field for Option<Arc<Error>> {
         if let Some(error) = self {
             flat.number(error.code().number());
             flat.text(error.message());
+            flat.word(error.is_member_gone());
+            flat.word(error.application_code().unwrap_or(0));
         }
     }
 }

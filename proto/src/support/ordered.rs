@@ -93,7 +93,7 @@ impl<K: Ord + Copy + Into<u64>, V> Ordered<K, V> {
     }
 
     /// The keys of the values that are `wanted`, in order.
-    pub(crate) fn keys_of(&self, wanted: impl Fn(&V) -> bool) -> Vec<K> {
+    pub fn keys_of(&self, wanted: impl Fn(&V) -> bool) -> Vec<K> {
         self.row.iter().filter(|(_, value)| wanted(value)).map(|(key, _)| *key).collect()
     }
 

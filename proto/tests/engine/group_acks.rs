@@ -3,7 +3,7 @@
 use crate::groups::{accept, chat, chat_at, deliver, frame, open_chat};
 use crate::support::{Bench, member, millis, next_transmit};
 use seafoam_proto::GroupFrameKind::{Ack, Keys, Message, Want};
-use seafoam_proto::unstable::{SubjectCall, SubjectMessage};
+use seafoam_proto::unstable::{GroupMessage, Response, SubjectCall, Target};
 use seafoam_proto::wire::{self};
 use seafoam_proto::{GroupAction, GroupFrame, GroupFrameKind, Transmit};
 
@@ -34,7 +34,7 @@ fn receive(bench: &mut Bench, token: u64, frames: [(GroupFrameKind, u64); 3]) {
 #[test]
 fn the_first_short_message_to_a_new_member_opens_a_connection_immediately() {
     let (mut bench, group) = chat();
-    bench.engine.post_to_group(bench.now, group, &[[].into()]).unwrap();
+    bench.post(group, &[[].into()]).unwrap();
     let token = accept_next(&mut bench);
     assert_eq!(written(&mut bench, token), [frame(Message, 1, b"")]);
 }
@@ -42,10 +42,10 @@ fn the_first_short_message_to_a_new_member_opens_a_connection_immediately() {
 #[test]
 fn a_sender_allows_delays_only_while_no_call_waits() {
     let (mut bench, group) = chat();
-    bench.engine.post_to_group(bench.now, group, &vec![[].into(); 20]).unwrap();
+    bench.post(group, &vec![[].into(); 20]).unwrap();
     let token = accept_next(&mut bench);
     let posted = written(&mut bench, token);
-    bench.engine.send_to_group(bench.now, (group, None), &[[].into()], 1).unwrap();
+    bench.publish((group, None), &[[].into()], 1).unwrap();
     let found = [posted, written(&mut bench, token)].map(|frames| {
         frames.iter().filter(|it| it.kind == Want).map(|it| it.number).collect::<Vec<_>>()
     });
@@ -96,10 +96,13 @@ fn check_interval(sender: &str, interval_millis: u64) {
 fn no_post_of_a_tight_loop_waits_for_a_timer() {
     let (mut bench, group) = chat();
     bench.engine.subject_call(bench.now, group, SubjectCall::Watch { pattern: "a" }).unwrap();
-    let (token, message) = (accept_next(&mut bench), SubjectMessage::new("a", b"").unwrap());
+    let (token, message) = (
+        accept_next(&mut bench),
+        GroupMessage::new(Target::Subject("a".into()), b"", Response::None).unwrap(),
+    );
     for _ in 0..100 {
         written(&mut bench, token);
-        bench.engine.send_to_subject(bench.now, group, &message, None, None).unwrap();
+        bench.engine.send_in_group(bench.now, group, &message, None).unwrap();
         assert_eq!(bench.engine.poll_group_action(), Some(GroupAction::Write { token }));
     }
 }
@@ -108,14 +111,14 @@ fn no_post_of_a_tight_loop_waits_for_a_timer() {
 fn the_last_post_of_a_stream_is_copied_as_early_as_a_single_one() {
     const LAST: &[u8] = b"the last post";
     let (mut bench, group) = chat_at("127.0.0.2:2000");
-    bench.engine.post_to_group(bench.now, group, &[[].into()]).unwrap();
+    bench.post(group, &[[].into()]).unwrap();
     let token = accept_next(&mut bench);
     for _ in 1..50 {
-        bench.engine.post_to_group(bench.now, group, &[[].into()]).unwrap();
+        bench.post(group, &[[].into()]).unwrap();
     }
     let ack = frame(Ack, written(&mut bench, token).pop().unwrap().number, b"");
     deliver(&mut bench, token, ack);
-    bench.engine.post_to_group(bench.now, group, &[LAST.into()]).unwrap();
+    bench.post(group, &[LAST.into()]).unwrap();
     let millis_until_copy = (1..1000).find(|_| {
         bench.jump(millis(1));
         std::iter::from_fn(|| next_transmit(&mut bench.engine)).any(|transmit| {
@@ -143,8 +146,9 @@ fn a_receiver_that_leaves_delays_no_acknowledgement() {
 fn messages_to_subjects_follow_the_first_update() {
     let (mut bench, group) = chat();
     for payload in [b"1", b"2"] {
-        let message = SubjectMessage::new("a.b", payload).unwrap();
-        bench.engine.send_to_subject(bench.now, group, &message, None, None).unwrap();
+        let message =
+            GroupMessage::new(Target::Subject("a.b".into()), payload, Response::None).unwrap();
+        bench.engine.send_in_group(bench.now, group, &message, None).unwrap();
     }
     let token = accept_next(&mut bench);
     let expected = [

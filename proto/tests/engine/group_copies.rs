@@ -156,7 +156,7 @@ fn chat_with_known_member() -> (Bench, u64) {
 fn one_small_message_does_not_wait_for_a_connection() {
     let send = |bench: &mut Bench, group, length| {
         let payload = vec![0; length].into();
-        bench.engine.send_to_group(bench.now, (group, None), &[payload], 1).unwrap();
+        bench.publish((group, None), &[payload], 1).unwrap();
         connecting(bench).is_some()
     };
     for (lengths, connects_at_once) in [(&[500][..], false), (&[5000], true), (&[500, 5], true)] {
@@ -187,7 +187,7 @@ fn a_request_is_repeated_until_it_is_answered() {
     sent(&mut bench);
     let ask = |bench: &mut Bench, ticket| {
         let until = (ticket, seconds(600));
-        bench.engine.ask_group(bench.now, (group, None), &b"load?"[..].into(), until).unwrap();
+        bench.ask_group(group, b"load?", until);
     };
     ask(&mut bench, 1);
     let question = GroupFrame::new(Request, 1, b"load?"[..].into());
@@ -267,7 +267,7 @@ fn a_poll_is_answered_when_the_leave_is_known_and_nothing_is_queued() {
     };
     assert_eq!(poll(&mut bench), []);
     let until = (1, seconds(600));
-    bench.engine.ask_group(bench.now, (group, None), &b"load?"[..].into(), until).unwrap();
+    bench.ask_group(group, b"load?", until);
     let ((from, to), epoch) = (ids(), epoch_of_last_copy(&mut bench));
     // Version 2 of its tags, without groups.
     let tags = Some([2, 0, 0, 0][..].into());

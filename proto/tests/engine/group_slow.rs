@@ -6,6 +6,7 @@ use std::time::Duration;
 use crate::groups::{accept, chat, connecting, deliver, frame, open_chat};
 use crate::support::{Bench, me, millis, seconds};
 use seafoam_proto::GroupFrameKind::{Ack, Full};
+use seafoam_proto::unstable::{GroupCall, GroupMessage};
 use seafoam_proto::{GroupEvent, GroupFlow, GroupFrameKind, LogLevel, NodeStatus, Notice, limits};
 
 const MIB: usize = 1 << 20;
@@ -21,7 +22,7 @@ struct Sender {
 impl Sender {
     fn new() -> Self {
         let (mut bench, group) = chat();
-        bench.engine.send_to_group(bench.now, (group, None), &[vec![0; 5000].into()], 0).unwrap();
+        bench.publish((group, None), &[vec![0; 5000].into()], 0).unwrap();
         let connection = connecting(&mut bench).expect("a long message needs a connection");
         accept(&mut bench, connection, 0);
         let mut sender = Self { bench, group, connection, tickets: 0 };
@@ -37,9 +38,10 @@ impl Sender {
 
     fn publish(&mut self, length: usize, timeout: Option<Duration>) -> u64 {
         self.tickets += 1;
-        let (to, payload) = ((self.group, None), [vec![0; length].into()]);
-        let call = (self.tickets, timeout);
-        self.bench.engine.send_to_group_within(self.bench.now, to, &payload, call).unwrap();
+        let payloads = [vec![0; length].into()];
+        let message = GroupMessage::batch(None, &payloads).unwrap();
+        let call = Some(GroupCall { ticket: self.tickets, timeout });
+        self.bench.engine.send_in_group(self.bench.now, self.group, &message, call).unwrap();
         self.tickets
     }
 
@@ -138,11 +140,11 @@ fn a_member_misses_messages_once_too_much_waits_for_it_and_learns_how_many() {
 fn a_fast_sender_must_wait_for_a_program_that_reads() {
     let mut sender = Sender::new();
     let payload: [Arc<[u8]>; 1] = [vec![0; MIB].into()];
-    let (now, to) = (sender.bench.now, (sender.group, None));
-    let mut send = |ticket| sender.bench.engine.send_to_group(now, to, &payload, ticket);
+    let to = (sender.group, None);
+    let mut send = |ticket| sender.bench.publish(to, &payload, ticket);
     let refused = (0..100).find_map(|ticket| send(ticket).err()).expect("there is a limit");
     assert_eq!(refused.code().word(), "busy");
-    let posted = sender.bench.engine.post_to_group(now, sender.group, &payload);
+    let posted = sender.bench.post(sender.group, &payload);
     assert_eq!(posted.unwrap_err().code().word(), "busy");
     assert_eq!(sender.bench.stats().group_messages_missed, 0);
 }
@@ -208,7 +210,7 @@ fn a_message_to_one_member_counts_as_delivered_once_it_waits_for_its_program() {
     let mut send = |ticket, mib: usize| {
         let payload = [vec![0; mib * MIB].into()];
         let to = (sender.group, Some("peer"));
-        sender.bench.engine.send_to_group(sender.bench.now, to, &payload, ticket).unwrap();
+        sender.bench.publish(to, &payload, ticket).unwrap();
     };
     send(1, 40);
     send(2, 40);

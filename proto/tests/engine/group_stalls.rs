@@ -22,7 +22,7 @@ struct Sender {
 impl Sender {
     fn new(length: usize) -> Self {
         let (mut bench, group) = chat();
-        bench.engine.post_to_group(bench.now, group, &[vec![0; length].into()]).unwrap();
+        bench.post(group, &[vec![0; length].into()]).unwrap();
         let peer = bench.engine.record_of("peer").unwrap();
         let mut sender =
             Self { bench, connection: 0, reconnects: Vec::new(), peer, responds: true };
@@ -153,7 +153,7 @@ fn the_checks_of_an_idle_connection_resume_with_its_next_frame() {
         let (token, bench) = (sender.connection, &mut sender.bench);
         assert!(bench.engine.group_route(token).is_some(), "no check has run");
         let group = bench.engine.joined_group("chat").unwrap();
-        bench.engine.post_to_group(bench.now, group, &[vec![0; 2000].into()]).unwrap();
+        bench.post(group, &[vec![0; 2000].into()]).unwrap();
         sender.run(if has_moved { 0 } else { 3450 });
         sender.bench.wait(millis(50));
         assert_eq!(sender.bench.engine.group_route(token), None);

@@ -1,8 +1,12 @@
 //! The connections of groups: only members can open them, and only valid frames keep them open.
 
 use crate::support::{Bench, alive, own_identity, peer_id, stream, xorshift};
+use seafoam_proto::Result;
+use seafoam_proto::unstable::{GroupCall, GroupMessage, Response, Target};
 use seafoam_proto::wire::{MemberRecord, Message, Record};
 use seafoam_proto::{GroupAction, GroupFlow, GroupFrame, GroupFrameKind, Notice, limits};
+use std::sync::Arc;
+use std::time::Duration;
 
 /// A node in the group "chat", which knows another member of it.
 /// Returns the id of the group, too.
@@ -70,6 +74,36 @@ pub fn encoded(frames: &[GroupFrame]) -> Vec<u8> {
 #[track_caller]
 pub fn deliver(bench: &mut Bench, token: u64, frame: GroupFrame) {
     assert_eq!(bench.engine.handle_group_frame(bench.now, token, frame), GroupFlow::Continue);
+}
+
+impl Bench {
+    /// Sends messages to all other members, without a receipt.
+    pub(crate) fn post(&mut self, group: u64, payloads: &[Arc<[u8]>]) -> Result<()> {
+        self.engine.send_in_group(self.now, group, &GroupMessage::batch(None, payloads)?, None)
+    }
+
+    /// Sends messages to one member, or to all others, with a receipt.
+    pub(crate) fn publish(
+        &mut self,
+        (group, to): (u64, Option<&str>),
+        payloads: &[Arc<[u8]>],
+        ticket: u64,
+    ) -> Result<()> {
+        let call = Some(GroupCall { ticket, timeout: None });
+        self.engine.send_in_group(self.now, group, &GroupMessage::batch(to, payloads)?, call)
+    }
+
+    /// Asks all other members.
+    pub(crate) fn ask_group(
+        &mut self,
+        group: u64,
+        bytes: &[u8],
+        (ticket, timeout): (u64, Duration),
+    ) {
+        let request = GroupMessage::new(Target::All, bytes, Response::Whole).unwrap();
+        let call = Some(GroupCall { ticket, timeout: Some(timeout) });
+        self.engine.send_in_group(self.now, group, &request, call).unwrap();
+    }
 }
 
 #[test]

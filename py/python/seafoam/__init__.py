@@ -74,6 +74,7 @@ lazy from seafoam._log import log, set_logger
 lazy from seafoam._map_asyncio import Map, MapWatch
 lazy from seafoam._options import Options
 lazy from seafoam._parts_asyncio import Parts
+lazy from seafoam._request import Request
 lazy from seafoam._runs_asyncio import Run, Worker
 lazy from seafoam._shared import shared
 lazy from seafoam._task_records import RunRecord, TaskRecord
@@ -131,6 +132,7 @@ __all__ = [
     "PresenceEntry",
     "Profile",
     "Receipt",
+    "Request",
     "Run",
     "RunRecord",
     "SeafoamError",

@@ -4,7 +4,7 @@ import asyncio
 import time
 import weakref
 from collections.abc import Callable, Coroutine, Iterable, Sequence
-from contextlib import nullcontext
+from contextlib import nullcontext, suppress
 from datetime import datetime
 from functools import cached_property
 from types import TracebackType
@@ -16,7 +16,7 @@ from seafoam._callbacks import CallbackHandle, EarlyCallbacks
 from seafoam._callbacks_asyncio import LoopCallback
 from seafoam._cancellation import shielded
 from seafoam._duration import Duration, Forever, to_remember, to_seconds
-from seafoam._errors import SeafoamError, has_succeeded
+from seafoam._errors import SeafoamError, SeafoamTimeoutError, has_succeeded
 from seafoam._events import Events
 from seafoam._forked import left_to_parent
 from seafoam._group_asyncio import Group
@@ -152,7 +152,9 @@ class Cluster(OwnLogger, LiveSetters):
             except SeafoamError as failure:
                 records.debug("leaving before close: %s", failure)
             finally:
-                await self.close()
+                # The exception of the block is the more important one.
+                with nullcontext() if has_succeeded(error) else suppress(SeafoamTimeoutError):
+                    await self.close()
             if has_succeeded(error):
                 self._check_delivery()
 
@@ -222,28 +224,47 @@ class Cluster(OwnLogger, LiveSetters):
         await result(self._leave(timeout))
 
     async def close(self) -> None:
-        """Stop the node and release its sockets, timers and threads.
+        """Deliver the queued messages, stops the node, and release its resources.
 
-        Without an earlier `leave`, the other members report the node as DEAD. If a leave is still
-        in progress, the node takes up to 500 ms more to announce it to the members. Broadcasts that
-        were sent after the leave, and releases of locks that nobody has waited for, are delivered
-        within the same 500 ms.
+        The call waits up to 5 s until the healthy members have the messages, responses and
+        broadcasts that this node has accepted. Without an earlier `leave`, the other members then
+        report the node as DEAD. If a leave is still in progress, the node takes up to 500 ms more
+        to announce it to the members. Broadcasts that were sent after the leave, and releases of
+        locks that nobody has waited for, are delivered within the same 500 ms.
 
         The call does not wait for the application's work to stop. A node whose lead, job, exclusive
         key, task or lock is still in use keeps renewing it in the background, and leaves when that
         work has ended. Until then it keeps its port and `state_dir`, but never keeps the process
         from exiting.
 
-        Closing takes much less than a second, or up to 2 s if the disk of `state_dir` does not
+        The rest takes much less than a second, or up to 2 s if the disk of `state_dir` does not
         respond. Calls that are still waiting, and all later calls, fail with `closed`.
         Subscriptions end with a ClosedEvent. Callbacks have up to 1 s to handle the events that are
         still queued, and are not called afterwards. It is safe to close the cluster more than once,
         and to close it from a callback.
+
+        Raises `timeout` if messages were not delivered, unless `leave` has reported that. After a
+        timeout, the cluster is closed nevertheless.
         """
-        pending = self._close()
-        if pending is not None:
+        await self._stop(aborts=False)
+
+    async def abort(self) -> None:
+        """Stop the node as a crash would, for tests.
+
+        The call does what `close` does, but drops the queued messages.
+        """
+        await self._stop(aborts=True)
+
+    async def _stop(self, *, aborts: bool) -> None:
+        pending = self._close(aborts)
+        if pending is None:
+            return
+        try:
             await result(pending)
+        except SeafoamTimeoutError:
             await _drain_callbacks(self._installed or ())
+            raise
+        await _drain_callbacks(self._installed or ())
 
     async def join(self, addresses: Sequence[str], timeout: Duration | None = 5.0) -> Joined:
         """Contact addresses once, and return the members that responded and the failures.

@@ -10,9 +10,27 @@ class SeafoamError(Exception):
     documentation of a call says otherwise, a call that raises has changed nothing.
     """
 
-    # The native module creates exceptions and sets this attribute. It must not run Python code, so
-    # this class has no __init__.
+    # The native module creates exceptions and sets these attributes. It must not run Python code,
+    # so this class has no __init__.
     code: ErrorCode = ErrorCode.INTERNAL
+    is_member_gone: bool = False
+    """Whether a `timeout` came early, because the member has died, has left, is unreachable or has
+    lost the request. It may have handled the message nevertheless."""
+    application_code: int | None = None
+    """The code with which the handler of a request has rejected it, if it gave one."""
+
+    @staticmethod
+    def application(code: int, message: str) -> SeafoamError:
+        """Return the exception that the handler of a request raises to give its caller a code.
+
+        The caller gets `not_available` with that `application_code`. Nothing is logged or counted.
+        """
+        if not hasattr(code, "__index__") or code == 0 or not -(2**31) <= code < 2**31:
+            text = f"code = {code!r} is refused: it takes a signed number of 32 bits other than 0"
+            raise failure(ErrorCode.INVALID_CONFIG, text)
+        error = failure(ErrorCode.NOT_AVAILABLE, message)
+        error.application_code = code
+        return error
 
     @property
     def message(self) -> str:

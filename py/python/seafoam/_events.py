@@ -8,7 +8,7 @@ from types import TracebackType
 from typing import Any
 
 from seafoam._loop import Arrival, LoopHub, running_hub
-from seafoam._native import NativeGroup, Subscription
+from seafoam._native import ClosedEvent, NativeGroup, Subscription
 lazy from seafoam import Event
 
 SLICE_SECONDS = 0.001
@@ -82,7 +82,8 @@ class Reader:
             if events is None:
                 self.ended = True
             elif events:
-                self.ready = iter(events)
+                is_last = type(events[-1]) is ClosedEvent
+                self.ready = _last_batch(self.subscription, events) if is_last else iter(events)
                 self._busy_since = self._busy_since or monotonic()
                 return True
             else:
@@ -99,6 +100,7 @@ class Reader:
                     await self._arrived
                 finally:
                     self._arrived = None
+        self.subscription.note_last_event()
         return False
 
     def _listen(self, hub: LoopHub) -> None:
@@ -125,6 +127,13 @@ class Reader:
         self.subscription.close()
         if self._arrived is not None:
             self._arrived.arrive()
+
+
+def _last_batch(subscription: Subscription, events: list[Event]) -> Iterator[Event]:
+    """Yield the events. A task that stops before the last one has not seen the end."""
+    yield from events[:-1]
+    subscription.note_last_event()
+    yield events[-1]
 
 
 class Events:

@@ -108,6 +108,16 @@ class GroupCalls:
         """
         self._native.set_weight(weight)
 
+    def set_max_requests(self, count: int) -> None:
+        """Limit the number of requests that this application has open in the group.
+
+        A request counts from its arrival until its handler has ended, or until the reply. At the
+        limit, the callers of further requests get `busy` immediately, and can safely try another
+        member. With 0, which is the default, there is no such limit, and requests wait for a free
+        handler.
+        """
+        self._native.set_max_requests(count)
+
     def post(
         self, bytes: Payload, *, to: Receivers | None = None, subject: str | None = None
     ) -> None:

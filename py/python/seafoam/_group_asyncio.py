@@ -14,7 +14,9 @@ from seafoam._group_blocking import Group as BlockingGroup
 from seafoam._handlers import Handlers
 from seafoam._loop import result
 from seafoam._native import AnswerEvent, NativeGroup, Node, PresenceEntry, Receipt
+from seafoam._parts import is_answer
 from seafoam._parts_asyncio import Parts
+from seafoam._request import Request
 from seafoam._serve import Server
 lazy from seafoam import Event
 lazy from seafoam._log import ErrorLog
@@ -165,7 +167,8 @@ class Group(GroupCalls):
 
         Raises `timeout` if the member has died, has left, is unreachable or did not respond in
         time; `not_available` if the member's application rejected the request; `busy` if 16,384
-        requests to the member are still unanswered; those of `send`.
+        requests to the member are still unanswered, or if the member is at the limit of
+        `set_max_requests`; those of `send`.
         """
         timeout = to_seconds("timeout", timeout)
         answer: builtins.bytes = await result(self._native.request(node, bytes, timeout))
@@ -201,14 +204,17 @@ class Group(GroupCalls):
         The call yields one AnswerEvent for each member. That event contains an error if the member
         dies, leaves, rejects the request, or does not respond in time.
 
+        The call ends without an error only if each member has its event.
+
         `timeout` is in seconds; None waits without a limit.
 
-        Raises `payload_too_large`, `busy`.
+        Raises `timeout` if this node has not found its cluster in time; `payload_too_large`,
+        `busy`.
         """
         timeout = to_seconds("timeout", timeout)
         async with Events(self._native.ask(bytes, timeout)) as events:
             async for event in events:
-                if isinstance(event, AnswerEvent):
+                if is_answer(event):
                     yield event
 
     async def subscribe(self, subject: str) -> None:
@@ -289,6 +295,7 @@ class Group(GroupCalls):
         subject_message: Callable[[Node, str, bytes], object] | None = None,
         subject_request: Callable[[Node, str, bytes], Response | Awaitable[Response]] | None = None,
         presence: Callable[[PresenceEntry, bool], object] | None = None,
+        any_request: Callable[[Request], Response | Awaitable[Response]] | None = None,
         stop_on_error: bool = False,
     ) -> None:
         """Call these functions for what arrives, until the group or the cluster ends.
@@ -304,6 +311,8 @@ class Group(GroupCalls):
 
         A request handler can be a generator, whose parts the caller reads with `stream`. Its task
         is cancelled when the caller cancels the request, or when the request's timeout has passed.
+        `any_request(request)` gets the requests for which there is no other handler, with their
+        remaining time.
 
         The functions run one after the other. Only requests do not wait for each other, and for
         other functions no longer than 20 ms.
@@ -333,6 +342,7 @@ class Group(GroupCalls):
             presence,
             stop_on_error,
             self._log,
+            any_request and (lambda event: any_request(Request(self._native, event))),
         )
         with self._begin_serving():
             server = self._server = Server(self._native, self._events._reader, handlers)

@@ -11,8 +11,9 @@ from seafoam._duration import Duration, to_seconds
 from seafoam._group import GroupCalls, Receivers
 from seafoam._handlers import Handlers
 from seafoam._native import AnswerEvent, Events, NativeGroup, Node, PresenceEntry, Receipt
+from seafoam._parts import is_answer
 from seafoam._parts_blocking import Parts
-from seafoam._request import Request
+from seafoam._request_blocking import Request
 from seafoam._serve_threads import Server
 lazy from seafoam import Event
 lazy from seafoam._group_asyncio import Group as AsyncGroup
@@ -88,18 +89,19 @@ class Group(GroupCalls):
         The call yields one AnswerEvent for each member. That event contains an error if the member
         dies, leaves, rejects the request, or does not respond in time.
 
+        The call ends without an error only if each member has its event.
+
         `timeout` is in seconds; None waits without a limit.
 
-        Raises `payload_too_large`, `busy`.
+        Raises `timeout` if this node has not found its cluster in time; `payload_too_large`,
+        `busy`.
         """
         timeout = to_seconds("timeout", timeout)
         return self._answers(self._native.ask_blocking(bytes, timeout))
 
     def _answers(self, events: Events) -> Iterator[AnswerEvent]:
         """Yield the responses. As a method, the generator keeps the group from being collected."""
-        for event in events:
-            if isinstance(event, AnswerEvent):
-                yield event
+        yield from filter(is_answer, events)
 
     def serve(
         self,
@@ -264,7 +266,8 @@ class Group(GroupCalls):
 
         Raises `timeout` if the member has died, has left, is unreachable or did not respond in
         time; `not_available` if the member's application rejected the request; `busy` if 16,384
-        requests to the member are still unanswered; those of `send`.
+        requests to the member are still unanswered, or if the member is at the limit of
+        `set_max_requests`; those of `send`.
         """
         timeout = to_seconds("timeout", timeout)
         answer: builtins.bytes = self._native.request(node, bytes, timeout).wait()

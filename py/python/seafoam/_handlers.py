@@ -3,7 +3,7 @@
 from collections.abc import Callable, Generator
 from typing import Any, NamedTuple
 
-from seafoam._errors import failure
+from seafoam._errors import SeafoamError, failure
 from seafoam._native import (
     ClosedEvent,
     LaggedEvent,
@@ -102,7 +102,9 @@ def report(group: NativeGroup, log: ErrorLog, event: Event, error: BaseException
     """Pass the failure of a handler to the dispatcher, and log it."""
     node = getattr(event, "sender", None) or getattr(event, "node", None)
     origin = "" if node is None else node.name
-    reason = f"{type(error).__name__}: {error}"
-    line = group.fail(str(event.kind), origin, getattr(event, "id", 0), reason)
-    if line:  # otherwise the request was cancelled, and its handler has stopped for that reason
+    reason, code = f"{type(error).__name__}: {error}", 0
+    if isinstance(error, SeafoamError) and error.application_code is not None:
+        reason, code = error.message, error.application_code
+    line = group.fail(str(event.kind), origin, getattr(event, "id", 0), reason, code)
+    if line:  # otherwise the request was cancelled, or its handler has rejected it with a code
         log.write(error, "%s", line)

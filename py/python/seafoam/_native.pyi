@@ -8,6 +8,7 @@ from typing import Any, ClassVar, Final, Literal, Self, disjoint_base, final, ty
 from seafoam import Event
 from seafoam._arguments import Kinds, Payload
 from seafoam._duration import Duration, Remember
+from seafoam._errors import SeafoamError
 from seafoam._locks import HoldTimes
 from seafoam._words import NodeStatus, NodeRank, EventKind, LinkDirection, ErrorCode, LogLevel, ValidityState, ValidityBasis, TermQuality, LeaderScope, Profile, Hint, JoinReason, MapEventKind
 
@@ -61,7 +62,7 @@ class ClusterBase:
         ...
     def _check_delivery(self) -> None:
         r"""Raises if the last leave has not delivered messages, and no earlier call has reported that."""
-    def _close(self) -> Pending | None:
+    def _close(self, aborts: bool) -> Pending | None:
         r"""Returns None if the cluster is not running. If a start is in progress, the cluster closes
         when the start completes.
         """
@@ -580,6 +581,9 @@ class ClosedEvent(Record):
     @property
     def error(self) -> str | None:
         r"""Reason (`code: message`) if the cluster closed by itself, or None."""
+    @property
+    def failure(self) -> SeafoamError | None:
+        r"""The same reason as an exception, or None."""
 
 @final
 class MemberEvent(Record):
@@ -628,6 +632,9 @@ class AnswerEvent(Record):
     @property
     def error(self) -> str | None:
         r"""Reason (`code: message`) if there is no answer, or None."""
+    @property
+    def failure(self) -> SeafoamError | None:
+        r"""The same reason as an exception, or None."""
 
 @final
 class StateEvent(Record):
@@ -759,7 +766,11 @@ class NativeGroup:
         ...
     def respond(self, id: int, bytes: Payload) -> None:
         ...
-    def fail(self, kind: str, origin: str, id: int, reason: str) -> str:
+    def fail(self, kind: str, origin: str, id: int, reason: str, code: int) -> str:
+        ...
+    def remaining(self, id: int) -> float | None:
+        ...
+    def set_max_requests(self, count: int) -> None:
         ...
     def reject(self, id: int, reason: str | None) -> None:
         ...
@@ -1346,7 +1357,7 @@ class SignalMask:
         r"""Makes this the mask of the current thread."""
 
 def close_all() -> None:
-    r"""Closes every cluster of this process within one second, without announcing that the nodes leave.
+    r"""Closes every cluster of this process, without announcing that the nodes leave.
     Their last wills remain in force.
     """
 
@@ -1437,6 +1448,9 @@ class NativeRun:
         ...
     def progress(self) -> None:
         ...
+
+def track_tasks(variable: Any) -> None:
+    r"""Stores that context variable. Only the first call has an effect."""
 
 @final
 class SimCluster:
@@ -1695,6 +1709,8 @@ class Subscription:
         r"""Declares that the callback has handled all events that `drain` has returned."""
     def set_paused(self, is_paused: bool) -> None:
         r"""Declares whether the callback lets other work run before it handles the rest of these events."""
+    def note_last_event(self) -> None:
+        r"""Declares that the application gets the last event now."""
     def has_events(self) -> bool:
         r"""Returns whether events are waiting."""
     def close(self) -> None:
@@ -1755,4 +1771,4 @@ def vocabularies() -> list[str]:
 def install(members: Sequence[dict[int, Any]], exceptions: dict[int, Any]) -> None:
     r"""Stores the members of the enumerations, and the exceptions. Only the first call has an effect."""
 
-__all__ = ['VERSION', 'PING_NO_DATA', 'PING_TIMED_OUT', 'DATACENTER_NONE', 'NativeCaches', 'ClusterBase', 'ConfigKey', 'config_keys', 'StatusEvent', 'BroadcastEvent', 'MessageEvent', 'LeaderEvent', 'ValidityEvent', 'NodeEvent', 'ConflictEvent', 'LinkEvent', 'MergedEvent', 'DatacenterEvent', 'LaggedEvent', 'ClosedEvent', 'MemberEvent', 'RequestEvent', 'AnswerEvent', 'StateEvent', 'WorkEvent', 'SubjectMessageEvent', 'SubjectRequestEvent', 'PresenceEvent', 'PresenceEntry', 'NativeGroup', 'NativeJob', 'NativeKeyring', 'local_ip', 'generate_key', 'now_millis', 'LogReader', 'log', 'log_level', 'set_log_level', 'MapEntry', 'MapCounter', 'MapEvent', 'MapInfo', 'NativeMap', 'NativeMapLink', 'Node', 'Validity', 'Lease', 'Why', 'Receipt', 'JoinFailure', 'Joined', 'Pending', 'node_of_fields', 'record_of_fields', 'SignalMask', 'close_all', 'NativeRooms', 'NativeRunner', 'NativeRun', 'SimCluster', 'SimTicket', 'SimGroup', 'SimHold', 'Subscription', 'Events', 'list_tasks', 'WakeHub', 'vocabularies', 'install']
+__all__ = ['VERSION', 'PING_NO_DATA', 'PING_TIMED_OUT', 'DATACENTER_NONE', 'NativeCaches', 'ClusterBase', 'ConfigKey', 'config_keys', 'StatusEvent', 'BroadcastEvent', 'MessageEvent', 'LeaderEvent', 'ValidityEvent', 'NodeEvent', 'ConflictEvent', 'LinkEvent', 'MergedEvent', 'DatacenterEvent', 'LaggedEvent', 'ClosedEvent', 'MemberEvent', 'RequestEvent', 'AnswerEvent', 'StateEvent', 'WorkEvent', 'SubjectMessageEvent', 'SubjectRequestEvent', 'PresenceEvent', 'PresenceEntry', 'NativeGroup', 'NativeJob', 'NativeKeyring', 'local_ip', 'generate_key', 'now_millis', 'LogReader', 'log', 'log_level', 'set_log_level', 'MapEntry', 'MapCounter', 'MapEvent', 'MapInfo', 'NativeMap', 'NativeMapLink', 'Node', 'Validity', 'Lease', 'Why', 'Receipt', 'JoinFailure', 'Joined', 'Pending', 'node_of_fields', 'record_of_fields', 'SignalMask', 'close_all', 'NativeRooms', 'NativeRunner', 'NativeRun', 'track_tasks', 'SimCluster', 'SimTicket', 'SimGroup', 'SimHold', 'Subscription', 'Events', 'list_tasks', 'WakeHub', 'vocabularies', 'install']

@@ -1,9 +1,6 @@
-"""The request that the handler `any_request` receives on a thread."""
+"""The request that the handler `any_request` receives."""
 
-from seafoam._duration import Duration, to_seconds
-from seafoam._errors import SeafoamError
 from seafoam._native import NativeGroup, Node, RequestEvent, SubjectRequestEvent
-from seafoam._words import ErrorCode
 
 
 class Request:
@@ -19,20 +16,12 @@ class Request:
         self.bytes: bytes = event.bytes
         """The payload."""
 
-    def wait_cancelled(self, timeout: Duration | None = None) -> bool:
-        """Wait until the request is cancelled. Return false if it is not after `timeout`.
+    def remaining(self) -> float | None:
+        """Return the seconds until the caller's timeout, or None if it has none.
 
-        It is cancelled when its caller gives up or is gone, and when this cluster closes.
-        With a timeout of 0, the call only checks. Use it in place of `time.sleep`.
+        The result is 0 once the caller has given up. Pass it on as the timeout of further calls.
         """
-        timeout = to_seconds("timeout", timeout)
-        if timeout != 0:
-            try:
-                self._group.cancellation(self._id).wait_for(timeout)
-            except SeafoamError as error:
-                if error.code is not ErrorCode.CLOSED:
-                    raise
-        return self._group.is_cancelled(self._id)
+        return self._group.remaining(self._id)
 
 
-Request.__module__ = "seafoam.blocking"
+Request.__module__ = "seafoam"

@@ -2,7 +2,7 @@
 
 import asyncio
 import inspect
-from collections.abc import AsyncIterable, AsyncIterator, Generator, Iterator
+from collections.abc import AsyncIterable, Iterator
 from functools import partial
 from time import monotonic
 from typing import Any
@@ -68,15 +68,16 @@ class Responder:
         try:
             response = await returned if inspect.isawaitable(returned) else returned
             if not isinstance(response, (bytes, str)) and isinstance(response, _STREAMS):
-                await self._send_parts(request.id, response)
-                response = b""
+                response = await self._send_parts(request.id, response)
             self._group.respond(request.id, response)
         except Exception as error:  # noqa: BLE001 - a handler can raise anything
             report(self._group, self._log, request, error)
 
-    async def _send_parts(self, id: int, parts: AsyncIterable[Payload] | Iterator[Payload]) -> None:
-        """Send the parts of a response, and close their generator."""
-        source = aiter(parts) if isinstance(parts, AsyncIterable) else _asynchronous(parts)
+    async def _send_parts(
+        self, id: int, parts: AsyncIterable[Payload] | Iterator[Payload]
+    ) -> Payload:
+        """Send the parts of a response, and close their generator. Return its last part."""
+        source = aiter(parts) if isinstance(parts, AsyncIterable) else _Asynchronous(parts)
         slice_end = monotonic() + SLICE_SECONDS
         try:
             async for part in source:
@@ -94,6 +95,7 @@ class Responder:
             self._stopped.add(id)
             if hasattr(source, "aclose"):
                 await source.aclose()
+        return source.last if isinstance(source, _Asynchronous) else b""
 
     def _forget(self, id: int, returned: object, task: asyncio.Task[None]) -> None:
         """Clean up after a task, which may have been cancelled before its first step."""
@@ -105,10 +107,24 @@ class Responder:
                 returned.close()  # Python warns of one that has not started
 
 
-async def _asynchronous(parts: Iterator[Payload]) -> AsyncIterator[Payload]:
-    try:
-        for part in parts:
-            yield part
-    finally:
-        if isinstance(parts, Generator):
-            parts.close()
+class _Asynchronous:
+    """The parts of an iterator that does not wait."""
+
+    def __init__(self, parts: Iterator[Payload]) -> None:
+        self._parts = parts
+        self.last: Payload = b""
+        """What a generator has returned."""
+
+    def __aiter__(self) -> _Asynchronous:
+        return self
+
+    async def __anext__(self) -> Payload:
+        try:
+            return next(self._parts)
+        except StopIteration as end:
+            self.last = b"" if end.value is None else end.value
+            raise StopAsyncIteration from None
+
+    async def aclose(self) -> None:
+        if hasattr(self._parts, "close"):
+            self._parts.close()

@@ -2,7 +2,9 @@
 
 import asyncio
 import inspect
-from contextvars import copy_context
+import types
+from collections.abc import Awaitable, Generator
+from contextvars import Context, copy_context
 from typing import Any
 
 from seafoam._events import Reader
@@ -76,18 +78,23 @@ class Server:
             for event in reader.ready:
                 try:
                     if type(event) is MessageEvent:  # a failing `isinstance` is much slower
-                        returned = None if message is None else message(event.sender, event.bytes)
-                        if returned is not None and inspect.isawaitable(returned):
-                            await returned
+                        if message is not None:
+                            context = copy_context()
+                            returned = context.run(message, event.sender, event.bytes)
+                            if returned is not None and inspect.isawaitable(returned):
+                                await _await_in(context, returned)
                     elif type(event) is SubjectMessageEvent:
                         if subject_message is not None:
-                            returned = subject_message(event.sender, event.subject, event.bytes)
+                            context = copy_context()
+                            returned = context.run(
+                                subject_message, event.sender, event.subject, event.bytes
+                            )
                             if returned is not None and inspect.isawaitable(returned):
-                                await returned
+                                await _await_in(context, returned)
                     elif type(event) is RequestEvent or type(event) is SubjectRequestEvent:
                         copy_context().run(self._responder.start, event, self._handlers)
                     else:
-                        await self._handle(event)
+                        await _await_in(copy_context(), self._handle(event))
                 except (Exception, asyncio.CancelledError) as error:
                     # Otherwise only what a handler awaited was cancelled.
                     if isinstance(error, asyncio.CancelledError) and self.task.cancelling():
@@ -111,3 +118,24 @@ class Server:
             except StopIteration:
                 return
             done = await returned if inspect.isawaitable(returned) else returned
+
+
+@types.coroutine
+def _await_in(context: Context, awaitable: Awaitable[object]) -> Generator[Any, Any]:
+    """Await a handler in a context of its own. A task would cost a turn of the event loop."""
+    steps = awaitable if isinstance(awaitable, types.CoroutineType) else _as_coroutine(awaitable)
+    resume: Any = steps.send
+    value = None
+    while True:
+        try:
+            request = context.run(resume, value)
+        except StopIteration:
+            return
+        try:
+            resume, value = steps.send, (yield request)
+        except BaseException as error:  # noqa: BLE001 - the handler gets it
+            resume, value = steps.throw, error
+
+
+async def _as_coroutine(awaitable: Awaitable[object]) -> None:
+    await awaitable

@@ -24,7 +24,9 @@ from seafoam._native import (
     RequestEvent,
     SubjectMessageEvent,
     SubjectRequestEvent,
+    WorkEvent,
 )
+from seafoam._parts_blocking import Parts
 from seafoam._threads import Thread, as_application
 from seafoam._work import continue_here
 lazy from seafoam import Event
@@ -42,6 +44,8 @@ class Server:
         self._group, self._events, self._handlers = group, events, handlers
         self._context, self._pid = copy_context(), os.getpid()
         self._failure: Exception | None = None
+        self._relayed: dict[int, Parts] = {}
+        """The streams that handlers have returned. Unlike a generator, any thread can close one."""
         self._turn = threading.Lock()
         """Lets one thread read, so that a request wakes only the thread that handles it."""
         self._idle_lock = threading.Lock()
@@ -81,14 +85,15 @@ class Server:
             try:
                 if type(event) is MessageEvent:  # a failing `isinstance` is much slower
                     if message is not None:
-                        message(event.sender, event.bytes)
+                        copy_context().run(message, event.sender, event.bytes)
                 elif type(event) is SubjectMessageEvent:
                     if subject_message is not None:
-                        subject_message(event.sender, event.subject, event.bytes)
+                        context = copy_context()
+                        context.run(subject_message, event.sender, event.subject, event.bytes)
                 elif type(event) is RequestEvent or type(event) is SubjectRequestEvent:
-                    self._respond(event, Exception)
+                    copy_context().run(self._respond, event, Exception)
                 else:
-                    self._handle(event)
+                    copy_context().run(self._handle, event)
             except Exception as error:  # noqa: BLE001 - a handler can raise anything
                 fail(self._group, self._handlers, event, error)
                 if self._handlers.stop_on_error:
@@ -112,7 +117,11 @@ class Server:
     def _serve_overdue(self, overdue: Events) -> None:
         """Respond to requests that slow handlers would delay. Another thread reads meanwhile."""
         while (event := self._read(overdue)) is not None:
-            if isinstance(event, REQUEST_EVENTS) and self._replace_reader(overdue, event):
+            if isinstance(event, WorkEvent):  # here, the notice to stop a handler
+                if (parts := self._relayed.get(event.id)) is not None:
+                    self._group.is_cancelled(event.id)  # the handler's error is then no failure
+                    parts.close()
+            elif isinstance(event, REQUEST_EVENTS) and self._replace_reader(overdue, event):
                 context = self._context.copy()
                 context.run(continue_here)
                 context.run(as_application(self._respond), event)
@@ -153,17 +162,23 @@ class Server:
             elif type(response) is bytes or not isinstance(response, Iterator):
                 self._group.respond(request.id, response)
             else:
-                self._send_parts(request.id, response)
-                self._group.respond(request.id, b"")
+                self._group.respond(request.id, self._send_parts(request.id, response))
         except caught as error:
             report(self._group, self._handlers.log, request, error)
 
-    def _send_parts(self, id: int, parts: Iterator[Payload]) -> None:
-        """Send the parts of a response, and close their generator."""
+    def _send_parts(self, id: int, parts: Iterator[Payload]) -> Payload:
+        """Send the parts of a response, and close their generator. Return its last part."""
         try:
-            for part in parts:
-                if not self._group.part(id, part):
+            if isinstance(parts, Parts):
+                self._relayed[id] = parts
+                if self._group.is_cancelled(id):  # the notice can have come before the entry
+                    parts.close()
+            while True:
+                if not self._group.part(id, next(parts)):
                     self._group.room(id).wait()
+        except StopIteration as end:
+            return b"" if end.value is None else end.value
         finally:
+            self._relayed.pop(id, None)
             if hasattr(parts, "close"):
                 parts.close()

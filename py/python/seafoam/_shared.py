@@ -4,9 +4,10 @@ import atexit
 import sys
 import threading
 from collections.abc import Callable, Iterator
+from contextlib import suppress
 from typing import Any, Unpack
 
-from seafoam._errors import SeafoamError
+from seafoam._errors import SeafoamError, SeafoamTimeoutError
 from seafoam._forked import call_in_child
 from seafoam._log import records
 from seafoam._words import ErrorCode
@@ -123,7 +124,8 @@ def leave() -> None:
             if error.code is not ErrorCode.CLOSED:
                 records.warning("the node closes before its leave is complete: %s", error)
         finally:
-            running.cluster.close()
+            with suppress(SeafoamTimeoutError):  # the node has logged the loss of messages
+                running.cluster.close()
 
 
 def _leave_at_exit() -> None:

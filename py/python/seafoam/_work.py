@@ -14,7 +14,7 @@ from contextvars import ContextVar
 from typing import Literal, NamedTuple
 from weakref import WeakValueDictionary, ref
 
-from seafoam._native import NativeRun, Pending
+from seafoam._native import NativeRun, Pending, track_tasks
 lazy from seafoam._locks import BaseLock
 
 type Kind = Literal["lead", "job", "task", "lock", "keys", "call"]
@@ -51,6 +51,9 @@ class _Frame(NamedTuple):
 
 _NO_FRAME = _Frame((), [])
 _frame = ContextVar("seafoam_work", default=_NO_FRAME)
+_tasks = ContextVar[tuple[ref[NativeRun], ...]]("seafoam_tasks", default=())
+"""The runs of the tasks from which the code descends. A shutdown can cut off their input."""
+track_tasks(_tasks)
 
 
 def _place() -> object:
@@ -81,6 +84,8 @@ class Work:
         self.owner, self.hold = owner, hold
         self.rank, self.is_open, self.is_waiting = next_rank(), True, False
         continue_here((*entered(), self))
+        if hold.kind == "task" and hold.run is not None:
+            _tasks.set((*(run for run in _tasks.get() if run() is not None), ref(hold.run)))
 
     def note_stop(self) -> None:
         """Note that the work has seen a stop, so that its return does not prove success."""

@@ -7,7 +7,7 @@ every wait of the main thread within 200 ms.
 import selectors
 import threading
 from collections.abc import Callable, Sequence
-from contextlib import nullcontext
+from contextlib import nullcontext, suppress
 from datetime import datetime
 from functools import cached_property
 from types import TracebackType
@@ -38,7 +38,7 @@ from seafoam._native import (
 )
 from seafoam._options import LiveSetters, Options
 from seafoam._parts_blocking import Parts
-from seafoam._request import Request
+from seafoam._request_blocking import Request
 from seafoam._runs import Overlap, timestamp
 from seafoam._runs_blocking import Run, Worker
 from seafoam._tenure import Standing, role_of, wait_for_lease
@@ -161,29 +161,45 @@ class Cluster(OwnLogger, LiveSetters):
         return self._other_form(AsyncCluster)
 
     def close(self) -> None:
-        """Stop the node and release its sockets, timers and threads.
+        """Deliver the queued messages, stops the node, and release its resources.
 
-        Without an earlier `leave`, the other members report the node as DEAD. If a leave is still
-        in progress, the node takes up to 500 ms more to announce it to the members. Broadcasts that
-        were sent after the leave, and releases of locks that nobody has waited for, are delivered
-        within the same 500 ms.
+        The call waits up to 5 s until the healthy members have the messages, responses and
+        broadcasts that this node has accepted. Without an earlier `leave`, the other members then
+        report the node as DEAD. If a leave is still in progress, the node takes up to 500 ms more
+        to announce it to the members. Broadcasts that were sent after the leave, and releases of
+        locks that nobody has waited for, are delivered within the same 500 ms.
 
         The call does not wait for the application's work to stop. A node whose lead, job, exclusive
         key, task or lock is still in use keeps renewing it in the background, and leaves when that
         work has ended. Until then it keeps its port and `state_dir`, but never keeps the process
         from exiting.
 
-        Closing takes much less than a second, or up to 2 s if the disk of `state_dir` does not
+        The rest takes much less than a second, or up to 2 s if the disk of `state_dir` does not
         respond. Calls that are still waiting, and all later calls, fail with `closed`.
         Subscriptions end with a ClosedEvent. Callbacks have up to 1 s to handle the events that are
         still queued, and are not called afterwards. It is safe to close the cluster more than once,
         and to close it from a callback.
+
+        Raises `timeout` if messages were not delivered, unless `leave` has reported that. After a
+        timeout, the cluster is closed nevertheless.
         """
-        pending = self._close()
-        if pending is not None:
-            pending.wait()
-        if self._dispatcher is not None:
-            self._dispatcher.join()
+        self._stop(aborts=False)
+
+    def abort(self) -> None:
+        """Stop the node as a crash would, for tests.
+
+        The call does what `close` does, but drops the queued messages.
+        """
+        self._stop(aborts=True)
+
+    def _stop(self, *, aborts: bool) -> None:
+        pending = self._close(aborts)
+        try:
+            if pending is not None:
+                pending.wait()
+        finally:
+            if self._dispatcher is not None:
+                self._dispatcher.join()
 
     @overload
     def broadcast(self, bytes: Payload) -> str: ...
@@ -454,7 +470,9 @@ class Cluster(OwnLogger, LiveSetters):
             except SeafoamError as failure:
                 records.debug("leaving before close: %s", failure)
             finally:
-                self.close()
+                # The exception of the block is the more important one.
+                with nullcontext() if has_succeeded(error) else suppress(SeafoamTimeoutError):
+                    self.close()
             if has_succeeded(error):
                 self._check_delivery()
 

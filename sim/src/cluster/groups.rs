@@ -4,11 +4,13 @@ use std::collections::VecDeque;
 use std::sync::Arc;
 use std::time::Duration;
 
+use seafoam_proto::unstable::{GroupMessage, Response, Target};
 use seafoam_proto::{Engine, Error, ErrorCode, GroupEvent, Node, Result, Time};
 
 use super::Cluster;
 use super::calls::Ticket;
 use super::story::{EVENTS_KEPT, micros};
+use crate::Sending;
 use crate::happening::SeenInGroup;
 
 /// The membership of one node in a group. [`Cluster::join_group`] returns it.
@@ -183,7 +185,8 @@ impl Cluster {
     /// `payload_too_large`, `busy`, `closed`.
     pub fn publish_to(&mut self, group: Group, names: &[&str], bytes: &[u8]) -> Result<Ticket> {
         self.ask_in_group(group, |engine, now, id, ticket| {
-            engine.send_to_part_of_group(now, (id, names), &[bytes.into()], Some((ticket, None)))
+            let message = GroupMessage::new(Target::members(names), bytes, Response::None);
+            engine.send_message(now, id, message, Some((ticket, None)))
         })
     }
 

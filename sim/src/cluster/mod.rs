@@ -241,7 +241,9 @@ impl Cluster {
         }
         for (number, notice) in std::mem::take(&mut self.world.notices) {
             match notice {
-                Notice::Sent { ticket, acknowledged } => self.tickets.sent(ticket, acknowledged),
+                Notice::Sent { ticket, acknowledged, .. } => {
+                    self.tickets.sent(ticket, acknowledged);
+                }
                 Notice::Resigned { ticket, done } => self.tickets.resigned(ticket, done),
                 Notice::GroupSent { ticket, missing, .. } => {
                     self.tickets.sent_to_group(ticket, &missing);

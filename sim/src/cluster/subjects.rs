@@ -3,11 +3,12 @@
 use std::time::Duration;
 
 use seafoam_proto::Result;
-use seafoam_proto::unstable::{SubjectCall, SubjectMessage};
+use seafoam_proto::unstable::{GroupMessage, Response, SubjectCall, Target};
 
 use super::Cluster;
 use super::calls::Ticket;
 use super::groups::Group;
+use crate::Sending;
 
 /// Subjects and presence. Each call has the effect and the errors of the real one with its name. Those that wait
 /// return a ticket for the [outcome](Self::outcome).
@@ -24,9 +25,9 @@ impl Cluster {
 
     /// Sends a message to the other members that have subscribed to a subject.
     pub fn publish_subject(&mut self, group: Group, subject: &str, bytes: &[u8]) -> Result<Ticket> {
-        let message = SubjectMessage::new(subject, bytes)?;
+        let message = GroupMessage::new(Target::Subject(subject.into()), bytes, Response::None);
         self.ask_in_group(group, |engine, now, id, ticket| {
-            engine.send_to_subject(now, id, &message, Some(ticket), None)
+            engine.send_message(now, id, message, Some((ticket, None)))
         })
     }
 
@@ -38,7 +39,10 @@ impl Cluster {
         bytes: &[u8],
         timeout: Duration,
     ) -> Result<Ticket> {
-        self.wait_for(group, |ticket| SubjectCall::Request { subject, bytes, ticket, timeout })
+        let request = GroupMessage::new(Target::Subject(subject.into()), bytes, Response::Whole);
+        self.ask_in_group(group, |engine, now, id, ticket| {
+            engine.send_message(now, id, request, Some((ticket, Some(timeout))))
+        })
     }
 
     /// Adds a presence entry, or replaces its value.

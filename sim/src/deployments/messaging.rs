@@ -9,6 +9,7 @@ use super::checkers::{Check, Verdict};
 use super::drawn::{Control, Mode};
 use super::platform::{Platform, Role};
 use super::rollouts::Kind;
+use crate::Sending;
 use crate::happening::SeenInGroup;
 use crate::world::World;
 

@@ -8,6 +8,7 @@ use crate::reachability::CUTS;
 use crate::steps::Steps;
 use crate::support::{millis, name_of, plain, seconds, seeds, seeds_of_kinds};
 use seafoam_proto::{GroupEvent, Notice};
+use seafoam_sim::Sending;
 use seafoam_sim::{Delay, Random, World};
 
 /// Programs whose state is a set of numbers. They learn of new ones by messages.

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use seafoam_proto::{Config, GroupEvent, NodeStatus, Notice};
+use seafoam_sim::Sending;
 use seafoam_sim::{Delay, Random, World};
 
 use crate::steps::Steps;

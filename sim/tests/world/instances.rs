@@ -11,6 +11,7 @@ use crate::task_calls::{Call, one_machine, running};
 use seafoam_proto::api::task::LockOptions;
 use seafoam_proto::unstable::{RunStatus, name_wait};
 use seafoam_proto::{Config, ErrorCode, Event, NodeStatus, Notice};
+use seafoam_sim::Sending;
 use seafoam_sim::World;
 
 const TWIN: &str = "twin";

@@ -7,6 +7,7 @@ use crate::groups::{chat, join};
 use crate::steps::Steps;
 use crate::support::{millis, plain, seconds, seeds};
 use seafoam_proto::{ErrorCode, EventKind, GroupEvent, NodeStatus, Notice};
+use seafoam_sim::Sending;
 use seafoam_sim::{Random, World};
 
 fn post(world: &mut World, node: usize, group: u64, count: usize, length: usize) {

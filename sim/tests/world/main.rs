@@ -50,6 +50,7 @@ mod map_faults;
 mod maps;
 mod matrix;
 mod members;
+mod message_endings;
 mod messages;
 mod mixed_settings;
 mod moving;

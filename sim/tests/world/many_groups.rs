@@ -10,6 +10,7 @@ use crate::steps::Steps;
 use crate::support::{listing, millis, plain, seconds, started};
 use seafoam_proto::GroupEvent;
 use seafoam_proto::unstable::group_visits;
+use seafoam_sim::Sending;
 use seafoam_sim::{Delay, World};
 
 fn name(number: usize) -> String {

@@ -154,7 +154,7 @@ fn received(world: &World, by: usize) -> Vec<(String, Vec<u8>)> {
 
 fn outcome(world: &World, from: usize, wanted: u64) -> Option<bool> {
     world.notices.iter().find_map(|(by, notice)| match notice {
-        Notice::Sent { ticket, acknowledged } if *by == from && *ticket == wanted => {
+        Notice::Sent { ticket, acknowledged, .. } if *by == from && *ticket == wanted => {
             Some(*acknowledged)
         }
         _ => None,

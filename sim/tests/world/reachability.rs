@@ -5,8 +5,9 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use seafoam_proto::unstable::{LinkFault, SubjectCall, SubjectMessage};
+use seafoam_proto::unstable::{GroupMessage, LinkFault, Response, SubjectCall, Target};
 use seafoam_proto::{Config, Engine, Event, GroupEvent, NodeStatus, Notice, Result, Time};
+use seafoam_sim::Sending;
 use seafoam_sim::{Network, World};
 
 use crate::groups::join;
@@ -44,13 +45,8 @@ const CALLS: [(&str, u64, Call); 11] = [
     ("publish", 4000, publish),
     ("send", 12_000, send),
     ("publish_subject", 4000, |engine, now, group| {
-        engine.send_to_subject(
-            now,
-            group,
-            &SubjectMessage::new("far", &MESSAGE)?,
-            Some(TICKET),
-            None,
-        )
+        let message = GroupMessage::new(Target::Subject("far".into()), &MESSAGE, Response::None);
+        engine.send_message(now, group, message, Some((TICKET, None)))
     }),
     ("subscribe", 4000, |engine, now, group| {
         engine.subject_call(now, group, SubjectCall::Subscribe { pattern: "a", ticket: TICKET })
@@ -64,9 +60,8 @@ const CALLS: [(&str, u64, Call); 11] = [
     }),
     ("request", 12_000, request),
     ("request_subject", 12_000, |engine, now, group| {
-        let call =
-            SubjectCall::Request { subject: "far", bytes: &MESSAGE, ticket: TICKET, timeout: HOUR };
-        engine.subject_call(now, group, call)
+        let request = GroupMessage::new(Target::Subject("far".into()), &MESSAGE, Response::Whole);
+        engine.send_message(now, group, request, Some((TICKET, Some(HOUR))))
     }),
     ("send to a node", 5000, |engine, now, _| engine.send_to(now, &far(), &MESSAGE, TICKET)),
     ("broadcast_with_receipt", 2000, |engine, now, _| {

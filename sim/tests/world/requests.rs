@@ -4,11 +4,13 @@
 
 use std::time::Duration;
 
+use seafoam_proto::unstable::GroupMessage;
 use seafoam_proto::{ErrorCode, GroupEvent, Notice, limits};
 
 use crate::steps::Steps;
 use crate::subjects::{Chat, LONG, MOMENT};
 use crate::support::{millis, name_of, seconds};
+use seafoam_sim::Sending;
 
 impl Chat {
     fn ask(&mut self, from: usize, to: Option<usize>) -> Result<(), ErrorCode> {
@@ -79,9 +81,9 @@ fn messages_with_a_timeout_for_one_member_do_not_block_those_for_others() {
         chat.ticket += 1;
         let (name, call) = (name_of(to), (chat.ticket, Some(LONG)));
         let to = (chat.groups[0], Some(name.as_str()));
-        chat.world
-            .command(0, |engine, now| engine.send_to_group_within(now, to, &[[].into()], call))
-            == Some(Ok(()))
+        chat.world.command(0, |engine, now| {
+            engine.send_message(now, to.0, GroupMessage::batch(to.1, &[[].into()]), Some(call))
+        }) == Some(Ok(()))
     };
     assert!((0..limits::GROUP_REQUESTS).all(|_| send(&mut chat, 1)));
     assert!(!send(&mut chat, 1));

@@ -5,12 +5,13 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use seafoam_proto::unstable::{RequestCall, SubjectCall};
+use seafoam_proto::unstable::{GroupMessage, Response, SubjectCall, Target};
 use seafoam_proto::{ErrorCode, GroupEvent, Notice, limits};
 
 use crate::steps::Steps;
 use crate::subjects::{Chat, LONG, MOMENT};
 use crate::support::{millis, name_of, seconds};
+use seafoam_sim::Sending;
 
 /// The length of a part of which 16 fill the window.
 const PART_BYTES: usize = limits::STREAM_WINDOW_BYTES / 16 - limits::GROUP_ITEM_BYTES;
@@ -30,7 +31,7 @@ struct Call {
 
 impl Chat {
     /// Creates a group whose applications reply to every request.
-    fn served(count: usize) -> Self {
+    pub(crate) fn served(count: usize) -> Self {
         let mut chat = Self::new(count);
         for (node, group) in chat.groups.iter().enumerate() {
             chat.world.command(node, |engine, _| engine.serve_group(*group));
@@ -45,10 +46,12 @@ impl Chat {
         timeout: Duration,
     ) -> Result<u64, ErrorCode> {
         self.ticket += 1;
-        let (name, call) = (name_of(node), RequestCall { ticket: self.ticket, timeout, is_stream });
-        let to = (self.groups[0], Some(name.as_str()));
-        let sent =
-            self.world.command(0, |engine, now| engine.request_in_group(now, to, b"call", call));
+        let (name, call) = (name_of(node), Some((self.ticket, Some(timeout))));
+        let response = if is_stream { Response::Parts } else { Response::Whole };
+        let request = GroupMessage::new(Target::of(Some(&name)), b"call", response);
+        let sent = self
+            .world
+            .command(0, |engine, now| engine.send_message(now, self.groups[0], request, call));
         sent.expect("it runs").map(|()| self.ticket).map_err(|error| error.code())
     }
 
@@ -457,12 +460,10 @@ fn a_handler_can_use_its_group_during_a_leave() {
         assert!(chat.subscribe(2, "new", LONG));
         assert_eq!(chat.announce(1, "key"), Ok(()));
         assert_eq!(chat.call(1, |ticket| SubjectCall::List { pattern: "room", ticket }), Ok(()));
-        let (subject, bytes, timeout) = ("new", &b""[..], seconds(1));
-        let to_subject = |ticket| SubjectCall::Request { subject, bytes, ticket, timeout };
-        assert_eq!(chat.call(1, to_subject), Ok(()));
-        let (name, own) = (name_of(1), RequestCall { ticket: 99, timeout, is_stream: false });
+        assert_eq!(chat.request_from(1, "new", seconds(1)), Ok(()));
+        let name = name_of(1);
         let to = (chat.groups[1], Some(name.as_str()));
-        chat.world.call(1, |engine, now| engine.request_in_group(now, to, b"", own));
+        chat.world.call(1, |engine, now| engine.ask_group(now, to, &[].into(), (99, seconds(1))));
         chat.world.run(MOMENT);
         let seen = chat.world.seen_in_groups.iter().rev();
         let mut requests = seen.filter_map(|seen| match seen.event {
@@ -477,4 +478,44 @@ fn a_handler_can_use_its_group_during_a_leave() {
         assert_eq!(call.end, Some(Ok(())));
         assert!(chat.world.engine(1).is_none_or(|engine| engine.joined_group("chat").is_none()));
     }
+}
+
+#[test]
+fn unread_streams_have_a_total_limit_and_stop_no_other() {
+    for node in [0, 1] {
+        let mut chat = Chat::served(2);
+        let mut unread = 0;
+        for _ in 0..100 {
+            let mut call = chat.begin(node, true, seconds(3600));
+            chat.use_credit(&mut call);
+            unread += usize::from(call.sent) * PART_BYTES;
+        }
+        // Beyond the limit, each stream has one part.
+        assert!((limits::STREAMS_BYTES..limits::STREAMS_BYTES + 40 * PART_BYTES).contains(&unread));
+        let mut read = chat.begin(node, true, seconds(3600));
+        for _ in 0..5 {
+            chat.use_credit(&mut read);
+            chat.receive(&mut read, seconds(2));
+            chat.read_parts(&mut read);
+            assert_eq!(chat.signals(&read, MOMENT), (0, 1));
+        }
+        chat.end(&read, Ok(b""));
+        chat.receive(&mut read, seconds(2));
+        read.assert_whole();
+    }
+}
+
+#[test]
+fn a_cancelled_request_counts_for_the_limit_until_its_handler_has_ended() {
+    let mut chat = Chat::served(2);
+    chat.world.call(1, |engine, now| engine.set_max_requests(now, chat.groups[1], 1));
+    let first = chat.begin(1, false, LONG);
+    chat.cancel_request(first.ticket);
+    chat.world.run(MOMENT);
+    let ticket = chat.send_request(1, false, LONG).expect("it is sent");
+    let mut second = Call { ticket, parts: Vec::new(), ..first };
+    chat.receive(&mut second, MOMENT);
+    assert_eq!(second.end, Some(Err(ErrorCode::Busy)));
+    chat.end(&first, Ok(b""));
+    chat.begin(1, false, LONG);
 }

@@ -5,8 +5,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use seafoam_proto::unstable::{SubjectCall, SubjectMessage};
+use seafoam_proto::unstable::{GroupMessage, Response, SubjectCall, Target};
 use seafoam_proto::{GroupEvent, Notice, limits};
+use seafoam_sim::Sending;
 use seafoam_sim::{Delay, Random, World};
 
 use crate::groups::{chat, join};
@@ -99,9 +100,10 @@ impl Run {
         self.number += 1;
         let number = self.number;
         self.note(node, format_args!("sends {number} to {subject}"));
-        let message = SubjectMessage::new(subject, &self.number.to_le_bytes()).expect("valid");
+        let bytes = number.to_le_bytes();
+        let message = GroupMessage::new(Target::Subject(subject.into()), &bytes, Response::None);
         let (group, met) = (self.all[node].group, self.all[node].met.clone());
-        self.world.call(node, |it, now| it.send_to_subject(now, group, &message, None, None));
+        self.world.call(node, |it, now| it.send_message(now, group, message, None));
         for (index, other) in self.all.iter_mut().enumerate() {
             for (pattern, (ticket, known)) in &other.subscriptions {
                 let is_complete =
@@ -170,7 +172,13 @@ impl Run {
                 self.all[other].hangs = true;
                 let (name, filler) = (name_of(other), vec![0; limits::SUBSCRIPTION_BYTES]);
                 self.world.command(node, |it, now| {
-                    it.send_to_part_of_group(now, (group, &[&name]), &[filler.into()], None)
+                    let to = Target::Members(vec![name.into()]);
+                    it.send_message(
+                        now,
+                        group,
+                        GroupMessage::new(to, &filler, Response::None),
+                        None,
+                    )
                 });
             }
             0..=2 => self.all[node].hangs = false,
@@ -195,7 +203,7 @@ impl Run {
 
     fn observe(&mut self) {
         for (node, notice) in std::mem::take(&mut self.world.notices) {
-            if let Notice::Sent { ticket, acknowledged: true } = notice {
+            if let Notice::Sent { ticket, acknowledged: true, .. } = notice {
                 self.all[node].pending.remove(&ticket);
                 self.note(node, format_args!("{ticket} is complete"));
             }

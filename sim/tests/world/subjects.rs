@@ -4,8 +4,9 @@
 
 use std::time::Duration;
 
-use seafoam_proto::unstable::{SubjectCall, SubjectMessage};
+use seafoam_proto::unstable::{GroupMessage, Response, SubjectCall, Target};
 use seafoam_proto::{ErrorCode, GroupEvent, Notice, limits};
+use seafoam_sim::Sending;
 use seafoam_sim::World;
 
 use crate::groups::{chat, join};
@@ -42,7 +43,8 @@ impl Chat {
     pub(crate) fn subscribe(&mut self, node: usize, pattern: &str, within: Duration) -> bool {
         let mut checked = self.world.notices.len();
         assert_eq!(self.call(node, |ticket| SubjectCall::Subscribe { pattern, ticket }), Ok(()));
-        let done = (node, Notice::Sent { ticket: self.ticket, acknowledged: true });
+        let done =
+            (node, Notice::Sent { ticket: self.ticket, acknowledged: true, is_member_gone: false });
         self.world.run_until(within, |world| {
             let from = std::mem::replace(&mut checked, world.notices.len());
             world.notices[from..].contains(&done)
@@ -54,18 +56,30 @@ impl Chat {
     }
 
     pub(crate) fn request(&mut self, subject: &str) -> Result<(), ErrorCode> {
-        self.call(0, |ticket| SubjectCall::Request { subject, bytes: b"", ticket, timeout: LONG })
+        self.request_from(0, subject, LONG)
+    }
+
+    pub(crate) fn request_from(
+        &mut self,
+        node: usize,
+        subject: &str,
+        timeout: Duration,
+    ) -> Result<(), ErrorCode> {
+        self.ticket += 1;
+        let (group, call) = (self.groups[node], Some((self.ticket, Some(timeout))));
+        let request = GroupMessage::new(Target::Subject(subject.into()), b"", Response::Whole);
+        let sent =
+            self.world.command(node, |engine, now| engine.send_message(now, group, request, call));
+        sent.expect("it runs").map_err(|error| error.code())
     }
 
     /// Returns the number of members to which the message is sent.
     pub(crate) fn post(&mut self, node: usize, subject: &str, length: usize) -> u64 {
-        let message = SubjectMessage::new(subject, &vec![0; length]).expect("valid");
+        let bytes = vec![0; length];
+        let message = GroupMessage::new(Target::Subject(subject.into()), &bytes, Response::None);
         let sent = self.world.command(node, |engine, now| {
             let before = engine.stats().messages_sent;
-            assert_eq!(
-                engine.send_to_subject(now, self.groups[node], &message, None, None),
-                Ok(())
-            );
+            assert_eq!(engine.send_message(now, self.groups[node], message, None), Ok(()));
             engine.stats().messages_sent - before
         });
         sent.expect("it runs")

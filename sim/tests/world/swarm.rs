@@ -204,7 +204,7 @@ fn the_payload_checkers_detect_duplicates_losses_and_inventions() {
     made.told(1, message.clone());
     made.told(1, message);
     assert_eq!(made.found(), ["message at most once"]);
-    let outcome = Notice::Sent { ticket: 6, acknowledged: true };
+    let outcome = Notice::Sent { ticket: 6, acknowledged: true, is_member_gone: false };
     let lost = Sent { at: Time::ZERO, from: (0, 1), wanted: Vec::new(), bytes: payload(6, 20) };
     made.checkers.facts.messages.insert(6, lost);
     made.happens(0, Happening::Told(outcome));

@@ -1,11 +1,11 @@
 //! Steps of the target `groups`: calls for locks and tasks, and the rarer calls of the runtime.
 
-use std::sync::Arc;
 use std::time::Duration;
 
 use seafoam_proto::About;
 use seafoam_proto::api::task::{LockOptions, TaskOptions};
 use seafoam_proto::unstable::RunId;
+use seafoam_proto::unstable::{GroupCall, GroupMessage, Response, Target};
 use seafoam_proto::wire::{MemberRecord, Message, Record, Status};
 
 use crate::packets::{SPEAKERS, encode, home, speaker};
@@ -47,8 +47,13 @@ pub fn rare(source: &mut Source<'_>, world: &mut World, connection: u64) {
     let (timeout, flag) = (source.pick(&TIMES), source.any());
     match source.below(12) {
         0 => world.command(|engine, now| {
-            let payloads = [Arc::from([3; 5])];
-            engine.send_to_group_within(now, (group, None), &payloads, (ticket, Some(timeout)))
+            let message = GroupMessage::new(Target::All, &[3; 5], Response::None)?;
+            engine.send_in_group(
+                now,
+                group,
+                &message,
+                Some(GroupCall { ticket, timeout: Some(timeout) }),
+            )
         }),
         1 => world.command(|engine, now| engine.leave_group(now, group)),
         2 => world.command(|engine, now| engine.end_work_wait(now, group, flag)),

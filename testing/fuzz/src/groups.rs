@@ -6,8 +6,10 @@ use std::time::Duration;
 
 use seafoam_proto::unstable::HoldKey;
 use seafoam_proto::unstable::RunId;
+use seafoam_proto::unstable::{GroupCall, GroupMessage, Response, Target};
 use seafoam_proto::wire::{FrameWriter, MemberRecord, Message, Record, Status};
 use seafoam_proto::{Config, GroupFlow, GroupFrame, GroupFrameKind, GroupRun, StreamFailure, Time};
+use seafoam_proto::{Engine, Result};
 
 use crate::calls;
 use crate::packets::{self, encode, home, speaker};
@@ -256,8 +258,8 @@ impl Player<'_> {
         }
         let joined = self.world.call(|engine, now| {
             match choice {
-                0 => engine.send_to_group(now, (group, None), &[payload], ticket),
-                2 => engine.ask_group(now, (group, None), &payload, (ticket, second)),
+                0 => send(engine, now, group, &payload, (ticket, None)),
+                2 => send(engine, now, group, &payload, (ticket, Some(second))),
                 3 => engine.reply(now, event, if flag { Ok(payload) } else { Err("no") }),
                 5 => engine.share_work(now, group, keys, 1),
                 6 => engine.share_work_exclusively(now, group, keys, 1),
@@ -279,4 +281,17 @@ fn stream(message: &Message, piece: &[u8]) -> Vec<u8> {
     writer.push(&Record::Piece(piece.into()));
     writer.finish();
     bytes
+}
+
+/// Sends a message to all other members, or a request if the call has a timeout.
+pub(crate) fn send(
+    engine: &mut Engine,
+    now: Time,
+    group: u64,
+    bytes: &[u8],
+    (ticket, timeout): (u64, Option<Duration>),
+) -> Result<()> {
+    let response = timeout.map_or(Response::None, |_| Response::Whole);
+    let message = GroupMessage::new(Target::All, bytes, response)?;
+    engine.send_in_group(now, group, &message, Some(GroupCall { ticket, timeout }))
 }

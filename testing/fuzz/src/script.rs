@@ -225,12 +225,12 @@ fn speak_in_group(source: &mut Source<'_>, world: &mut World) {
         return world.datagram(packets::home(0), &bytes);
     }
     let (group, ticket) = (world.group, source.any::<u8>().into());
-    let bytes = vec![b'x'; source.pick(&[5, 0, 900, 30_000])].into();
-    let until = (ticket, Duration::from_millis(source.pick(&[60_000, 1, 500])));
+    let bytes = vec![b'x'; source.pick(&[5, 0, 900, 30_000])];
+    let until = (ticket, Some(Duration::from_millis(source.pick(&[60_000, 1, 500]))));
     world.command_group(|engine, now| match source.below(4) {
-        0 => engine.send_to_group(now, (group, None), &[bytes], ticket),
-        1 => engine.ask_group(now, (group, None), &bytes, until),
-        2 => engine.reply(now, ticket, Ok(bytes)),
+        0 => crate::groups::send(engine, now, group, &bytes, (ticket, None)),
+        1 => crate::groups::send(engine, now, group, &bytes, until),
+        2 => engine.reply(now, ticket, Ok(bytes.into())),
         _ => {
             engine.group_read(group, bytes.len());
             Ok(())

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use seafoam_proto::unstable::{SubjectCall, SubjectMessage};
+use seafoam_proto::unstable::{GroupCall, GroupMessage, Response, SubjectCall, Target};
 
 use crate::packets;
 use crate::source::Source;
@@ -35,22 +35,17 @@ pub(crate) fn call(source: &mut Source<'_>, world: &mut World) {
     let call = source.pick(&[
         SubjectCall::Subscribe { pattern, ticket },
         SubjectCall::Watch { pattern },
-        SubjectCall::Request { subject, bytes, ticket, timeout },
         SubjectCall::List { pattern, ticket },
         SubjectCall::Announce { subject, key, value: bytes, ticket },
         SubjectCall::Withdraw { subject, key },
         SubjectCall::Unsubscribe { pattern },
         SubjectCall::Unwatch { pattern },
     ]);
-    let publishes = source.once_in(4);
-    world.command(|engine, now| match publishes {
-        true => engine.send_to_subject(
-            now,
-            group,
-            &SubjectMessage::new(subject, bytes)?,
-            Some(ticket),
-            None,
-        ),
-        false => engine.subject_call(now, group, call),
+    let sent = [(Response::None, None), (Response::Whole, Some(timeout))];
+    let sent = source.once_in(3).then(|| source.pick(&sent));
+    world.command(|engine, now| {
+        let Some((response, timeout)) = sent else { return engine.subject_call(now, group, call) };
+        let message = GroupMessage::new(Target::Subject(subject.into()), bytes, response)?;
+        engine.send_in_group(now, group, &message, Some(GroupCall { ticket, timeout }))
     });
 }

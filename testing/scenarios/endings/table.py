@@ -108,7 +108,10 @@ def sees_stop(cell):
     is_interrupted = cell.language == "java" or (
         cell.language == "python-asyncio" and not is_held_back
     )
-    return cell.ending == "heed" or (is_told and is_interrupted)
+    # The end of the events may have cut off its input. Go needs a context to notice that, and C
+    # a call of `seafoam_run_set_inside`.
+    is_cut_off = cell.ending == "listen" and cell.language not in ("go", "c")
+    return cell.ending == "heed" or is_cut_off or (is_told and is_interrupted)
 
 
 def succeeds(cell):

@@ -37,6 +37,7 @@ QUICK_ROWS = (
     ("task", "heed", "ordinary"),
     ("task", "heed", "shutdown"),
     ("task", "ignore", "shutdown"),
+    ("task", "listen", "shutdown"),
     ("lock", "ignore", "shutdown"),
     ("task", "heed", "lost"),
 )

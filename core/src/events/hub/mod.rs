@@ -52,6 +52,9 @@ enum Stage {
 #[derive(Default)]
 pub(crate) struct Hub {
     pub(crate) log: Arc<ClusterLog>,
+    /// Set once the cluster is leaving or closed, which ends its subscriptions and groups. Each reader of a last
+    /// event then calls it.
+    pub(crate) on_cut_off: std::sync::OnceLock<fn(&Self)>,
     queues: Mutex<Queues>,
     /// Notified when the wait of a callback may be over.
     turn_ended: Condvar,

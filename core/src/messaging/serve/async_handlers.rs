@@ -8,7 +8,7 @@ use std::sync::Arc;
 use std::task::Poll;
 
 use super::Request;
-use super::outcome::{Handled, PANICKED};
+use super::outcome::{Failure, Handled, PANICKED};
 use crate::api::event::GroupEvent;
 use crate::api::node::Node;
 use crate::messaging::group::Group;
@@ -209,11 +209,11 @@ impl AsyncHandlers {
             let response =
                 response.or_else(|| Some(self.any_request.as_ref()?(Request::of(group, event)?)));
             let Some(response) = response else { return Ok(None) };
-            response.await.map(Some).map_err(|error| error.to_string())
+            response.await.map(Some).map_err(|error| Failure::of(&*error))
         });
         poll_fn(|context| {
             catch_unwind(AssertUnwindSafe(|| handling.as_mut().poll(context)))
-                .unwrap_or_else(|_| Poll::Ready(Err(PANICKED.to_owned())))
+                .unwrap_or_else(|_| Poll::Ready(Err(Failure::new(PANICKED))))
         })
         .await
     }

@@ -7,6 +7,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::task::{Poll, Waker};
 use std::time::{Duration, Instant};
 
+use seafoam_proto::unstable::Refusal;
 use tokio::sync::Notify;
 
 use super::outcome::STOPPED;
@@ -174,6 +175,15 @@ impl Dispatcher<'_> {
             || self.check_open(id).is_err()
     }
 
+    /// Implements [`Request::remaining`](super::Request::remaining).
+    #[must_use]
+    pub fn remaining(&self, id: u64) -> Option<Duration> {
+        let read =
+            self.0.shared.read_engine(|engine, now| Ok(engine.request_deadline(id).since(now)));
+        // A call without a timeout has the longest one.
+        Some(read.unwrap_or_default()).filter(|remaining| *remaining < limits::WAIT / 2)
+    }
+
     /// Waits until a request is cancelled or expires. Fails with `closed` if it ends in another way.
     pub fn cancellation(&self, id: u64) -> Pending<()> {
         // The wait begins before the check, so that a close in between ends it.
@@ -202,9 +212,14 @@ impl Dispatcher<'_> {
     /// to which the binding adds its stack trace for [`log_failure`](Self::log_failure).
     /// `id` is 0 and `origin` is empty if the event has none.
     ///
-    /// A handler that has learned of its cancellation is expected to fail. Nothing is counted then, and the line is empty.
+    /// The handler of a request is expected to fail if it has learned of its cancellation, or if it gives the caller a
+    /// `code` other than 0. Nothing is counted then, and the line is empty.
     #[must_use]
-    pub fn fail(&self, kind: &str, origin: &str, id: u64, reason: &str) -> String {
+    pub fn fail(&self, kind: &str, origin: &str, id: u64, reason: &str, code: i32) -> String {
+        if code != 0 && self.running(|running| running.contains(id)) == Some(true) {
+            self.refuse(id, Refusal::WithCode(reason, code));
+            return String::new();
+        }
         if self.has_seen_cancellation(id) {
             self.reject(id, Some(reason));
             return String::new();
@@ -230,16 +245,18 @@ impl Dispatcher<'_> {
             true => STOPPED,
             false => "this program answers no requests",
         });
-        // If this fails, the sender's timeout applies.
-        let _ = self.0.refuse(id, reason);
+        self.refuse(id, Refusal::Rejected(reason));
+    }
+
+    fn refuse(&self, id: u64, refusal: Refusal<'_>) {
+        // This fails only if the engine has stopped.
+        let _ = self.0.shared.with_kept_engine(|engine, now| engine.refuse(now, id, refusal));
         self.update(|state| state.schedule.finish(id));
     }
 
     /// Rejects a request whose handler has not begun, so that its caller can try another member.
     pub fn decline(&self, id: u64, reason: &str) {
-        // If this fails, the sender's timeout applies.
-        let _ = self.0.shared.with_kept_engine(|engine, now| engine.decline(now, id, reason));
-        self.update(|state| state.schedule.finish(id));
+        self.refuse(id, Refusal::NotStarted(reason));
     }
 
     /// Reports that the loop over the events begins or ends a pause in which it lets the event loop run. Such a

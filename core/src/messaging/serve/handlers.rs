@@ -3,7 +3,7 @@
 use std::fmt;
 use std::sync::Arc;
 
-use super::{Request, serve_on_threads};
+use super::{Failure, Request, serve_on_threads};
 use crate::api::error::Result;
 use crate::api::event::GroupEvent;
 use crate::api::node::Node;
@@ -179,10 +179,10 @@ impl Group {
             handlers;
         let respond = |event: &Arc<GroupEvent>| match (&**event, &request, &subject_request) {
             (GroupEvent::Request { sender, bytes, .. }, Some(request), _) => {
-                request(sender, bytes).map(Some).map_err(|error| error.to_string())
+                request(sender, bytes).map(Some).map_err(|error| Failure::of(&*error))
             }
             (GroupEvent::SubjectRequest { sender, subject, bytes, .. }, _, Some(request)) => {
-                request(sender, subject, bytes).map(Some).map_err(|error| error.to_string())
+                request(sender, subject, bytes).map(Some).map_err(|error| Failure::of(&*error))
             }
             _ => {
                 let respond =
@@ -191,13 +191,13 @@ impl Group {
                     .as_ref()
                     .and_then(respond)
                     .transpose()
-                    .map_err(|error| error.to_string())
+                    .map_err(|error| Failure::of(&*error))
             }
         };
         let mut handle = |event: &Arc<GroupEvent>| {
             // A later handler for a kind of event replaces an earlier one.
             match ordered.iter_mut().rev().find_map(|handler| handler(event).transpose()) {
-                Some(result) => result.map(Some).map_err(|error| error.to_string()),
+                Some(result) => result.map(Some).map_err(|error| Failure::of(&*error)),
                 None => respond(event),
             }
         };

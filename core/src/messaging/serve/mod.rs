@@ -14,7 +14,7 @@ pub use async_handlers::{AsyncHandlerResult, AsyncHandlers};
 pub use dispatcher::Dispatcher;
 pub(crate) use dispatcher::Serving;
 pub use handlers::{HandlerResult, Handlers};
-pub use outcome::Handled;
+pub use outcome::{Failure, Handled};
 pub use request::Request;
 pub use schedule::Concurrency;
 pub use threads::serve_on_threads;

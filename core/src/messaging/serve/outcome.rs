@@ -8,8 +8,33 @@ use crate::messaging::group::Group;
 pub(super) const PANICKED: &str = "the handler has panicked";
 pub(super) const STOPPED: &str = "it has stopped serving";
 
-/// The response to an event, `None` if it has no handler, or the reason why its handler has failed.
-pub type Handled = Result<Option<Vec<u8>>, String>;
+/// The response to an event, `None` if it has no handler, or why its handler has failed.
+pub type Handled = Result<Option<Vec<u8>>, Failure>;
+
+/// Why a handler has no result.
+#[derive(Debug)]
+pub struct Failure {
+    /// The text for the log and for the caller.
+    pub reason: String,
+    /// The application's code for the caller, or 0.
+    pub code: i32,
+}
+
+impl Failure {
+    /// Returns a failure without a code.
+    pub fn new(reason: impl Into<String>) -> Self {
+        Self { reason: reason.into(), code: 0 }
+    }
+
+    /// Converts the error of a handler in Rust.
+    pub(super) fn of(error: &(dyn std::error::Error + 'static)) -> Self {
+        let own = error.downcast_ref::<Error>();
+        match own.and_then(|own| Some((own.message(), own.application_code()?))) {
+            Some((reason, code)) => Self { reason: reason.to_owned(), code },
+            None => Self::new(error.to_string()),
+        }
+    }
+}
 
 /// Responds to the event if it needs that. A failure is counted, logged and returned.
 pub(super) fn complete(group: &Group, event: &GroupEvent, handled: Handled) -> Result<()> {
@@ -34,12 +59,12 @@ pub(super) fn complete(group: &Group, event: &GroupEvent, handled: Handled) -> R
         Ok(())
     };
     handled
-        .and_then(|response| respond(response).map_err(|error: Error| error.to_string()))
-        .map_err(|reason| {
+        .and_then(|response| respond(response).map_err(|error: Error| Failure::of(&error)))
+        .map_err(|Failure { reason, code }| {
             let origin = event.node().map_or("", |node| &node.name);
-            let line = dispatcher.fail(event.kind().word(), origin, id, &reason);
+            let line = dispatcher.fail(event.kind().word(), origin, id, &reason, code);
             if line.is_empty() {
-                return Error::not_available(reason); // the handler has stopped because it was cancelled
+                return Error::not_available(reason); // the handler was cancelled, or has given a code
             }
             let line = format!("{line}: {reason}");
             dispatcher.log_failure(&line);

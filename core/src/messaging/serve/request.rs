@@ -88,6 +88,13 @@ impl Request {
         }
     }
 
+    /// Returns the time until the caller's timeout, or `None` if it has none. It is zero once the caller has given
+    /// up. Pass it on to the calls that the handler makes.
+    #[must_use]
+    pub fn remaining(&self) -> Option<Duration> {
+        self.group.dispatcher().remaining(self.id)
+    }
+
     /// Returns whether the caller has given up: it has cancelled the call, has timed out, or is gone. A thread
     /// cannot be interrupted, so a long handler must check this. Its result is then discarded.
     #[must_use]

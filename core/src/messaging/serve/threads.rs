@@ -7,7 +7,7 @@ use std::thread::{Builder, Scope};
 
 use seafoam_os::without_signals;
 
-use super::outcome::{Handled, PANICKED, STOPPED, complete};
+use super::outcome::{Failure, Handled, PANICKED, STOPPED, complete};
 use super::{BATCH, Concurrency};
 use crate::api::error::{Error, Result};
 use crate::api::event::GroupEvent;
@@ -118,5 +118,5 @@ fn handle_all(group: &Group, stop_on_error: bool, handler: Ordered<'_>) -> Resul
 
 fn handle(group: &Group, event: &Arc<GroupEvent>, handler: Ordered<'_>) -> Result<()> {
     let handled = catch_unwind(AssertUnwindSafe(|| handler(event)));
-    complete(group, event, handled.unwrap_or_else(|_| Err(PANICKED.to_owned())))
+    complete(group, event, handled.unwrap_or_else(|_| Err(Failure::new(PANICKED))))
 }

@@ -20,6 +20,7 @@ pub(crate) mod outputs;
 mod owners;
 mod quorum;
 mod requests;
+mod sending;
 mod subjects;
 mod tasks;
 mod unicast;

@@ -1,74 +1,15 @@
-//! Requests in groups: the calls of their sender and of their receiver.
+//! Requests in groups: the calls of their reader and of their handler.
 
 use std::sync::Arc;
-use std::time::Duration;
 
-use crate::api::error::{ErrorCode, Result, invalid};
+use crate::api::error::Result;
 use crate::engine::Engine;
 use crate::ids::{GroupId, Ticket};
-use crate::membership::members::SELF;
-use crate::messaging::groups::{
-    Audience, Refusal, Reply, RequestCall, abandoned, ask_self, check_payload, left, streams,
-};
+use crate::messaging::groups::{Refusal, Reply, abandoned, check_payload, left, streams};
 use crate::time::Time;
 use crate::timers::MessagingTimer;
 
 impl Engine {
-    /// Sends a request as [`request_in_group`](Self::request_in_group) does, without a stream.
-    ///
-    /// # Errors
-    /// The same.
-    pub fn ask_group(
-        &mut self,
-        now: Time,
-        to: (u64, Option<&str>),
-        payload: &Arc<[u8]>,
-        (ticket, timeout): (u64, Duration),
-    ) -> Result<()> {
-        self.request_in_group(now, to, payload, RequestCall::plain(ticket, timeout))
-    }
-
-    /// Asks all other members of a group, or the one with this name or address.
-    /// [`Notice::GroupAnswer`](crate::Notice::GroupAnswer) with the call's ticket reports each response.
-    /// Members that are gone or have not responded after the timeout are reported with an error.
-    ///
-    /// A stream has one such notice for each part, and ends with one of [`Closed`](crate::GroupEvent::Closed).
-    ///
-    /// # Errors
-    /// Those of [`send_to_group`](Self::send_to_group); for a stream, `invalid_config` without a member.
-    pub fn request_in_group(
-        &mut self,
-        now: Time,
-        (group, to): (u64, Option<&str>),
-        payload: &[u8],
-        call: RequestCall,
-    ) -> Result<()> {
-        if call.is_stream && to.is_none() {
-            return Err(invalid("a stream comes from one member, so the call needs a node"));
-        }
-        let group = GroupId(group);
-        let sent = self.audience(to).and_then(|to| match to {
-            Audience::One(SELF) if self.messaging.groups.is_sealed(group) => Err(left()),
-            Audience::One(SELF) => self
-                .with_group(now, group, |group, io| ask_self(group, io, payload, call))
-                .unwrap_or_else(|| Err(left())),
-            Audience::One(_) | Audience::All | Audience::Part(_) | Audience::Subscribers { .. } => {
-                self.messaging.send_in_group(
-                    &mut self.membership,
-                    &mut self.coordination.work,
-                    now,
-                    group,
-                    |group, io| group.sender().ask(io, to, "", payload, call),
-                )
-            }
-        });
-        if sent.as_ref().is_err_and(|error| error.code() == ErrorCode::UnknownNode) {
-            self.membership.ctx.stats.requests_sent += 1;
-            self.membership.ctx.stats.requests_not_started += 1;
-        }
-        sent
-    }
-
     /// Reports that the application has read this many further parts of a stream.
     pub fn stream_read(&mut self, now: Time, ticket: u64, parts: usize) {
         self.with_groups(now, |groups, env| streams::note_read(groups, env, Ticket(ticket), parts));
@@ -79,6 +20,15 @@ impl Engine {
     /// the handler has ended.
     pub fn serve_group(&mut self, group: u64) {
         abandoned::set_served(&mut self.messaging.groups, GroupId(group));
+    }
+
+    /// Limits the number of requests that the application has open in a group. The callers of further ones get
+    /// `busy`. 0 removes the limit.
+    ///
+    /// # Errors
+    /// `closed`.
+    pub fn set_max_requests(&mut self, now: Time, group: u64, count: u32) -> Result<()> {
+        self.with_group(now, GroupId(group), |group, _| group.max_requests = count).ok_or_else(left)
     }
 
     /// Returns when the caller of the request with this id gives up, or [`Time::ZERO`] if it has done so.
@@ -122,24 +72,29 @@ impl Engine {
     /// # Errors
     /// `payload_too_large`; `busy` if that member reads too slowly.
     pub fn reply(&mut self, now: Time, id: u64, reply: Result<Arc<[u8]>, &str>) -> Result<()> {
-        check_payload(reply.as_ref().map_or_else(|reason| reason.len(), |payload| payload.len()))?;
         self.pass_reply(now, id, reply.map_err(Refusal::Rejected))
     }
 
-    /// Rejects a request that no handler has begun or will begin. Its caller gets `unknown_node`.
-    pub fn decline(&mut self, now: Time, id: u64, reason: &str) {
-        // If the member reads too slowly for even this, its call times out.
-        if self.pass_reply(now, id, Err(Refusal::NotStarted(reason))).is_err() {
+    /// Ends the event with this id without a response, even if the refusal cannot be sent. The caller then learns
+    /// that this node no longer has its request.
+    pub fn refuse(&mut self, now: Time, id: u64, refusal: Refusal<'_>) {
+        if self.pass_reply(now, id, Err(refusal)).is_err() {
             abandoned::forget(&mut self.messaging.groups, id);
         }
     }
 
+    /// Rejects a request that no handler has begun or will begin. Its caller gets `unknown_node`.
+    pub fn decline(&mut self, now: Time, id: u64, reason: &str) {
+        self.refuse(now, id, Refusal::NotStarted(reason));
+    }
+
     fn pass_reply(&mut self, now: Time, id: u64, reply: Reply<'_>) -> Result<()> {
+        check_payload(reply.as_ref().map_or_else(Refusal::max_length, |payload| payload.len()))?;
         if self.messaging.groups.awaits_reply(id) {
             return self.with_groups(now, |groups, env| groups.reply(env, id, reply));
         }
         // Any other id belongs to an event about the work of a group.
-        let reason = reply.err().map(|(Refusal::Rejected(text) | Refusal::NotStarted(text))| text);
+        let reason = reply.err().map(Refusal::reason);
         self.coordination.work.on_reply(&mut self.membership.ctx, now, id, reason);
         Ok(())
     }

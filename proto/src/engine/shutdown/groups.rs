@@ -130,7 +130,9 @@ impl Engine {
                 })
                 .unwrap_or(true);
             if is_done || phase == Phase::GivingUp {
-                self.leave_group_now(now, group);
+                // The leave of a group has no result, so that of the cluster reports its loss.
+                let loss = self.leave_group_now(now, group);
+                self.shutdown.undelivered = self.shutdown.undelivered.take().or(loss);
             } else if !self.coordination.work.is_stopping(group) {
                 // The work has stopped, so its keys can move while the group still delivers its last
                 // messages.
@@ -167,21 +169,18 @@ impl Engine {
         is_open
     }
 
-    /// Drops a group without waiting, and warns of its open requests and unacknowledged messages.
-    pub(in crate::engine) fn leave_group_now(&mut self, now: Time, id: GroupId) {
+    /// Drops a group without waiting, and warns of its open requests and unacknowledged messages. Returns the first
+    /// warning.
+    pub(in crate::engine) fn leave_group_now(&mut self, now: Time, id: GroupId) -> Option<String> {
         // The roles of a group that is being left are withdrawn already.
         let has_role = self.messaging.groups.get(id).is_some_and(|group| !group.is_leaving());
-        if let Some(unfinished) = self.with_groups(now, |groups, env| groups.leave(env, id)) {
-            let (ctx, left) =
-                (&mut self.membership.ctx, format!("the group {:?}", unfinished.group));
-            let of_messages = warn_of_undelivered(ctx, &left, "messages", &unfinished.messages);
-            let warning = warn_of_cut_off(ctx, &left, unfinished.requests).or(of_messages);
-            if self.shutdown.phase.has_deadline() && self.shutdown.undelivered.is_none() {
-                self.shutdown.undelivered = warning;
-            }
-        }
+        let unfinished = self.with_groups(now, |groups, env| groups.leave(env, id))?;
+        let (ctx, left) = (&mut self.membership.ctx, format!("the group {:?}", unfinished.group));
+        let of_messages = warn_of_undelivered(ctx, &left, "messages", &unfinished.messages);
+        let warning = warn_of_cut_off(ctx, &left, unfinished.requests).or(of_messages);
         if has_role {
             self.publish_groups(now);
         }
+        warning
     }
 }

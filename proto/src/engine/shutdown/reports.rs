@@ -64,6 +64,19 @@ impl Progress {
     }
 }
 
+/// Lists the first members in `counts`, each with its number.
+pub(super) fn describe_members(counts: &Undelivered) -> String {
+    let mut parts: Vec<_> = counts
+        .iter()
+        .take(MAX_NAMED_MEMBERS)
+        .map(|(name, count)| format!("{count} for {name}"))
+        .collect();
+    if counts.len() > MAX_NAMED_MEMBERS {
+        parts.push(format!("and some for {} other members", counts.len() - MAX_NAMED_MEMBERS));
+    }
+    parts.join(", ")
+}
+
 /// Warns of the members in `counts`, which have not acknowledged that many messages of a `kind`. Returns the
 /// warning, if there is one.
 pub(super) fn warn_of_undelivered(
@@ -75,14 +88,6 @@ pub(super) fn warn_of_undelivered(
     if counts.is_empty() {
         return None;
     }
-    let mut parts: Vec<_> = counts
-        .iter()
-        .take(MAX_NAMED_MEMBERS)
-        .map(|(name, count)| format!("{count} for {name}"))
-        .collect();
-    if counts.len() > MAX_NAMED_MEMBERS {
-        parts.push(format!("and some for {} other members", counts.len() - MAX_NAMED_MEMBERS));
-    }
     let advice = match ctx.me().status == Status::Left {
         true => {
             "Members that no longer list this node acknowledge nothing: broadcast before `leave`"
@@ -91,7 +96,7 @@ pub(super) fn warn_of_undelivered(
     };
     let text = format!(
         "this node has left {left} with unacknowledged {kind}: {}. They may still arrive. {advice}",
-        parts.join(", ")
+        describe_members(counts)
     );
     ctx.warn(text.clone());
     Some(text)

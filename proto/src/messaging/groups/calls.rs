@@ -5,6 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use super::left;
+use super::message::GroupCall;
 use super::refusal::Reply;
 use super::request_stats::{count_error, count_response};
 use super::stream_reader::StreamReader;
@@ -13,8 +14,9 @@ use crate::api::event::GroupEvent;
 use crate::api::node::Node;
 use crate::context::Context;
 use crate::ids::{GroupId, PeerRef, Ticket};
+use crate::limits;
 use crate::membership::members::{MemberId, SELF};
-use crate::messaging::transport::RequestTerms;
+use crate::messaging::transport::{RequestTerms, credit};
 use crate::output::Notice;
 use crate::support::ordered::Ordered;
 use crate::time::Time;
@@ -27,6 +29,8 @@ struct Delivery {
     waiting: usize,
     confirmed: Vec<Arc<Node>>,
     missing: Vec<Arc<Node>>,
+    /// Whether one of `missing` has died, has left or is unreachable.
+    is_member_gone: bool,
     wait: AwaitedMembers,
 }
 
@@ -55,6 +59,8 @@ pub(super) struct Calls {
     /// The number of deliveries that a timer ends.
     with_timeout: usize,
     requests: Ordered<Ticket, OutgoingRequest>,
+    /// The total cost of the parts that the streams from this node itself hold.
+    held_locally: usize,
 }
 
 pub(super) struct OutgoingRequest {
@@ -65,26 +71,34 @@ pub(super) struct OutgoingRequest {
     since: Time,
     until: Time,
     stream: Option<Box<StreamReader>>,
+    /// Whether it goes to this node itself.
+    is_local: bool,
+}
+
+impl OutgoingRequest {
+    /// Returns the reader of a stream that comes from this node itself.
+    fn local_stream(&self) -> Option<&StreamReader> {
+        self.stream.as_deref().filter(|_| self.is_local)
+    }
 }
 
 /// A call that waits for responses.
 #[derive(Clone, Copy, Debug)]
-pub struct RequestCall {
-    /// Identifies the call in its notices.
-    pub ticket: u64,
+pub(crate) struct RequestCall {
+    pub(super) ticket: u64,
     /// Time for the whole response.
-    pub timeout: Duration,
-    /// Whether the response is read in parts.
-    pub is_stream: bool,
+    pub(super) timeout: Duration,
+    pub(super) is_stream: bool,
 }
 
 impl RequestCall {
-    pub(crate) const fn plain(ticket: u64, timeout: Duration) -> Self {
-        Self { ticket, timeout, is_stream: false }
+    pub(crate) fn of(GroupCall { ticket, timeout }: GroupCall, is_stream: bool) -> Self {
+        Self { ticket, timeout: timeout.unwrap_or(limits::WAIT).min(limits::WAIT), is_stream }
     }
 
     pub(super) const fn terms(self) -> RequestTerms {
-        RequestTerms { remaining: self.timeout, is_stream: self.is_stream }
+        let Self { timeout: remaining, is_stream, .. } = self;
+        RequestTerms { remaining, is_stream, reports_when_drained: is_stream }
     }
 }
 
@@ -98,7 +112,14 @@ impl Calls {
         wait: AwaitedMembers,
     ) {
         let (confirmed, missing) = (Vec::with_capacity(receivers), Vec::new());
-        let delivery = Delivery { number, waiting: receivers, confirmed, missing, wait };
+        let delivery = Delivery {
+            number,
+            waiting: receivers,
+            confirmed,
+            missing,
+            is_member_gone: false,
+            wait,
+        };
         self.with_timeout += usize::from(wait == AwaitedMembers::All);
         self.deliveries.insert(ticket, delivery);
         self.finish_delivery(ctx, ticket);
@@ -118,8 +139,9 @@ impl Calls {
         if !waiting.is_empty() {
             ctx.timers.arm(until, MessagingTimer::GroupRequest(ticket));
             let stream = call.is_stream.then(Box::default);
-            self.requests
-                .insert(ticket, OutgoingRequest { group, waiting, since: now, until, stream });
+            let is_local = waiting.contains_key(&SELF);
+            let request = OutgoingRequest { group, waiting, since: now, until, stream, is_local };
+            self.requests.insert(ticket, request);
         } else {
             ctx.notices.push_back(Notice::GroupAnswer {
                 ticket: ticket.0,
@@ -171,11 +193,11 @@ impl Calls {
             ctx.stats.messages_failed += 1;
             delivery.count_one();
             delivery.missing.push(Arc::clone(node));
+            delivery.is_member_gone = true;
             self.finish_delivery(ctx, ticket);
         } else {
             let text = format!("{} is gone and did not answer", node.name);
-            let error = Error::timeout(text);
-            self.end_answer(ctx, ticket, id, node, Err(error));
+            self.end_answer(ctx, ticket, id, node, Err(Error::member_gone(text)));
         }
     }
 
@@ -192,7 +214,7 @@ impl Calls {
             "{} is healthy, but this node cannot reach it. It may still handle the request",
             node.name
         );
-        self.end_answer(ctx, ticket, id, node, Err(Error::timeout(text)));
+        self.end_answer(ctx, ticket, id, node, Err(Error::member_gone(text)));
         is_call
     }
 
@@ -216,8 +238,30 @@ impl Calls {
     }
 
     /// Returns how many bytes of parts a stream from this node itself can take.
-    pub(super) fn credit(&mut self, ticket: Ticket) -> usize {
-        self.stream_of(ticket).map_or(0, |stream| stream.credit())
+    pub(super) fn credit(&self, ticket: Ticket, terms: RequestTerms) -> usize {
+        let stream = self.requests.get(ticket).and_then(OutgoingRequest::local_stream);
+        stream.map_or(0, |stream| credit(stream.held(), self.held_locally, terms))
+    }
+
+    /// Changes the reader of a stream, and keeps `held_locally` in step.
+    fn change_stream<T>(
+        &mut self,
+        ticket: Ticket,
+        change: impl FnOnce(&mut StreamReader) -> T,
+    ) -> Option<T> {
+        let request = self.requests.get_mut(ticket)?;
+        let stream = request.stream.as_deref_mut()?;
+        let (before, result) = (stream.held(), change(stream));
+        if request.is_local {
+            self.held_locally = self.held_locally + stream.held() - before;
+        }
+        Some(result)
+    }
+
+    fn remove_request(&mut self, ticket: Ticket) -> Option<OutgoingRequest> {
+        let request = self.requests.remove(ticket)?;
+        self.held_locally -= request.local_stream().map_or(0, StreamReader::held);
+        Some(request)
     }
 
     /// Passes the next part of a stream to the application.
@@ -228,8 +272,7 @@ impl Calls {
         node: &Arc<Node>,
         part: Arc<[u8]>,
     ) {
-        if let Some(stream) = self.stream_of(ticket) {
-            stream.add(part.len());
+        if self.change_stream(ticket, |stream| stream.add(part.len())).is_some() {
             report_part(ctx, ticket, node, part);
         }
     }
@@ -241,9 +284,9 @@ impl Calls {
         ticket: Ticket,
         parts: usize,
     ) -> Option<(PeerRef, u64, u64)> {
-        let OutgoingRequest { group, waiting, stream, .. } = self.requests.get_mut(ticket)?;
+        let read = self.change_stream(ticket, |stream| stream.note_read(parts))??;
+        let OutgoingRequest { group, waiting, .. } = self.requests.get(ticket)?;
         let (member, number) = waiting.first_key_value()?;
-        let read = stream.as_mut()?.note_read(parts)?;
         Some((PeerRef { group: *group, member: *member }, *number, read))
     }
 
@@ -275,7 +318,7 @@ impl Calls {
                 self.end_answer(ctx, ticket, *id, &node, Err(Error::timeout(text)));
             }
         }
-        self.requests.remove(ticket);
+        self.remove_request(ticket);
         Some(ended)
     }
 
@@ -287,7 +330,7 @@ impl Calls {
             ctx.timers.disarm(MessagingTimer::GroupDelivery(ticket));
         }
         ctx.timers.disarm(MessagingTimer::GroupRequest(ticket));
-        let request = self.requests.remove(ticket)?;
+        let request = self.remove_request(ticket)?;
         ctx.stats.requests_cancelled += request.waiting.len() as u64;
         Some(request)
     }
@@ -327,7 +370,7 @@ impl Calls {
         }
         let (is_last, is_stream) = (request.waiting.is_empty(), request.stream.is_some());
         if is_last {
-            self.requests.remove(ticket);
+            self.remove_request(ticket);
             ctx.timers.disarm(MessagingTimer::GroupRequest(ticket));
         }
         let (bytes, error) = match answer {
@@ -360,11 +403,17 @@ impl Calls {
             self.with_timeout -= 1;
             ctx.timers.disarm(MessagingTimer::GroupDelivery(ticket));
         }
-        let Delivery { number, mut confirmed, mut missing, .. } = delivery;
+        let Delivery { number, mut confirmed, mut missing, is_member_gone, .. } = delivery;
         for nodes in [&mut confirmed, &mut missing] {
             nodes.sort_unstable_by(|one, other| one.name.cmp(&other.name));
         }
-        ctx.notices.push_back(Notice::GroupSent { ticket: ticket.0, number, confirmed, missing });
+        ctx.notices.push_back(Notice::GroupSent {
+            ticket: ticket.0,
+            number,
+            confirmed,
+            missing,
+            is_member_gone,
+        });
     }
 }
 

@@ -5,7 +5,7 @@ use super::group::{Group, GroupIo};
 use super::left;
 use super::questions::{Caller, GroupQuestion, Purpose};
 use super::refusal::{Refusal, Reply};
-use super::sending::{check_payload, too_many};
+use super::sending::too_many;
 use crate::api::error::{Error, Result};
 use crate::api::event::GroupEvent;
 use crate::ids::Ticket;
@@ -20,7 +20,6 @@ pub(crate) fn ask_self(
     bytes: &[u8],
     call: RequestCall,
 ) -> Result<()> {
-    check_payload(bytes.len())?;
     let sender = io.ctx.node(SELF).ok_or_else(left)?;
     if group.is_closed() {
         return Err(Refusal::LEAVING.error(&sender.name));
@@ -28,6 +27,9 @@ pub(crate) fn ask_self(
     if group.only_sends {
         let text = format!("{} has joined the group {:?} only to send", sender.name, group.name);
         return Err(Error::not_available(text));
+    }
+    if io.questions.is_at_limit(group) {
+        return Err(Refusal::AT_LIMIT.error(&sender.name));
     }
     if io.questions.is_full(group.at(SELF)) {
         return Err(too_many(io.ctx, "requests wait for answers of", SELF));

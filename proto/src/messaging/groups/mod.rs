@@ -10,13 +10,16 @@ mod driver;
 mod exchange;
 mod farewell;
 pub(crate) mod finishing;
+pub(crate) mod flush;
 mod group;
 mod last_state;
 mod leaving;
 mod local_requests;
 pub(crate) mod losses;
+mod lost_requests;
 pub(crate) mod map_frames;
 mod membership;
+pub(crate) mod message;
 pub(crate) mod orphan;
 mod peer;
 mod questions;
@@ -61,14 +64,15 @@ use membership::MemberSummary;
 use peer::Peer;
 use questions::Caller;
 
-pub use calls::RequestCall;
+pub(crate) use calls::RequestCall;
 pub(crate) use group::{Env, Group, GroupIo, Participation};
 pub(crate) use leaving::{awaits_response, has_open_requests, schedule_step, step_delay};
 pub(crate) use local_requests::ask_self;
-pub(crate) use refusal::{Refusal, Reply};
-pub(crate) use sending::{Audience, SendCall, check_payload};
+pub use refusal::Refusal;
+pub(crate) use refusal::Reply;
+pub(crate) use sending::{Audience, check_payload};
 pub(crate) use shared_work::{GroupSharing, KeyListRequest, SharedWork};
-pub use subject_calls::{SubjectCall, SubjectMessage};
+pub use subject_calls::SubjectCall;
 
 /// The groups of this node.
 #[derive(Default)]
@@ -237,6 +241,7 @@ impl Groups {
         leaving::warn_of_dead_members(&group, io);
         let messages = leaving::count_undelivered(&group, io.ctx);
         let requests = leaving::count_cut_off(&group, io);
+        lost_requests::refuse_open(&group, io);
         group.routing.fail_calls(io.ctx);
         io.calls.end_requests(io.ctx, id);
         if group.routing.is_active {

@@ -1,5 +1,6 @@
 //! The events to which the application has not replied yet.
 
+use super::group::Group;
 use crate::context::Context;
 use crate::ids::{GroupId, PeerRef};
 use crate::limits;
@@ -42,12 +43,14 @@ pub(super) struct GroupQuestion {
     pub(super) caller: Caller,
     /// Only requests of applications have terms.
     pub(super) terms: Option<RequestTerms>,
+    /// Whether its handler has found no credit for a part, and has not been told of new credit.
+    pub(super) awaits_credit: bool,
 }
 
 impl GroupQuestion {
     /// Returns a question of an engine.
     pub(super) const fn new(since: Time, peer: PeerRef, purpose: Purpose) -> Self {
-        Self { since, peer, purpose, caller: Caller::Engine, terms: None }
+        Self { since, peer, purpose, caller: Caller::Engine, terms: None, awaits_credit: false }
     }
 
     /// Returns when the caller gives up.
@@ -80,11 +83,29 @@ struct OfPeer {
     ids: Ordered<u64, u64>,
 }
 
+/// The numbers of open requests of applications in one group.
+#[derive(Clone, Copy, Default, PartialEq, Eq)]
+struct RequestCounts {
+    awaited: usize,
+    abandoned: usize,
+}
+
+impl RequestCounts {
+    const fn of(&mut self, caller: Caller) -> Option<&mut usize> {
+        match caller {
+            Caller::Engine => None,
+            Caller::Waiting => Some(&mut self.awaited),
+            Caller::Cancelled | Caller::Gone => Some(&mut self.abandoned),
+        }
+    }
+}
+
 /// The questions of all groups, by the ids of their events.
 #[derive(Default)]
 pub(super) struct Questions {
     open: Ordered<u64, GroupQuestion>,
     peers: SortedMap<PeerRef, OfPeer>,
+    requests: SortedMap<GroupId, RequestCounts>,
 }
 
 impl Questions {
@@ -108,7 +129,31 @@ impl Questions {
             ctx.timers.arm_by(deadline, MessagingTimer::GroupDeadlines);
         }
         self.open.insert(id, question);
+        self.count(&question, 1);
         id
+    }
+
+    fn count(&mut self, question: &GroupQuestion, change: isize) {
+        let counts = self.requests.get_or_insert_with(question.peer.group, RequestCounts::default);
+        if let Some(count) = counts.of(question.caller) {
+            *count = count.saturating_add_signed(change);
+        }
+    }
+
+    /// Returns whether the application has as many open requests as it accepts. In a served group, an abandoned
+    /// request counts until its handler has ended. An application that reads the events itself need not reply to one.
+    pub(super) fn is_at_limit(&self, group: &Group) -> bool {
+        let open = |counts: &RequestCounts| {
+            counts.awaited + if group.is_served { counts.abandoned } else { 0 }
+        };
+        group.max_requests > 0
+            && self.requests.get(&group.id).map_or(0, open) >= group.max_requests as usize
+    }
+
+    /// Returns the numbers of the requests for which a member waits.
+    pub(super) fn numbers(&self, peer: PeerRef) -> impl Iterator<Item = u64> {
+        let ids = self.peers.get(&peer).into_iter().flat_map(|of_peer| of_peer.ids.values());
+        ids.filter_map(|id| self.open.get(*id)?.number())
     }
 
     pub(super) fn is_full(&self, peer: PeerRef) -> bool {
@@ -129,27 +174,38 @@ impl Questions {
         self.peers.get(&peer).is_some_and(|of_peer| of_peer.ids.len() > 0)
     }
 
+    pub(super) fn set_awaits_credit(&mut self, id: u64, awaits_credit: bool) {
+        if let Some(question) = self.open.get_mut(id) {
+            question.awaits_credit = awaits_credit;
+        }
+    }
+
     /// Notes that the caller of a request no longer waits.
     pub(super) fn abandon(&mut self, id: u64, caller: Caller) {
         let Some(question) = self.open.get_mut(id) else { return };
         if let Some((number, of_peer)) = question.number().zip(self.peers.get_mut(&question.peer)) {
             of_peer.ids.remove(number);
         }
+        let before = *question;
         question.caller = caller;
+        self.count(&before, -1);
+        self.count(&GroupQuestion { caller, ..before }, 1);
     }
 
     pub(super) fn remove(&mut self, id: u64) {
         let Some(question) = self.open.remove(id) else { return };
+        self.count(&question, -1);
         if let Some(of_peer) = self.peers.get_mut(&question.peer) {
             of_peer.count -= 1;
             question.number().and_then(|number| of_peer.ids.remove(number));
         }
     }
 
-    /// Removes the questions that are selected, and the entries of members that have none.
+    /// Removes the questions that are selected, and the entries of members and groups that have none.
     pub(super) fn remove_all(&mut self, is_selected: impl Fn(&GroupQuestion) -> bool) {
         self.ids(is_selected).into_iter().for_each(|id| self.remove(id));
         self.peers.retain(|_, of_peer| of_peer.count > 0);
+        self.requests.retain(|_, counts| *counts != RequestCounts::default());
     }
 
     pub(super) fn iter(&self) -> impl Iterator<Item = &GroupQuestion> {

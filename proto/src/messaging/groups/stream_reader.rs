@@ -3,11 +3,7 @@
 use std::collections::VecDeque;
 
 use crate::limits;
-use crate::messaging::transport::cost;
-
-/// Total cost of read parts at which they are reported. The handler waits only at a full window, all of which is
-/// then unread or reported.
-const REPORTED_BYTES: usize = limits::STREAM_WINDOW_BYTES / 4;
+use crate::messaging::transport::{REPORTED_BYTES, cost};
 
 #[derive(Default)]
 pub(super) struct StreamReader {
@@ -27,8 +23,8 @@ impl StreamReader {
         self.received == 0
     }
 
-    pub(super) const fn credit(&self) -> usize {
-        limits::STREAM_WINDOW_BYTES.saturating_sub(self.held)
+    pub(super) const fn held(&self) -> usize {
+        self.held
     }
 
     /// Notes the index of the next part on the connection. Returns `None` if that would leave a gap.
@@ -53,7 +49,10 @@ impl StreamReader {
     /// Notes further read parts. Returns their total number if it is to be reported.
     pub(super) fn note_read(&mut self, parts: usize) -> Option<u64> {
         self.unreported += self.unread.drain(..parts.min(self.unread.len())).sum::<usize>();
-        if self.unreported < REPORTED_BYTES {
+        // The handler waits only at a full window. When all of that is read, it is therefore reported.
+        let least =
+            if self.unread.is_empty() { limits::STREAM_RESERVE_BYTES } else { REPORTED_BYTES };
+        if self.unreported < least {
             return None;
         }
         self.held -= std::mem::take(&mut self.unreported);

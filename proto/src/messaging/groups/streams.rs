@@ -6,15 +6,16 @@ use super::abandoned::abandon;
 use super::group::{Env, Group, GroupIo};
 use super::questions::{Caller, GroupQuestion, Purpose};
 use super::refusal::Refusal;
-use super::{Groups, local_requests};
-use crate::api::error::{Error, Result};
+use super::{Groups, local_requests, lost_requests};
+use crate::api::error::{Error, ErrorCode, Result};
 use crate::ids::Ticket;
 use crate::membership::members::{MemberId, SELF};
-use crate::messaging::transport::{Feedback, GroupFrame, GroupFrameKind, caller, read_missed};
+use crate::messaging::transport::{
+    Feedback, GroupFrame, GroupFrameKind, RequestTerms, caller, read_missed,
+};
 use crate::output::Notice;
 
 const NEEDS_STREAM: Refusal<'_> = Refusal::Rejected("it responds with a stream: call stream");
-const LOST: Refusal<'_> = Refusal::Rejected("it has given up the stream");
 
 /// Sends parts of the response to the request with this id. Returns the remaining credit.
 ///
@@ -26,6 +27,15 @@ pub(crate) fn reply_parts(
     id: u64,
     parts: &[Arc<[u8]>],
 ) -> Result<usize> {
+    let credit = send_parts(groups, env, id, parts);
+    // The credit also depends on other streams, so only this shows that the handler waits.
+    if credit.as_ref().map_or_else(|error| error.code() == ErrorCode::Busy, |credit| *credit == 0) {
+        groups.shared.questions.set_awaits_credit(id, true);
+    }
+    credit
+}
+
+fn send_parts(groups: &mut Groups, env: Env<'_>, id: u64, parts: &[Arc<[u8]>]) -> Result<usize> {
     let io = &mut groups.shared.io(env);
     let found = io.questions.get(id).filter(|asked| asked.caller == Caller::Waiting);
     let found = found.and_then(|asked| Some((asked, groups.joined.get_mut(&asked.peer.group)?)));
@@ -39,18 +49,18 @@ pub(crate) fn reply_parts(
         abandon(group, io, id, Caller::Cancelled);
         return Err(no_caller());
     }
-    if !terms.is_some_and(|terms| terms.is_stream) {
+    let Some(terms) = terms.filter(|terms| terms.is_stream) else {
         match group.peers.get_mut(&peer.member) {
             Some(caller) => caller.respond(io, number, Err(NEEDS_STREAM))?,
             None => local_requests::respond(io, Ticket(number), Err(NEEDS_STREAM)),
         }
         abandon(group, io, id, Caller::Gone);
         return Err(Error::conflict("the caller expects one response, and no stream"));
-    }
+    };
     let mut channel = group.peers.get_mut(&peer.member).map(|peer| &mut peer.channel);
     let credit = match &channel {
-        Some(channel) => channel.receiving.streams.credit(number),
-        None => io.calls.credit(Ticket(number)),
+        Some(channel) => channel.receiving.streams.credit(number, terms),
+        None => io.calls.credit(Ticket(number), terms),
     };
     if parts.is_empty() {
         return Ok(credit);
@@ -60,14 +70,15 @@ pub(crate) fn reply_parts(
     }
     if let Some(channel) = &mut channel {
         channel.receiving.write_responses(&mut io.transport.connections);
-        return Ok(channel.receiving.streams.add_parts(number, parts));
+        channel.receiving.streams.add_parts(number, parts);
+        return Ok(channel.receiving.streams.credit(number, terms));
     }
     if let Some(node) = io.ctx.node(SELF) {
         parts
             .iter()
             .for_each(|part| io.calls.add_part(io.ctx, Ticket(number), &node, part.clone()));
     }
-    Ok(io.calls.credit(Ticket(number)))
+    Ok(io.calls.credit(Ticket(number), terms))
 }
 
 fn no_caller() -> Error {
@@ -77,13 +88,27 @@ fn no_caller() -> Error {
 /// Notes that the application has read further parts of a stream, and returns credit once enough are read.
 pub(crate) fn note_read(groups: &mut Groups, env: Env<'_>, ticket: Ticket, parts: usize) {
     let io = &mut groups.shared.io(env);
-    let was_full = io.calls.credit(ticket) == 0;
     let Some((at, number, read)) = io.calls.note_read(ticket, parts) else { return };
     let group = groups.joined.get_mut(&at.group);
     if let Some(peer) = group.and_then(|group| group.peers.get_mut(&at.member)) {
         caller::report_read(&mut peer.channel, io.transport, io.ctx, io.now, number, read);
-    } else if was_full && io.calls.credit(ticket) > 0 {
-        io.ctx.notices.push_back(Notice::StreamRoom { group: at.group.0, id: number });
+    } else {
+        report_credit(io, number, |io, terms| io.calls.credit(ticket, terms));
+    }
+}
+
+/// Wakes the handler of the request with this id, if it has found no credit and now has some.
+fn report_credit(
+    io: &mut GroupIo<'_>,
+    id: u64,
+    credit: impl FnOnce(&GroupIo<'_>, RequestTerms) -> usize,
+) {
+    if let Some(GroupQuestion { peer, terms: Some(terms), awaits_credit: true, .. }) =
+        io.questions.get(id)
+        && credit(io, terms) > 0
+    {
+        io.questions.set_awaits_credit(id, false);
+        io.ctx.notices.push_back(Notice::StreamRoom { group: peer.group.0, id });
     }
 }
 
@@ -97,23 +122,16 @@ pub(super) fn on_feedback(
 ) {
     let id = io.questions.find(group.at(member), number);
     let Some(peer) = group.known_peer(member) else { return };
-    let (has_stream, was_full) = (
-        peer.channel.receiving.streams.has_stream(number),
-        peer.channel.receiving.streams.credit(number) == 0,
-    );
     peer.channel.receiving.streams.free_parts(number, feedback);
     match (feedback, id) {
         (Feedback::Release, Some(id)) => abandon(group, io, id, Caller::Cancelled),
         (Feedback::Release, None) => peer.channel.receiving.note_release(number),
-        // The caller has got parts that this node no longer knows, for example because it has regarded the caller as
-        // dead. The feedback is repeated, so a refusal that does not fit needs no retry.
-        (Feedback::Read(_), None) if !has_stream => _ = peer.respond(io, number, Err(LOST)),
-        (Feedback::Read(_), Some(id))
-            if was_full && peer.channel.receiving.streams.credit(number) > 0 =>
-        {
-            io.ctx.notices.push_back(Notice::StreamRoom { group: group.id.0, id });
+        (Feedback::Read(_), Some(id)) => {
+            report_credit(io, id, |_, terms| peer.channel.receiving.streams.credit(number, terms));
         }
-        (Feedback::Read(_), _) => {}
+        (Feedback::Read(_), None) => {
+            lost_requests::refuse_unknown(group, io, member, [number].into());
+        }
     }
 }
 

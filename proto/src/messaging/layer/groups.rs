@@ -2,18 +2,17 @@
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
-use std::time::Duration;
 
 use super::Messaging;
-use crate::api::error::{Error, Result};
+use crate::api::error::Result;
 use crate::api::node::Node;
 use crate::context::Context;
-use crate::ids::{ConnectionId, GroupId, Ticket};
+use crate::ids::{ConnectionId, GroupId};
 use crate::membership::Membership;
 use crate::membership::layers::ForeignMessage;
 use crate::membership::members::tags::Tags;
 use crate::membership::members::{MemberId, SELF};
-use crate::messaging::groups::{Audience, Env, Group, GroupIo, Groups, SendCall, SharedWork, left};
+use crate::messaging::groups::{Env, Group, GroupIo, Groups, SharedWork};
 use crate::messaging::transport::{Copied, Copies, GroupRun};
 use crate::output::StreamFailure;
 use crate::time::Time;
@@ -71,48 +70,6 @@ impl Messaging {
         }
         groups.values_mut().for_each(|members| members.sort_unstable());
         groups
-    }
-
-    /// Runs a call that sends in a group, unless this node has left the group or lacks its name.
-    pub(crate) fn send_in_group(
-        &mut self,
-        membership: &mut Membership,
-        work: &mut dyn SharedWork,
-        now: Time,
-        group: GroupId,
-        send: impl FnOnce(&mut Group, &mut GroupIo<'_>) -> Result<()>,
-    ) -> Result<()> {
-        membership.check_may_send()?;
-        self.has_sent = true;
-        if self.groups.is_sealed(group) {
-            return Err(left());
-        }
-        // The members have replaced this process, and would drop its messages without a report.
-        if membership.name_taken && membership.established {
-            let text = "this node is closing, because another process has its name";
-            return Err(Error::closed_because(text));
-        }
-        self.with_group(&mut membership.ctx, work, now, group, send).unwrap_or_else(|| Err(left()))
-    }
-
-    /// Sends messages to those members of a group that have one of these names or addresses.
-    pub(crate) fn send_to_part_of_group(
-        &mut self,
-        membership: &mut Membership,
-        work: &mut dyn SharedWork,
-        now: Time,
-        (group, names): (u64, &[impl AsRef<str>]),
-        payloads: &[Arc<[u8]>],
-        call: Option<(u64, Option<Duration>)>,
-    ) -> Result<()> {
-        let mut part: Vec<_> =
-            names.iter().filter_map(|name| membership.ctx.members.find(name.as_ref())).collect();
-        part.sort_unstable();
-        part.dedup();
-        let call = call.map(|(ticket, timeout)| SendCall { ticket: Ticket(ticket), timeout });
-        self.send_in_group(membership, work, now, GroupId(group), |group, io| {
-            group.sender().send(io, Audience::Part(&part), payloads, call)
-        })
     }
 
     /// Handles a datagram with frames of a group, if it is for this instance and from a member.

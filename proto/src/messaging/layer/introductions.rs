@@ -94,10 +94,11 @@ impl Messaging {
             receivers.extend_from_slice(&awaited);
             if awaited.is_empty() || call.until <= now || membership.has_left() {
                 self.mark_ready(membership, work, now, call.group);
-                membership
-                    .ctx
-                    .notices
-                    .push_back(Notice::Sent { ticket: call.ticket.0, acknowledged: true });
+                membership.ctx.notices.push_back(Notice::Sent {
+                    ticket: call.ticket.0,
+                    acknowledged: true,
+                    is_member_gone: false,
+                });
             } else {
                 membership.ctx.timers.arm_by(call.until, Timer::Introductions);
                 self.introductions.calls.push(call);

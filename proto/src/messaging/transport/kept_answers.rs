@@ -92,6 +92,12 @@ impl KeptAnswers {
         of_member.filter(|answer| numbers.contains(&answer.number)).cloned().collect()
     }
 
+    /// Returns the numbers of a member's requests whose responses are kept.
+    pub(super) fn numbers(&self, to: Numbering) -> impl Iterator<Item = u64> {
+        let all = self.short.kept.iter().chain(&self.long.kept);
+        all.filter(move |kept| kept.to == to).map(|kept| kept.answer.number)
+    }
+
     /// Queues the long responses to these requests again if they were written to an earlier connection. Returns
     /// whether there was one.
     pub(super) fn requeue(

@@ -9,10 +9,25 @@
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 
+use super::extension::RequestTerms;
 use super::feedback::Feedback;
 use super::frame::{GroupFrame, GroupFrameKind};
 use super::sending::cost;
 use crate::limits;
+
+/// Total cost of read parts at which a reader reports them at the latest.
+pub(crate) const REPORTED_BYTES: usize = limits::STREAM_WINDOW_BYTES / 4;
+
+/// Returns how many bytes of parts a stream can take that has `unread` of them, if all streams to its reader have
+/// `total`. Its window never gets so small that the reader could use it up without a report.
+pub(crate) const fn credit(unread: usize, total: usize, terms: RequestTerms) -> usize {
+    let window = match (total < limits::STREAMS_BYTES, terms.reports_when_drained) {
+        (true, _) => limits::STREAM_WINDOW_BYTES,
+        (false, true) => limits::STREAM_RESERVE_BYTES,
+        (false, false) => REPORTED_BYTES,
+    };
+    window.saturating_sub(unread)
+}
 
 #[derive(Default)]
 struct Stream {
@@ -32,11 +47,6 @@ struct Stream {
 }
 
 impl Stream {
-    /// Returns the bytes of parts that the stream's window can still take.
-    const fn credit(&self) -> usize {
-        limits::STREAM_WINDOW_BYTES.saturating_sub(self.cost)
-    }
-
     fn has_unwritten(&self) -> bool {
         self.written < self.parts.len() + usize::from(self.end.is_some())
     }
@@ -60,14 +70,16 @@ impl Stream {
             .or_else(|| self.end.clone())
     }
 
-    /// Drops the parts below the index `read`.
-    fn drop_read(&mut self, read: u64) {
+    /// Drops the parts below the index `read`, and returns their cost.
+    fn drop_read(&mut self, read: u64) -> usize {
         let count = read.saturating_sub(self.first).min(self.parts.len() as u64) as usize;
-        self.cost -= self.parts.drain(..count).map(|part| cost(part.len())).sum::<usize>();
+        let freed = self.parts.drain(..count).map(|part| cost(part.len())).sum::<usize>();
+        self.cost -= freed;
         self.first += count as u64;
         // The caller counts the parts on a connection, so it must learn that some are skipped.
         self.owes_resume |= count > self.written;
         self.written = self.written.saturating_sub(count);
+        freed
     }
 }
 
@@ -77,17 +89,18 @@ pub(crate) struct Streams {
     open: BTreeMap<u64, Stream>,
     /// The streams that may have unwritten frames. They take turns.
     turns: VecDeque<u64>,
+    /// Sum of the costs of the streams.
+    cost: usize,
 }
 
 impl Streams {
-    /// Changes a stream, which it creates if necessary, and gives it a turn. Returns its credit.
-    fn extend(&mut self, number: u64, change: impl FnOnce(&mut Stream)) -> usize {
+    /// Changes a stream, which it creates if necessary, and gives it a turn.
+    fn extend(&mut self, number: u64, change: impl FnOnce(&mut Stream)) {
         let stream = self.open.entry(number).or_default();
         change(stream);
         if !std::mem::replace(&mut stream.has_turn, true) {
             self.turns.push_back(number);
         }
-        stream.credit()
     }
 
     /// Returns the next frame of the stream whose turn it is, in round-robin order.
@@ -115,9 +128,8 @@ impl Streams {
     }
 
     /// Returns how many bytes of parts the response to a request can take.
-    pub(crate) fn credit(&self, request: u64) -> usize {
-        let stream = self.open.get(&request);
-        stream.map_or(limits::STREAM_WINDOW_BYTES, Stream::credit)
+    pub(crate) fn credit(&self, request: u64, terms: RequestTerms) -> usize {
+        credit(self.open.get(&request).map_or(0, |stream| stream.cost), self.cost, terms)
     }
 
     /// Returns whether the response to a request has parts, and is not released.
@@ -130,18 +142,20 @@ impl Streams {
         self.open.values().any(|stream| stream.end.is_some())
     }
 
-    /// Returns the number of streams that have ended, but are not written completely.
-    pub(crate) fn unwritten_streams(&self) -> usize {
-        let streams = self.open.values();
-        streams.filter(|stream| stream.end.is_some() && stream.has_unwritten()).count()
+    /// Returns the requests whose streams have ended, but are not written completely.
+    pub(crate) fn unwritten_streams(&self) -> impl Iterator<Item = u64> {
+        let streams = self.open.iter().filter(|(_, it)| it.end.is_some() && it.has_unwritten());
+        streams.map(|(number, _)| *number)
     }
 
-    /// Queues parts of the response to a request. Returns the remaining credit.
-    pub(crate) fn add_parts(&mut self, request: u64, parts: &[Arc<[u8]>]) -> usize {
+    /// Queues parts of the response to a request.
+    pub(crate) fn add_parts(&mut self, request: u64, parts: &[Arc<[u8]>]) {
+        let added = parts.iter().map(|part| cost(part.len())).sum::<usize>();
+        self.cost += added;
         self.extend(request, |stream| {
-            stream.cost += parts.iter().map(|part| cost(part.len())).sum::<usize>();
+            stream.cost += added;
             stream.parts.extend(parts.iter().cloned());
-        })
+        });
     }
 
     /// Queues the response or refusal that follows the parts of a stream.
@@ -151,14 +165,9 @@ impl Streams {
 
     /// Frees the parts that the member has read, or all of them.
     pub(crate) fn free_parts(&mut self, request: u64, feedback: Feedback) {
-        let streams = &mut self.open;
-        match feedback {
-            Feedback::Release => drop(streams.remove(&request)),
-            Feedback::Read(read) => {
-                if let Some(stream) = streams.get_mut(&request) {
-                    stream.drop_read(read);
-                }
-            }
-        }
+        self.cost -= match feedback {
+            Feedback::Release => self.open.remove(&request).map_or(0, |stream| stream.cost),
+            Feedback::Read(read) => self.open.get_mut(&request).map_or(0, |it| it.drop_read(read)),
+        };
     }
 }

@@ -4,10 +4,12 @@ use std::collections::{BTreeSet, VecDeque};
 use std::sync::Arc;
 
 use super::connections::Connections;
+use super::datagram::is_small;
 use super::frame::{GroupFrame, GroupFrameKind};
 use super::pace::AckPace;
 use super::parts::Streams;
 use super::sending::cost;
+use crate::context::Context;
 use crate::ids::ConnectionId;
 use crate::limits;
 use crate::time::Time;
@@ -132,9 +134,9 @@ impl Receiving {
         self.responses.iter().any(|answer| answer.number == number)
     }
 
-    /// The payloads of the responses that no connection has carried.
-    pub(super) fn responses(&self) -> impl Iterator<Item = &[u8]> {
-        self.responses.iter().map(|answer| &*answer.payload)
+    /// The responses that no connection has carried.
+    pub(super) fn responses(&self) -> impl Iterator<Item = &GroupFrame> {
+        self.responses.iter()
     }
 
     /// Notes a release that may have overtaken its request.
@@ -152,6 +154,30 @@ impl Receiving {
             released.pop_first();
         }
         released.remove(&request)
+    }
+
+    /// Queues a response for the connection alone, where it cannot overtake an earlier one to the same request. It is
+    /// dropped if too many wait.
+    pub(crate) fn respond_in_order(
+        &mut self,
+        connections: &mut Connections,
+        now: Time,
+        response: GroupFrame,
+    ) {
+        if self.answer(now, response) {
+            self.write_responses(connections);
+        }
+    }
+
+    /// Returns the number of responses that wait to be written. Without a connection, only long ones wait: a
+    /// datagram has carried the others.
+    pub(crate) fn unwritten_responses(&self, connections: &Connections, ctx: &Context) -> u64 {
+        let is_waiting =
+            |it: &&GroupFrame| self.connection.is_some() || !is_small(ctx, &it.payload);
+        let count = self.responses().filter(is_waiting).count()
+            + self.streams.unwritten_streams().count()
+            + usize::from(self.is_writing_response(connections));
+        count as u64
     }
 
     /// Asks the driver to write the queued responses and parts.

@@ -52,6 +52,22 @@ const WINDOW_LIFE: Duration = Duration::from_secs(600);
 /// Bytes in front of each piece of a payload: the record kind, and the lengths of record and piece.
 const PIECE_OVERHEAD_BYTES: usize = 5;
 
+/// How a message has ended.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Outcome {
+    Acknowledged,
+    Unacknowledged,
+    MemberGone,
+}
+
+impl Outcome {
+    fn report(self, ctx: &mut Context, Ticket(ticket): Ticket) {
+        let (acknowledged, is_member_gone) = (self == Self::Acknowledged, self == Self::MemberGone);
+        ctx.stats.messages_failed += u64::from(!acknowledged);
+        ctx.notices.push_back(Notice::Sent { ticket, acknowledged, is_member_gone });
+    }
+}
+
 /// A message that the application wants to send.
 pub(crate) struct SendRequest<'a> {
     /// The address of the receiver.
@@ -156,13 +172,12 @@ impl Unicast {
         // A message to this node needs no network. With keys, its packet would count as a replay.
         if id == Some(SELF) || (id.is_none() && to == ctx.me().address) {
             deliver(ctx, SELF, payload);
-            ctx.notices.push_back(Notice::Sent { ticket: ticket.0, acknowledged: true });
+            Outcome::Acknowledged.report(ctx, ticket);
             return Ok(());
         }
         let member = id.and_then(|id| ctx.members.get(id));
         if member.is_some_and(|member| !member.is_healthy()) {
-            ctx.stats.messages_failed += 1;
-            ctx.notices.push_back(Notice::Sent { ticket: ticket.0, acknowledged: false });
+            Outcome::MemberGone.report(ctx, ticket);
             return Ok(());
         }
         let deadline = now + limits::MESSAGE_TIME;
@@ -206,7 +221,7 @@ impl Unicast {
         let sequences = self.queues.messages_to(id);
         let queues: PagedSet<_> = sequences
             .into_iter()
-            .filter_map(|sequence| self.finish(ctx, sequence, false))
+            .filter_map(|sequence| self.finish(ctx, sequence, Outcome::MemberGone))
             .collect();
         for to in queues {
             self.start_queued(ctx, now, to);
@@ -217,7 +232,9 @@ impl Unicast {
     /// that is still queued fires at the deadline only.
     pub(crate) fn on_timer(&mut self, ctx: &mut Context, now: Time, sequence: u32) {
         match self.queues.get(sequence) {
-            Some(message) if now >= message.deadline => self.end(ctx, now, sequence, false),
+            Some(message) if now >= message.deadline => {
+                self.end(ctx, now, sequence, Outcome::Unacknowledged);
+            }
             Some(_) => self.transmit(ctx, now, sequence),
             None => {}
         }
@@ -234,7 +251,7 @@ impl Unicast {
     /// gone.
     fn transmit(&mut self, ctx: &mut Context, now: Time, sequence: u32) {
         let Some((to, short_id)) = self.destination(ctx, sequence) else {
-            self.end(ctx, now, sequence, false);
+            self.end(ctx, now, sequence, Outcome::Unacknowledged);
             return;
         };
         let Some(message) = self.queues.get_mut(sequence).invariant("it has a destination") else {
@@ -275,23 +292,17 @@ impl Unicast {
     }
 
     /// Finishes a message, and starts the next ones of its queue.
-    fn end(&mut self, ctx: &mut Context, now: Time, sequence: u32, acknowledged: bool) {
-        if let Some(to) = self.finish(ctx, sequence, acknowledged) {
+    fn end(&mut self, ctx: &mut Context, now: Time, sequence: u32, outcome: Outcome) {
+        if let Some(to) = self.finish(ctx, sequence, outcome) {
             self.start_queued(ctx, now, to);
         }
     }
 
     /// Removes a message and reports its outcome. Returns the address that selects its queue.
-    fn finish(
-        &mut self,
-        ctx: &mut Context,
-        sequence: u32,
-        acknowledged: bool,
-    ) -> Option<SocketAddr> {
+    fn finish(&mut self, ctx: &mut Context, sequence: u32, outcome: Outcome) -> Option<SocketAddr> {
         let message = self.queues.remove(sequence)?;
         ctx.timers.disarm(MessagingTimer::Message(sequence));
-        ctx.stats.messages_failed += u64::from(!acknowledged);
-        ctx.notices.push_back(Notice::Sent { ticket: message.ticket.0, acknowledged });
+        outcome.report(ctx, message.ticket);
         Some(message.to)
     }
 
@@ -301,7 +312,7 @@ impl Unicast {
         let Some(message) = self.queues.get(sequence) else { return };
         let receiver = message.receiver.and_then(|receiver| ctx.members.get(receiver.id));
         if message.to == from || receiver.is_some_and(|member| member.is_at(from)) {
-            self.end(ctx, now, sequence, true);
+            self.end(ctx, now, sequence, Outcome::Acknowledged);
         }
     }
 
@@ -319,7 +330,7 @@ impl Unicast {
         };
         let acknowledges = |answer: &Vec<u8>| stream::acknowledges(ctx, answer, sequence);
         if answer.as_ref().is_ok_and(acknowledges) {
-            self.end(ctx, now, sequence, true);
+            self.end(ctx, now, sequence, Outcome::Acknowledged);
         } else if let Some(message) = self.queues.get(sequence) {
             let next = (now + STREAM_RETRY_DELAY).min(message.deadline);
             ctx.timers.arm(next, MessagingTimer::Message(sequence));
@@ -425,7 +436,7 @@ mod tests {
     /// The outcomes that were reported since the last call, by ticket.
     fn outcomes(ctx: &mut Context) -> Vec<(u64, bool)> {
         let sent = |notice| {
-            let Notice::Sent { ticket, acknowledged } = notice else { return None };
+            let Notice::Sent { ticket, acknowledged, .. } = notice else { return None };
             Some((ticket, acknowledged))
         };
         ctx.notices.drain(..).filter_map(sent).collect()

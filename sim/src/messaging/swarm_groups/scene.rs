@@ -7,6 +7,7 @@ use std::time::Duration;
 use seafoam_proto::{Config, Node, Time, limits};
 
 use super::deeds::{Deed, Process, What};
+use crate::Sending;
 use crate::random::Random;
 use crate::world::World;
 

@@ -4,11 +4,12 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
-use seafoam_proto::unstable::RequestCall;
+use seafoam_proto::unstable::{GroupMessage, Response, Target};
 use seafoam_proto::{ErrorCode, GroupEvent, Notice, Time, limits};
 
 use super::deeds::{Step, What};
 use super::scene::{Message, Scene, Task};
+use crate::Sending;
 
 /// Timeout of a stream. It is far longer than a stream takes, so that it cannot stand in for a lost cancellation.
 const TIMEOUT: Duration = Duration::from_secs(40);
@@ -68,10 +69,10 @@ impl Streams {
     pub(super) fn open(&mut self, scene: &mut Scene, (node, group): (usize, u64), other: usize) {
         let number = scene.next_number();
         let request = Message { number, task: Task::Stream, ..Message::default() }.write(0);
-        let call = RequestCall { ticket: number, timeout: TIMEOUT, is_stream: true };
         let name = crate::World::name(other);
         let sent = scene.world.command(node, |engine, now| {
-            engine.request_in_group(now, (group, Some(&name)), &request, call)
+            let request = GroupMessage::new(Target::of(Some(&name)), &request, Response::Parts);
+            engine.send_message(now, group, request, Some((number, Some(TIMEOUT))))
         });
         if sent == Some(Ok(())) {
             self.calls.insert(number);

@@ -189,9 +189,12 @@ final class Batch {
 
   Optional<SeafoamException> error(int event) {
     var code = (int) number(event);
-    return code == 0
-        ? Optional.empty()
-        : Optional.of(new SeafoamException(ErrorCode.of(code), text(event)));
+    if (code == 0) {
+      return Optional.empty();
+    }
+    var isMemberGone = status(event) != 0;
+    return Optional.of(
+        new SeafoamException(ErrorCode.of(code), text(event), isMemberGone, previous(event)));
   }
 
   static OptionalInt optional(int number) {

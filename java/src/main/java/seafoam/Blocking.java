@@ -58,6 +58,36 @@ final class Blocking {
     }
   }
 
+  /** Waits on a platform thread, which no virtual one can delay. It gets each interrupt. */
+  static void runOnPlatformThread(String name, Wait wait) throws InterruptedException {
+    if (!Thread.currentThread().isVirtual()) {
+      wait.run();
+      return;
+    }
+    var task =
+        new FutureTask<Void>(() -> {
+          wait.run();
+          return null;
+        });
+    var thread = Threads.start(Threads.platform(name), task);
+    for (var wasInterrupted = false; ; wasInterrupted = true) {
+      try {
+        task.get();
+        if (wasInterrupted) {
+          Thread.currentThread().interrupt(); // the wait has ended before it could see that
+        }
+        return;
+      } catch (InterruptedException interrupted) {
+        thread.interrupt();
+      } catch (ExecutionException failure) {
+        if (failure.getCause() instanceof InterruptedException interrupted) {
+          throw interrupted;
+        }
+        throw here(failure.getCause());
+      }
+    }
+  }
+
   static CompletableFuture<Void> runAsync(Wait wait) {
     return runAsync(ASYNC, wait);
   }

@@ -236,7 +236,7 @@ public final class Cluster extends LockCalls implements Leadership, AutoCloseabl
       SeafoamException.ignoring(leave, ErrorCode.TIMEOUT, ErrorCode.CLOSED);
       SeafoamException.ignoring(() -> C.flatCheckDelivery(handle), ErrorCode.CLOSED);
     } finally {
-      abort();
+      stop(() -> C.clusterClose(handle));
     }
   }
 
@@ -251,14 +251,22 @@ public final class Cluster extends LockCalls implements Leadership, AutoCloseabl
   }
 
   /**
-   * Stops the node without leaving, so that the other members regard it as crashed. Waiting calls
-   * fail with {@code CLOSED}, and subscriptions end with a {@link ClosedEvent}. Waits up to 1 s for
-   * callbacks, unless one of them makes this call. A node whose lead, job, task or lock is in use
-   * keeps it, and leaves when that work has ended.
+   * Stops the node as a crash would, for tests.
+   *
+   * <p>The call does what {@link #close} does, but drops the queued messages.
    */
   public void abort() {
+    stop(() -> C.clusterAbort(handle));
+  }
+
+  /** See {@link #abort}. */
+  public CompletableFuture<Void> abortAsync() {
+    return Blocking.runAsync(this::abort);
+  }
+
+  private void stop(Runnable call) {
     Work.beforeWaiting(handle, Objects::isNull); // spares a task or block that makes this call
-    Runnable stop = () -> Blocking.runUninterruptibly(() -> C.clusterClose(handle));
+    Runnable stop = () -> Blocking.runUninterruptibly(call);
     SeafoamException.ignoring(stop, ErrorCode.CLOSED, ErrorCode.TIMEOUT);
     groups.forEach(Group::closeHandle);
     tenures.closeHandle();

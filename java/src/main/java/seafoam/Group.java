@@ -335,8 +335,8 @@ public final class Group implements AutoCloseable {
    *
    * @throws SeafoamException {@code TIMEOUT} if the member has died, has left, is unreachable or
    *     did not respond in time; {@code NOT_AVAILABLE} if the member's application rejected the
-   *     request; {@code BUSY} if 16,384 requests to the member are still unanswered; those of
-   *     {@link #send}.
+   *     request; {@code BUSY} if 16,384 requests to the member are still unanswered, or if the
+   *     member is at the limit of {@link #setMaxRequests}; those of {@link #send}.
    */
   public byte[] request(String node, byte[] bytes, Duration timeout) throws InterruptedException {
     return requesting(node, bytes, timeout).get();
@@ -392,8 +392,9 @@ public final class Group implements AutoCloseable {
     return new PullPublisher<>(() -> parts(node, copy, millis));
   }
 
-  private Parts parts(String node, byte[] bytes, long millis) {
-    return new Parts(new Events(C.groupStream(handle, node, bytes, millis), recovery));
+  private Responses<byte[]> parts(String node, byte[] bytes, long millis) {
+    var parts = new Events(C.groupStream(handle, node, bytes, millis), recovery);
+    return new Responses<>(parts, AnswerEvent::bytes);
   }
 
   /**
@@ -402,20 +403,16 @@ public final class Group implements AutoCloseable {
    * <p>The call yields one {@link AnswerEvent} for each member. That event contains an error if the
    * member dies, leaves, rejects the request, or does not respond in time.
    *
-   * <p>Note: An interrupt ends the stream early, and stays set.
+   * <p>The call ends without an error only if each member has its event.
    *
-   * @throws SeafoamException {@code PAYLOAD_TOO_LARGE}, {@code BUSY}.
+   * <p>Note: An interrupt ends the stream with {@code CLOSED}, and stays set.
+   *
+   * @throws SeafoamException {@code TIMEOUT} if this node has not found its cluster in time; {@code
+   *     PAYLOAD_TOO_LARGE}, {@code BUSY}.
    */
   public Stream<AnswerEvent> ask(byte[] bytes, Duration timeout) {
     var answers = new Events(C.groupAsk(handle, bytes, Arguments.millis(timeout)), recovery);
-    return answers.stream()
-        .mapMulti((event, sink) -> {
-          if (event instanceof AnswerEvent answer) {
-            sink.accept(answer);
-          } else if (event instanceof ClosedEvent closed) {
-            closed.error().ifPresent(Blocking::here);
-          }
-        });
+    return new Responses<>(answers, answer -> answer).stream();
   }
 
   /** Collects the answers of {@link #ask}. */
@@ -678,7 +675,9 @@ public final class Group implements AutoCloseable {
    *     served already
    */
   public void serve(Handlers handlers) throws InterruptedException {
-    serve(reserve(handlers));
+    var reserved = reserve(handlers);
+    // Handlers that compute on all carriers must still get their cancellations.
+    Blocking.runOnPlatformThread("seafoam-group", () -> serve(reserved));
   }
 
   /** See {@link #serve}. A cancellation begins the orderly end, and {@link #close} awaits it. */
@@ -815,6 +814,18 @@ public final class Group implements AutoCloseable {
    */
   public void setWeight(int weight) {
     C.groupSetWeight(handle, checkedWeight(weight));
+  }
+
+  /**
+   * Limits the number of requests that this application has open in the group.
+   *
+   * <p>A request counts from its arrival until its handler has ended, or until the reply. At the
+   * limit, the callers of further requests get {@code BUSY} immediately, and can safely try another
+   * member. With 0, which is the default, there is no such limit, and requests wait for a free
+   * handler.
+   */
+  public void setMaxRequests(int count) {
+    C.groupSetMaxRequests(handle, Arguments.within("count", count, 0, Integer.MAX_VALUE));
   }
 
   static int checkedWeight(int weight) {

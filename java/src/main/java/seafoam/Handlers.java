@@ -2,6 +2,8 @@ package seafoam;
 
 import java.util.Objects;
 import java.util.concurrent.Callable;
+import java.util.concurrent.Executor;
+import java.util.concurrent.ThreadFactory;
 
 /**
  * The functions that {@link Group#serve} calls. All are optional. The handler of a request is
@@ -14,6 +16,8 @@ import java.util.concurrent.Callable;
  * }</pre>
  */
 public final class Handlers {
+  private static final ThreadFactory RESPONDERS = Threads.virtual("seafoam-answer");
+
   Handler<MessageEvent> message = event -> {};
   Handler<SubjectMessageEvent> subjectMessage = event -> {};
   Handler<PresenceEvent> presence = event -> {};
@@ -26,6 +30,7 @@ public final class Handlers {
   AnyResponder anyRequest;
   Handler<LaggedEvent> lagged;
   boolean stopsOnError;
+  Executor executor = task -> Threads.start(RESPONDERS, task);
 
   /** Answers requests. */
   @FunctionalInterface
@@ -131,12 +136,22 @@ public final class Handlers {
     return this;
   }
 
+  /**
+   * Sets what runs the handlers of requests. By default, each gets a virtual thread. The caller of
+   * a request that the executor rejects gets {@code UNKNOWN_NODE}, and can try another member.
+   */
+  public Handlers executor(Executor executor) {
+    this.executor = Objects.requireNonNull(executor, "executor");
+    return this;
+  }
+
   Handlers copy() {
     var copy = new Handlers().onMessage(message).onMember(member).onWork(work);
     copy.request = request;
     copy.subjectRequest = subjectRequest;
     copy.anyRequest = anyRequest;
     copy.lagged = lagged;
+    copy.executor = executor;
     copy.stopsOnError = stopsOnError;
     return copy.onState(state, merge).onSubjectMessage(subjectMessage).onPresence(presence);
   }

@@ -46,7 +46,11 @@ final class Native {
   static void check(int code, long error) {
     if (!isNull(error)) {
       try {
-        throw new SeafoamException(ErrorCode.of(code), C.errorMessage(error));
+        throw new SeafoamException(
+            ErrorCode.of(code),
+            C.errorMessage(error),
+            C.errorIsMemberGone(error),
+            C.errorApplicationCode(error));
       } finally {
         C.errorFree(error);
       }

@@ -1,15 +1,20 @@
 package seafoam;
 
 import java.nio.charset.StandardCharsets;
+import java.time.Duration;
 import java.util.Optional;
 
 /** A request that {@link Handlers#onAnyRequest} receives. */
 public final class Request {
+  /** The time for which a handler sends parts before others can use its carrier. */
+  private static final long SLICE_NANOS = 1_000_000;
+
   private final Handle group;
   private final long id;
   private final Node sender;
   private final String subject;
   private final byte[] bytes;
+  private volatile long yieldedAt = System.nanoTime();
 
   Request(Handle group, long id, Node sender, String subject, byte[] bytes) {
     this.group = group;
@@ -40,6 +45,15 @@ public final class Request {
   }
 
   /**
+   * Returns the time until the caller's timeout, or nothing if it has none. It is zero once the
+   * caller has given up. Pass it on as the timeout of further calls.
+   */
+  public Optional<Duration> remaining() {
+    var millis = C.flatServeRemaining(group, id);
+    return millis < 0 ? Optional.empty() : Optional.of(Duration.ofNanos((long) (millis * 1e6)));
+  }
+
+  /**
    * Sends a part of the response to a caller of {@link Group#stream}. Waits while the caller is 1
    * MiB behind.
    *
@@ -51,6 +65,10 @@ public final class Request {
       try {
         if (!C.flatServePart(group, id, part)) {
           awaitRoom();
+        } else if (Thread.currentThread().isVirtual()
+            && System.nanoTime() - yieldedAt > SLICE_NANOS) {
+          Thread.yield(); // a virtual thread that computes is never preempted
+          yieldedAt = System.nanoTime();
         }
         return;
       } catch (SeafoamException failure) {

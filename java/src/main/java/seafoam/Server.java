@@ -7,7 +7,6 @@ import java.util.Optional;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CountDownLatch;
-import java.util.concurrent.ExecutorService;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
@@ -25,10 +24,10 @@ final class Server {
   private final Handle group;
   private final Handlers handlers;
   private final Recovery recovery;
-  private final ExecutorService responders = Threads.perTask("seafoam-answer");
   private final Map<Long, Work> openRequests = new ConcurrentHashMap<>();
   private final CountDownLatch ended = new CountDownLatch(1);
   private volatile RuntimeException failure;
+  private volatile boolean isOver;
   private boolean hasHadKeys;
 
   Server(Handle cluster, Handle group, Handlers handlers, Recovery recovery) {
@@ -63,7 +62,8 @@ final class Server {
       thread.start();
       startAll(overdue);
     } finally {
-      responders.shutdownNow();
+      isOver = true;
+      openRequests.values().forEach(Work::stop);
       thread.interrupt();
       if (loops.decrementAndGet() == 0 || thread.getState() == Thread.State.NEW) {
         cleanup.run();
@@ -118,7 +118,7 @@ final class Server {
   }
 
   private void handleAll(Events events) {
-    while (!responders.isShutdown()) {
+    while (!isOver) {
       try {
         var event = events.take();
         if (event instanceof ClosedEvent closed) {
@@ -180,9 +180,9 @@ final class Server {
 
   private void start(Event request) {
     try {
-      responders.execute(() -> call(request, false));
-    } catch (RejectedExecutionException hasEnded) {
-      C.flatServeDecline(group, Source.of(request).id, "the member has stopped serving");
+      handlers.executor.execute(() -> call(request, false));
+    } catch (RejectedExecutionException rejected) {
+      C.flatServeDecline(group, Source.of(request).id, "its executor has rejected the request");
     }
   }
 
@@ -192,7 +192,9 @@ final class Server {
     try {
       openRequests.put(id, work);
       // The notice of a cancellation can arrive before the entry exists.
-      if (C.flatServeIsCancelled(group, id) || !callResponder(event)) {
+      if (isOver || C.flatServeIsCancelled(group, id)) {
+        C.flatServeDecline(group, id, "the member has stopped serving");
+      } else if (!callResponder(event)) {
         C.flatServeReject(group, id);
       }
     } catch (Exception thrown) {
@@ -232,9 +234,11 @@ final class Server {
   private boolean tryReport(Event event, Throwable thrown) {
     try {
       var source = Source.of(event);
-      var reason = Arguments.printable(thrown.toString());
+      var code = thrown instanceof SeafoamException own ? own.applicationCode().orElse(0) : 0;
+      var reason =
+          Arguments.printable(code == 0 ? thrown.toString() : ((SeafoamException) thrown).reason());
       var origin = source.node.map(Node::name).orElse("");
-      var line = C.flatServeFail(group, event.kind().toString(), origin, source.id, reason);
+      var line = C.flatServeFail(group, event.kind().toString(), origin, source.id, reason, code);
       if (!line.isEmpty()) {
         recovery.log().error(line, thrown);
       }

@@ -31,7 +31,7 @@ class ParityTest extends Support {
   @Test
   void cluster() {
     var own =
-        "abort closeAtExit groupForSending groupWithState onEventWith onLeadership publisher"
+        "closeAtExit groupForSending groupWithState onEventWith onLeadership publisher"
             + " readyValid";
     assertCalls(Cluster.class, own, "cluster_calls", "setters");
   }

@@ -82,8 +82,10 @@ final class Play {
       var failure = (SeafoamException) requireNonNullElse(thrown.getCause(), thrown);
       where += " failed with " + failure.getMessage();
       assertEquals(step.error(), failure.code().toString(), where);
+      var said = failure.getMessage() + (failure.isMemberGone() ? " [gone 1]" : " [gone 0]");
+      said += " [code " + failure.applicationCode().orElse(0) + "]";
       for (var text : listed(step.says())) {
-        assertTrue(failure.getMessage().contains(text), where + ", which lacks " + text);
+        assertTrue(said.contains(text), where + ", which lacks " + text);
       }
     }
   }
@@ -175,6 +177,7 @@ final class Play {
       case "set_tags" -> cluster.setTags(step.tags());
       case "leave" -> cluster.leave(deadline);
       case "close" -> cluster.abort();
+      case "flush" -> cluster.close();
       case "set" -> cluster.set(step.key(), step.value());
       case "add_node" -> cluster.addNode(addresses.getOrDefault(step.target(), step.address()));
       case "remove_node" -> cluster.removeNode(step.target());
@@ -225,6 +228,7 @@ final class Play {
           assertEquals(
               step.names(),
               Support.names(group.owners(step.key(), step.members(), step.nearestFirst())));
+      case "set_max_requests" -> group.setMaxRequests(step.members());
       case "set_weight" -> group.setWeight(step.weight());
       case "share" -> group.share(step.keys());
       case "share_exclusively" -> group.shareExclusively(step.keys());

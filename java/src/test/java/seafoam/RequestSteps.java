@@ -116,6 +116,11 @@ final class RequestSteps {
           request.sendPart("1");
           throw new IllegalStateException("broken");
         }
+        case "reject" -> throw SeafoamException.application(-404, "no such order");
+        case "time" -> {
+          var seconds = request.remaining().orElse(Duration.ZERO).toSeconds();
+          return Arguments.utf8(seconds > 3000 && seconds <= 3600 ? "hour" : "other");
+        }
         case "flood" -> {
           for (var sent = 0; sent < 4096; sent++) {
             request.sendPart(new byte[16384]);

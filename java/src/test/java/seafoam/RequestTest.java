@@ -2,6 +2,7 @@ package seafoam;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertInstanceOf;
+import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.nio.charset.StandardCharsets;
@@ -11,8 +12,10 @@ import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.ExecutionException;
 import java.util.concurrent.Executors;
 import java.util.concurrent.Flow;
+import java.util.concurrent.FutureTask;
 import java.util.concurrent.LinkedBlockingQueue;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -54,6 +57,41 @@ class RequestTest extends Support {
           return request.text().equals("wait") ? waitForStop() : bytes("two");
         };
     server.serveAsync(new Handlers().onAnyRequest(responder));
+  }
+
+  @Test
+  void anExecutorRunsTheHandlersAndCanRejectThem() throws Exception {
+    var pool = Executors.newSingleThreadExecutor(Thread.ofPlatform().name("own").factory());
+    Handlers.Responder name = _ -> bytes(Thread.currentThread().getName());
+    server.serveAsync(new Handlers().executor(pool).onRequest(name));
+    var response = caller.request("b", bytes(""), PATIENCE);
+    assertEquals("own", new String(response, StandardCharsets.UTF_8));
+    pool.close();
+    var failure = assertThrows(SeafoamException.class, () -> caller.request("b", bytes(""), HOUR));
+    assertEquals(ErrorCode.UNKNOWN_NODE, failure.code());
+  }
+
+  @Test
+  void anInterruptMakesAskThrow() {
+    var answers = caller.ask(bytes(""), HOUR);
+    Thread.currentThread().interrupt();
+    assertEquals(ErrorCode.CLOSED, assertThrows(SeafoamException.class, answers::toList).code());
+    assertTrue(Thread.interrupted());
+  }
+
+  @Test
+  void anInterruptEndsServeOnAVirtualThread() throws Exception {
+    Callable<Void> serve =
+        () -> {
+          server.serve(new Handlers().onRequest(RequestEvent::bytes));
+          return null;
+        };
+    var serving = new FutureTask<>(serve);
+    var thread = Thread.ofVirtual().start(serving);
+    caller.request("b", bytes(""), PATIENCE);
+    thread.interrupt();
+    var failure = assertThrows(ExecutionException.class, serving::get);
+    assertInstanceOf(InterruptedException.class, failure.getCause());
   }
 
   @Test

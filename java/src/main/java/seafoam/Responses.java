@@ -3,25 +3,28 @@ package seafoam;
 import java.util.Spliterator;
 import java.util.Spliterators;
 import java.util.function.Consumer;
+import java.util.function.Function;
 import java.util.stream.Stream;
 import java.util.stream.StreamSupport;
 
-/** Reads a streamed response. It ends without an exception only if the response is complete. */
-final class Parts implements PullPublisher.Source<byte[]> {
+/** Reads parts or answers. They end without an exception only if they are complete. */
+final class Responses<T> implements PullPublisher.Source<T> {
   private final Events events;
+  private final Function<AnswerEvent, T> convert;
   private volatile boolean isCancelled;
   private ClosedEvent end;
 
-  Parts(Events events) {
+  Responses(Events events, Function<AnswerEvent, T> convert) {
+    this.convert = convert;
     this.events = events;
   }
 
   @Override
-  public byte[] take() throws InterruptedException {
+  public T take() throws InterruptedException {
     if (end == null) {
       var event = events.take();
       if (event instanceof AnswerEvent part) {
-        return part.bytes();
+        return convert.apply(part);
       }
       // The end of a subscription that was closed here has no error.
       if (isCancelled) {
@@ -41,12 +44,12 @@ final class Parts implements PullPublisher.Source<byte[]> {
     events.close();
   }
 
-  Stream<byte[]> stream() {
+  Stream<T> stream() {
     var traits = Spliterator.ORDERED | Spliterator.NONNULL;
     var parts =
-        new Spliterators.AbstractSpliterator<byte[]>(Long.MAX_VALUE, traits) {
+        new Spliterators.AbstractSpliterator<T>(Long.MAX_VALUE, traits) {
           @Override
-          public boolean tryAdvance(Consumer<? super byte[]> action) {
+          public boolean tryAdvance(Consumer<? super T> action) {
             var part = takeOrCancel();
             if (part != null) {
               action.accept(part);
@@ -56,14 +59,14 @@ final class Parts implements PullPublisher.Source<byte[]> {
 
           /** A split would read ahead without a bound. */
           @Override
-          public Spliterator<byte[]> trySplit() {
+          public Spliterator<T> trySplit() {
             return null;
           }
         };
     return StreamSupport.stream(parts, false).onClose(this::close);
   }
 
-  private byte[] takeOrCancel() {
+  private T takeOrCancel() {
     try {
       return take();
     } catch (InterruptedException interrupted) {
