@@ -72,7 +72,7 @@ func awaitWithGrace[T any](
 	}
 	defer seafoamCallFree.call(call)
 	defer runtime.KeepAlive(start) // a group that is collected leaves
-	woken, stop, err := completions.watch(call)
+	woken, stop, err := callersQueue().watch(call)
 	defer stop()
 	if err != nil {
 		return none, err

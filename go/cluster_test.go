@@ -38,7 +38,7 @@ func TestWhyHasAllFields(t *testing.T) {
 	t.Parallel()
 	clusters := startAll(t, "a", "b", "victim")
 	events := subscribeTo(t, clusters[0], seafoam.KindStatus)
-	must(t, clusters[2].Close()) // without leaving: a crash to the others
+	must(t, clusters[2].Abort())
 	awaitStatus(t, events, "victim", seafoam.StatusSuspected)
 	awaitStatus(t, events, "victim", seafoam.StatusDead)
 	why := must1(clusters[0].Why("victim"))(t)

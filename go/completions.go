@@ -3,6 +3,7 @@ package seafoam
 import (
 	"context"
 	"sync"
+	"time"
 	"unsafe"
 )
 
@@ -10,7 +11,20 @@ import (
 // call needs no thread. It exists only while a cluster is open or a call waits.
 var completions completionQueue
 
-const maxSpareChannels = 1024
+// callersQueue returns the queue of the process, or a new one in a bubble of testing/synctest. The process would
+// crash if a reader outside of the bubble used the caller's channel.
+func callersQueue() *completionQueue {
+	if isInBubble() {
+		return &completionQueue{}
+	}
+	return &completions
+}
+
+// isInBubble relies on the fake clock of a bubble, whose times have no monotonic reading for Round to strip.
+func isInBubble() bool {
+	now := time.Now()
+	return now == now.Round(0)
+}
 
 type completionQueue struct {
 	// life guards users, raw, ended and made.
@@ -18,15 +32,12 @@ type completionQueue struct {
 	users int
 	raw   uintptr
 	ended chan struct{}
-	// made gives new channels. One that a goroutine in a bubble of testing/synctest has made itself
-	// would crash the process when the reader, or a finalizer, uses it.
+	// made gives new channels that belong to no bubble.
 	made chan chan struct{}
 
-	// lock guards lastTag, waiting and spare.
+	// lock guards lastTag and waiting.
 	lock    sync.Mutex
 	lastTag uint64
-	// spare has the channels of calls that have ended. A value that is left in one only causes a poll.
-	spare   []chan struct{}
 	waiting map[uint64]chan<- struct{}
 }
 
@@ -54,7 +65,7 @@ func makeChannels(made chan<- chan struct{}, ended <-chan struct{}) {
 	}
 }
 
-// newChannel returns a channel for one value, which goroutines outside of the caller's bubble can use.
+// newChannel returns a channel for one value, which a cluster outside of the caller's bubble can use.
 func (q *completionQueue) newChannel() chan struct{} {
 	q.life.Lock()
 	defer q.life.Unlock()
@@ -70,7 +81,6 @@ func (q *completionQueue) release() {
 	if q.users--; q.users == 0 {
 		seafoamCompletionsClose.call(q.raw)
 		<-q.ended
-		q.spare = nil
 		seafoamCompletionsFree.call(q.raw)
 	}
 }
@@ -100,21 +110,9 @@ func (q *completionQueue) read(raw uintptr, poller waiter, ended chan<- struct{}
 	drain(millis(forever))
 }
 
-func (q *completionQueue) takeSpare() (wake chan struct{}) {
-	q.lock.Lock()
-	defer q.lock.Unlock()
-	if last := len(q.spare) - 1; last >= 0 {
-		wake, q.spare = q.spare[last], q.spare[:last]
-	}
-	return wake
-}
-
 // watch returns a channel that receives a value when the call should be polled.
 func (q *completionQueue) watch(call uintptr) (woken <-chan struct{}, stop func(), err error) {
-	raw, wake := q.acquire(), q.takeSpare()
-	if wake == nil {
-		wake = q.newChannel()
-	}
+	raw, wake := q.acquire(), make(chan struct{}, 1)
 	q.lock.Lock()
 	if q.waiting == nil {
 		q.waiting = map[uint64]chan<- struct{}{}
@@ -126,9 +124,6 @@ func (q *completionQueue) watch(call uintptr) (woken <-chan struct{}, stop func(
 	stop = func() {
 		q.lock.Lock()
 		delete(q.waiting, tag)
-		if len(q.spare) < maxSpareChannels {
-			q.spare = append(q.spare, wake)
-		}
 		q.lock.Unlock()
 		q.release()
 	}

@@ -57,8 +57,12 @@ func (c *Cluster) start(config uintptr, options []Option) (started []func(), err
 	if err := seafoamClusterPrepare.try(config, uintptr(unsafe.Pointer(&raw))); err != nil {
 		return nil, err
 	}
-	c.own(raw, freeCluster)
-	completions.acquire()
+	if isInBubble() { // the queue of the process must not begin there
+		c.own(raw, func(raw uintptr) { seafoamClusterFree.call(raw) })
+	} else {
+		c.own(raw, freeCluster)
+		completions.acquire()
+	}
 	for _, option := range options {
 		if option.onPanic != nil {
 			c.callbacks.onPanic = option.onPanic

@@ -128,6 +128,10 @@ type openRequests struct {
 	cancels map[uint64]context.CancelFunc
 }
 
+// expiryLead lets a request expire in the engine before its context does. The handler's error could otherwise reach
+// the caller in place of its timeout.
+const expiryLead = 2 * time.Millisecond
+
 // begin returns the context of a request, or nil if Serve has returned. A negative timeout means none.
 func (o *openRequests) begin(id uint64, timeout time.Duration) (ctx context.Context) {
 	o.lock.Lock()
@@ -138,7 +142,7 @@ func (o *openRequests) begin(id uint64, timeout time.Duration) (ctx context.Cont
 		ctx, o.cancels[id] = context.WithCancel(o.parent)
 	default:
 		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeout(o.parent, timeout)
+		ctx, cancel = context.WithTimeout(o.parent, timeout+expiryLead)
 		o.cancels[id] = func() {
 			// The notice of the expiry can precede the timer, which then gives the right error.
 			if remaining(ctx, forever) > clockTolerance {

@@ -4,8 +4,10 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"runtime"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -180,4 +182,28 @@ func TestABubbleCanCallAClusterFromOutside(t *testing.T) {
 			must1(a.Request(t.Context(), "b", nil))(t)
 		}
 	})
+}
+
+func TestBubblesWithClustersOfTheirOwnCanOverlap(t *testing.T) {
+	var begun, done atomic.Int32
+	meet := func(count *atomic.Int32) {
+		for count.Add(1); count.Load() < 2; {
+			runtime.Gosched() // a bubble can wait for no channel of another one
+		}
+	}
+	var bubbles sync.WaitGroup
+	for range 2 {
+		bubbles.Go(func() {
+			t.Run("bubble", func(t *testing.T) {
+				synctest.Test(t, func(t *testing.T) {
+					cluster := start(t)
+					meet(&begun)
+					err := cluster.Settled(t.Context())
+					meet(&done)
+					must(t, err)
+				})
+			})
+		})
+	}
+	bubbles.Wait()
 }

@@ -107,7 +107,7 @@ describe('the adapter', { concurrency: true }, () => {
       [],
       [],
     ])
-    await all[2].node.close() // as in a crash
+    await all[2].node.abort()
     assert.equal((await io.timeout(LONG).fetchSockets()).length, 2)
   })
 })

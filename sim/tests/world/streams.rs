@@ -484,7 +484,9 @@ fn a_handler_can_use_its_group_during_a_leave() {
 fn unread_streams_have_a_total_limit_and_stop_no_other() {
     for node in [0, 1] {
         let mut chat = Chat::served(2);
-        let mut unread = 0;
+        let mut early = chat.begin(node, true, seconds(3600));
+        assert!(chat.send_part(&mut early).unwrap() > 0);
+        let mut unread = PART_BYTES;
         for _ in 0..100 {
             let mut call = chat.begin(node, true, seconds(3600));
             chat.use_credit(&mut call);
@@ -492,6 +494,8 @@ fn unread_streams_have_a_total_limit_and_stop_no_other() {
         }
         // Beyond the limit, each stream has one part.
         assert!((limits::STREAMS_BYTES..limits::STREAMS_BYTES + 40 * PART_BYTES).contains(&unread));
+        // The credit that it was told of is good for one part.
+        assert_eq!([(); 2].map(|()| chat.send_part(&mut early)), [Ok(0), Err(ErrorCode::Busy)]);
         let mut read = chat.begin(node, true, seconds(3600));
         for _ in 0..5 {
             chat.use_credit(&mut read);

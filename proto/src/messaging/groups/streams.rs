@@ -31,6 +31,8 @@ pub(crate) fn reply_parts(
     // The credit also depends on other streams, so only this shows that the handler waits.
     if credit.as_ref().map_or_else(|error| error.code() == ErrorCode::Busy, |credit| *credit == 0) {
         groups.shared.questions.set_awaits_credit(id, true);
+    } else if parts.is_empty() {
+        groups.shared.questions.set_awaits_credit(id, false); // the caller wakes all that wait
     }
     credit
 }
@@ -65,7 +67,8 @@ fn send_parts(groups: &mut Groups, env: Env<'_>, id: u64, parts: &[Arc<[u8]>]) -
     if parts.is_empty() {
         return Ok(credit);
     }
-    if credit == 0 {
+    // A handler that was told of credit keeps it for one call, even if other streams have used it since.
+    if credit == 0 && asked.awaits_credit {
         return Err(Error::busy("the caller has not read the earlier parts of the response"));
     }
     if let Some(channel) = &mut channel {

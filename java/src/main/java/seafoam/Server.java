@@ -7,6 +7,7 @@ import java.util.Optional;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.ExecutionException;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
@@ -234,9 +235,9 @@ final class Server {
   private boolean tryReport(Event event, Throwable thrown) {
     try {
       var source = Source.of(event);
-      var code = thrown instanceof SeafoamException own ? own.applicationCode().orElse(0) : 0;
-      var reason =
-          Arguments.printable(code == 0 ? thrown.toString() : ((SeafoamException) thrown).reason());
+      var rejection = rejectionIn(thrown);
+      var code = rejection == null ? 0 : rejection.applicationCode().getAsInt();
+      var reason = Arguments.printable(rejection == null ? thrown.toString() : rejection.reason());
       var origin = source.node.map(Node::name).orElse("");
       var line = C.flatServeFail(group, event.kind().toString(), origin, source.id, reason, code);
       if (!line.isEmpty()) {
@@ -252,6 +253,13 @@ final class Server {
       return false;
     }
     return true;
+  }
+
+  /** Returns the exception if it has an application's code, also from a future. Otherwise null. */
+  private static SeafoamException rejectionIn(Throwable thrown) {
+    var isWrapped = thrown instanceof CompletionException || thrown instanceof ExecutionException;
+    var cause = isWrapped ? thrown.getCause() : thrown;
+    return cause instanceof SeafoamException own && own.applicationCode().isPresent() ? own : null;
   }
 
   /** Uses no pattern switch, which is linked at its first use: the heap can be full by then. */

@@ -72,6 +72,14 @@ class RequestTest extends Support {
   }
 
   @Test
+  void aCodePassesThroughAFuture() {
+    var failed = CompletableFuture.<byte[]>failedFuture(SeafoamException.application(7, "no"));
+    server.serveAsync(new Handlers().onRequest(_ -> failed.join()));
+    var failure = assertThrows(SeafoamException.class, () -> caller.request("b", bytes(""), HOUR));
+    assertEquals(7, failure.applicationCode().orElseThrow());
+  }
+
+  @Test
   void anInterruptMakesAskThrow() {
     var answers = caller.ask(bytes(""), HOUR);
     Thread.currentThread().interrupt();
