@@ -237,3 +237,27 @@ def test_a_job_is_rejected_in_a_patched_master_of_gunicorn() -> None:
         Application().run()
     """)
     assert "post_worker_init" in done.stderr
+
+
+@pytest.mark.skipif(find_spec("gevent") is None, reason="needs gevent")
+def test_a_timeout_of_gevent_fails_only_its_request() -> None:
+    program = """
+        from gevent import monkey; monkey.patch_all()
+        import gevent, seafoam.blocking
+
+        def request(_, payload):
+            with gevent.Timeout(0.001):
+                while payload == b"slow":
+                    gevent.sleep(1)
+            return payload
+
+        with seafoam.blocking.Cluster(name="a") as cluster, cluster.group("work") as group:
+            gevent.spawn(group.serve, request=request)
+            group.ready()
+            for payload in ("slow", "fast"):
+                try:
+                    print(group.request("a", payload, 20).decode())
+                except seafoam.SeafoamError as error:
+                    print(error.code)
+    """
+    assert output_of(program).split() == ["not_available", "fast"]

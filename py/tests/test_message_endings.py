@@ -54,6 +54,26 @@ def test_a_script_delivers_what_it_has_sent(end):
         assert len(message.bytes) == 8 << 20
 
 
+def test_no_wait_returns_while_the_exit_delivers_messages():
+    program = """
+        import ctypes, os, threading
+        from seafoam.blocking import Cluster
+
+        cluster = Cluster.start(initial_hosts=["file:/no/such/file"])
+        cluster.broadcast("undeliverable")
+        events = cluster.events("message")
+
+        def wait():
+            events.next(1)
+            os.write(1, b"returned")
+
+        threading.Thread(target=wait).start()
+        ctypes.CDLL(None).exit(3)
+    """
+    done = python(program)
+    assert (done.returncode, done.stdout) == (3, ""), done.stderr
+
+
 def test_close_fails_if_it_cannot_deliver_and_abort_does_not():
     closed, aborted = (blocking.Cluster.start(**own(**STRANDED)) for _ in range(2))
     for cluster in (closed, aborted):

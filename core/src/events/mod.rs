@@ -24,6 +24,7 @@ use crate::limits;
 use crate::log::logged;
 use crate::shared::pending::{Pending, Promise, pending};
 use crate::sync::{Mutex, MutexGuard};
+use crate::system::exit::outlast_pause;
 use crate::{Event, EventKinds, Result};
 
 /// Options of a subscription.
@@ -153,7 +154,7 @@ impl<E: EventType> Events<E> {
                 break;
             }
         }
-        Ok(inner)
+        Ok(outlast_pause(inner, timeout, &self.queue.inner))
     }
 
     /// Like [`drain_timeout`](Self::drain_timeout), but stops at the first event for which `fits`

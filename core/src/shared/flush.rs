@@ -7,6 +7,7 @@ use std::time::Duration;
 use super::Shared;
 use crate::limits;
 use crate::log::logged;
+use crate::system::exit::pause_application;
 
 /// Interval at which the engine checks what is left.
 const CHECK_INTERVAL: Duration = Duration::from_millis(2);
@@ -20,7 +21,7 @@ impl Shared {
         if self.advance_flush() {
             let tickets = self.calls.take_closed();
             self.feed(|engine, now| engine.withdraw_calls(now, &tickets));
-            self.flush().await;
+            self.flush(|| {}).await;
         }
         let earlier_loss = self.engine.lock().undelivered().map(str::to_owned);
         self.leaving.loss.note(earlier_loss.as_deref());
@@ -32,7 +33,10 @@ impl Shared {
         if self.leaving.leaves_at_exit.load(Ordering::Acquire) {
             let _logged = self.leave(limits::FLUSH).await;
         } else if self.advance_flush() {
-            self.flush().await;
+            pause_application();
+            // The exit would kill a task that began meanwhile, and no other process would run it.
+            self.feed(|engine, now| engine.withdraw_calls(now, &[]));
+            self.flush(pause_application).await;
         }
     }
 
@@ -44,10 +48,11 @@ impl Shared {
     }
 
     /// Waits for [`limits::FLUSH`] at most, and then reports what is left.
-    async fn flush(&self) {
+    async fn flush(&self, at_each_check: fn()) {
         let deadline = self.now() + limits::FLUSH;
         while self.now() < deadline {
             tokio::time::sleep(CHECK_INTERVAL).await;
+            at_each_check();
             if !self.advance_flush() {
                 return;
             }

@@ -518,7 +518,10 @@ impl Shared {
     /// Returns what `ready` compares with its conditions.
     fn readiness(&self) -> Readiness {
         let (has_waited, lacks_cluster) = (self.has_waited_for_members(), self.lacks_cluster());
+        let own_address = lacks_cluster.then(|| self.advertised().to_string());
         let view = self.view.read();
+        let knows_only_own_address =
+            own_address.is_some_and(|own| view.nodes().all(|node| *node.address == own));
         let validity = Arc::clone(&view.validity);
         let (members, groups) = (view.healthy_count(), self.inboxes.members());
         let recent = view.refusal.as_ref().filter(|(at, _)| self.now().since(*at) < REFUSAL_AGE);
@@ -533,6 +536,7 @@ impl Shared {
             refusal,
             has_waited,
             lacks_cluster,
+            knows_only_own_address,
             is_name_contested,
         }
     }

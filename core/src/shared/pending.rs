@@ -10,6 +10,7 @@ use std::time::{Duration, Instant};
 use crate::events::hook::call_hook;
 use crate::shared::cancellation::Canceller;
 use crate::sync::{Condvar, Mutex, MutexGuard};
+use crate::system::exit::outlast_pause;
 use crate::system::fork::Home;
 use crate::{Error, Result, limits};
 
@@ -307,6 +308,10 @@ impl<T> Pending<T> {
 
     /// Blocks until the result arrives or the timeout passes, and returns the locked state.
     fn await_delivery(&self, timeout: Duration) -> MutexGuard<'_, State<T>> {
+        outlast_pause(self.block(timeout), timeout, &self.shared.state)
+    }
+
+    fn block(&self, timeout: Duration) -> MutexGuard<'_, State<T>> {
         let mut deadline = None;
         let mut state = self.shared.state.lock();
         if let Some(notify) = &self.before_blocking

@@ -1,6 +1,7 @@
 """`Group.serve` for threads: the two loops of the core's dispatcher."""
 
 import os
+import sys
 import threading
 from collections.abc import Iterator
 from contextlib import suppress
@@ -36,6 +37,15 @@ _IDLE_READERS = 64
 """Maximum number of threads that wait for overdue requests."""
 
 
+type Classes = tuple[type[BaseException], ...]
+
+
+def _failures() -> Classes:
+    """Return what a handler can raise without ending `serve`. Green timeouts are no `Exception`."""
+    modules = filter(None, map(sys.modules.get, ("gevent.timeout", "eventlet.timeout")))
+    return (Exception, *(module.Timeout for module in modules))
+
+
 class Server:
     """Calls the handlers on this thread. Each request that they would delay gets another one."""
 
@@ -43,7 +53,7 @@ class Server:
         """Prepare to serve. `run` does it."""
         self._group, self._events, self._handlers = group, events, handlers
         self._context, self._pid = copy_context(), os.getpid()
-        self._failure: Exception | None = None
+        self._failure: BaseException | None = None
         self._relayed: dict[int, Parts] = {}
         """The streams that handlers have returned. Unlike a generator, any thread can close one."""
         self._turn = threading.Lock()
@@ -81,6 +91,7 @@ class Server:
 
     def _handle_all(self) -> None:
         message, subject_message = self._handlers.message, self._handlers.subject_message
+        failures = _failures()
         for event in self._events:  # keeps the rest of a batch that Ctrl-C interrupts
             try:
                 if type(event) is MessageEvent:  # a failing `isinstance` is much slower
@@ -91,10 +102,10 @@ class Server:
                         context = copy_context()
                         context.run(subject_message, event.sender, event.subject, event.bytes)
                 elif type(event) is RequestEvent or type(event) is SubjectRequestEvent:
-                    copy_context().run(self._respond, event, Exception)
+                    copy_context().run(self._respond, event, failures)
                 else:
                     copy_context().run(self._handle, event)
-            except Exception as error:  # noqa: BLE001 - a handler can raise anything
+            except failures as error:
                 fail(self._group, self._handlers, event, error)
                 if self._handlers.stop_on_error:
                     self._failure, self._handlers = error, self._handlers.after_failure()
@@ -150,9 +161,7 @@ class Server:
             return False
         return True
 
-    def _respond(
-        self, request: AnyRequestEvent, caught: type[BaseException] = BaseException
-    ) -> None:
+    def _respond(self, request: AnyRequestEvent, caught: Classes = (BaseException,)) -> None:
         """Respond to a request. On a thread of its own, even SystemExit must reject it."""
         if decline_if_cancelled(self._group, request):
             return
