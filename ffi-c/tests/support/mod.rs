@@ -193,6 +193,8 @@ pub const OWN: &[&str] = &[
     "seafoam_outcome_send_part",
     "seafoam_outcome_wait_cancelled",
     "seafoam_outcome_fail",
+    "seafoam_outcome_reject",
+    "seafoam_outcome_remaining_millis",
     "seafoam_config_new",
     "seafoam_config_set",
     "seafoam_config_set_meta",

@@ -197,9 +197,14 @@ class Cluster(OwnLogger, LiveSetters):
         try:
             if pending is not None:
                 pending.wait()
-        finally:
-            if self._dispatcher is not None:
-                self._dispatcher.join()
+        except SeafoamTimeoutError:  # not `forked`: a child can have inherited their lock
+            self._join_callbacks()
+            raise
+        self._join_callbacks()
+
+    def _join_callbacks(self) -> None:
+        if self._dispatcher is not None:
+            self._dispatcher.join()
 
     @overload
     def broadcast(self, bytes: Payload) -> str: ...
