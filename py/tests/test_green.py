@@ -239,16 +239,15 @@ def test_a_job_is_rejected_in_a_patched_master_of_gunicorn() -> None:
     assert "post_worker_init" in done.stderr
 
 
-@pytest.mark.skipif(find_spec("gevent") is None, reason="needs gevent")
 def test_a_timeout_of_gevent_fails_only_its_request() -> None:
     program = """
         from gevent import monkey; monkey.patch_all()
-        import gevent, seafoam.blocking
+        import gevent, gevent.event, seafoam.blocking
 
         def request(_, payload):
             with gevent.Timeout(0.001):
-                while payload == b"slow":
-                    gevent.sleep(1)
+                if payload == b"slow":
+                    gevent.event.Event().wait()
             return payload
 
         with seafoam.blocking.Cluster(name="a") as cluster, cluster.group("work") as group:

@@ -119,7 +119,7 @@ async def test_the_context_of_a_coroutine_reaches_no_other_handler():
 
     async def message(_, payload):
         before = swap_tenant(payload)
-        await asyncio.sleep(0.001)
+        await asyncio.sleep(0)  # the handler resumes in its own context
         seen.put_nowait((before, tenant.get()))
 
     async with groups(2, "orders") as (caller, server):

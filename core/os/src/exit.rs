@@ -20,7 +20,8 @@ const NO_SOCKET: c_int = -1;
 
 /// The process that has an [`ExitWatch`]. A forked child does not have its task.
 static PROCESS: AtomicU32 = AtomicU32::new(0);
-/// The handler's end of the connection to that task. Whoever takes it from here owns it.
+/// The socket through which the exit handler wakes that task. The handler and the destructor of the watch each swap
+/// it out atomically, so the destructor never closes a socket that the handler polls.
 static SOCKET: AtomicI32 = AtomicI32::new(NO_SOCKET);
 static TIMEOUT_MILLIS: AtomicI32 = AtomicI32::new(0);
 

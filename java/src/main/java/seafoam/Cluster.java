@@ -254,6 +254,8 @@ public final class Cluster extends LockCalls implements Leadership, AutoCloseabl
    * Stops the node as a crash would, for tests.
    *
    * <p>The call does what {@link #close} does, but drops the queued messages.
+   *
+   * <p>Note: Unlike {@link #close}, it does not leave the cluster first.
    */
   public void abort() {
     stop(() -> C.clusterAbort(handle));
