@@ -186,3 +186,29 @@ def test_the_commands_ignore_a_node_of_another_cluster(url: str) -> None:
         _, table, errors = run("tasks", env=env)
         assert not table
         assert 'no node of "shpo"' in errors or url.startswith("kubernetes")
+
+
+def test_work_names_the_holder_of_a_job_in_another_process(url: str) -> None:
+    name = f"shop-{uuid.uuid4()}"
+    addresses = {member: f"127.0.0.1:{free_port()}" for member in "pq"}
+
+    def start(member: str) -> Cluster:
+        admin = addresses[member]
+        return Cluster.start(
+            arbiter=url, cluster_name=name, peers_enabled=False, name=member, admin_address=admin
+        )
+
+    def work(member: str, *words: str) -> tuple[int, list[str], str]:
+        code, table, note = run("work", *words, f"--admin={addresses[member]}")
+        return code, table.partition("\n")[2].split(), note
+
+    with start("p") as p, start("q") as q:
+        p.run_as_leader(lambda job: job.wait_lost(), job="mailer")
+        until("the holder", lambda: work("p")[1][:2] == ["mailer", "p"])
+        q.run_as_leader(lambda job: job.wait_lost(), job="mailer")
+        until("the candidate", lambda: work("q")[1][-1:] == ["q"])
+        code, row, note = work("q")
+        assert (code, row[:2]) == (0, ["mailer", "p"])
+        assert row[3] in ("s", "min"), "no token precedes the age"
+        assert "this node has no peers" in note
+        assert work("q", "other")[:2] == (1, [])

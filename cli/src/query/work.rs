@@ -13,6 +13,9 @@ use crate::show::{Cell, Screen, Style, Table, complain, print, print_json, print
 /// Number of keys of each group in the tables of all groups.
 const FEW_KEYS: u32 = 20;
 
+const WITHOUT_PEERS: &str = "this node has no peers: it reads the workers from the arbiter, and cannot \
+                             see which other processes wait for a job or have failed";
+
 /// Options of `seafoam work`.
 #[derive(Args, Debug)]
 pub struct Work {
@@ -78,6 +81,10 @@ impl Work {
         if !self.json && !report.unanswered.is_empty() {
             let names = printable(&report.unanswered.join(", "));
             complain(&format!("no answer from {names}: unreachable or paused"));
+        }
+        if !self.json && client.config().await?.get("peers_enabled").is_some_and(|it| it == "false")
+        {
+            complain(WITHOUT_PEERS);
         }
         let is_failing = report.failing.iter().any(is_problem);
         yes_or_no(!is_empty && report.idle_count == 0 && !is_failing)

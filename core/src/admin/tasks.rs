@@ -9,7 +9,8 @@ use tokio::sync::Mutex;
 use tokio::time::{Instant, timeout_at};
 
 use super::{describe, model};
-use crate::cluster::Cluster;
+use crate::api::work::{Holder, Idle, IdleReason, JobWork, WorkReport};
+use crate::cluster::{Cluster, now_millis};
 use crate::shared::calls::Call;
 use crate::{LockRecord, Pending, Result, TaskRecord, limits};
 
@@ -80,6 +81,49 @@ impl RecordRequest<'_> {
 /// Returns the locks that are held, sorted by name.
 fn list_locks(cluster: &Cluster) -> Pending<Vec<LockRecord>> {
     cluster.shared.call(Call::Locks, Engine::list_locks)
+}
+
+/// Completes the report of a node without peers, whose survey reaches no other process: the holder of a job is that
+/// of its lock in the arbiter. The report is about the job `only` if that is given.
+pub(super) async fn add_job_locks(
+    cluster: &Cluster,
+    report: &mut WorkReport,
+    only: Option<&str>,
+    timeout: Duration,
+) -> Result<()> {
+    if cluster.settings()?.peers_enabled {
+        return Ok(());
+    }
+    let locks = timeout_at(Instant::now() + timeout.min(limits::WAIT), list_locks(cluster)).await;
+    let locks = locks.ok().and_then(Result::ok);
+    let (reason, message) = match locks {
+        Some(_) => (IdleReason::Moving, "no process holds its lock"),
+        None => (IdleReason::Unknown, "this node has no peers, and cannot read the arbiter"),
+    };
+    for idle in report.jobs.iter_mut().filter_map(|job| job.idle.as_mut()) {
+        *idle = Idle { reason, message: message.into() };
+    }
+    for lock in locks.into_iter().flatten().filter(LockRecord::is_of_job) {
+        let name = lock.name.strip_prefix("job:");
+        let Some(name) = name.filter(|name| only.is_none_or(|only| only == *name)) else {
+            continue;
+        };
+        let since_millis = lock.acquired_millis.map_or(0, |at| now_millis().saturating_sub(at));
+        // Only the holder has the job's token, which differs from that of the lock.
+        let holders = vec![Holder { name: lock.holder, token: None, since_millis }];
+        let mut candidates = Vec::new();
+        if let Some(place) = report.jobs.iter().position(|job| *job.name == *name) {
+            if report.jobs.get(place).is_some_and(|job| job.idle.is_none()) {
+                continue; // this node runs it
+            }
+            candidates = report.jobs.remove(place).candidates;
+        }
+        candidates.extend(holders.iter().map(|holder| Arc::clone(&holder.name)));
+        candidates.sort_unstable();
+        candidates.dedup();
+        report.jobs.push(JobWork { name: name.into(), candidates, holders, idle: None });
+    }
+    Ok(())
 }
 
 /// The tasks and locks in the metrics of one node.
