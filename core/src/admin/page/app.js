@@ -17,7 +17,7 @@ import { startTheme } from './theme.js'
 import { writeTiles } from './tiles.js'
 import { writeTimeline } from './timeline.js'
 import { writeVersions } from './versions.js'
-import { time } from './words.js'
+import { clock, line, time } from './words.js'
 import { Work } from './work.js'
 
 const FRAME_MILLIS = 100
@@ -25,7 +25,7 @@ const FRAME_MILLIS = 100
 const POLL_MILLIS = 2000
 const TICK_MILLIS = 1000
 const REFRESH_MILLIS = 5000
-/** Suspected and dead members whose reasons are read for the first timeline. */
+/** Maximum number of reasons that are read after one snapshot. */
 const MOST_REASONS = 200
 
 const source = httpSource('')
@@ -33,10 +33,13 @@ const model = new Model()
 let filter = readFilter(location.search)
 /** @type {Connectivity} */
 let connectivity = { state: 'connecting' }
-let clusterName = 'seafoam'
 /** Time of the data. */
 let seenAt = 0
+/** Time of the data when the connection was lost, until it is back. */
+let lostAt = 0
 let timer = 0
+/** Gets the focus when the details close. @type {Element | null} */
+let opener = null
 
 const { body } = document
 const search = /** @type {HTMLInputElement} */ (byId('search'))
@@ -57,7 +60,11 @@ const chips = /** @type {const} */ (['all', 'alive', 'suspected', 'dead', 'left'
 )
 const connection = new Connection(source, {
   connectivity(next) {
-    if (next.state === 'live' && connectivity.state !== 'live') readConfig()
+    if (next.state !== 'live') lostAt ||= seenAt
+    else if (lostAt) {
+      note(`The page had no connection from ${clock(lostAt)}, and may have missed events`)
+      lostAt = 0
+    }
     connectivity = next
     if (next.state === 'no token') dialogs.token(next.reason)
     schedule()
@@ -65,10 +72,18 @@ const connection = new Connection(source, {
   expect() {
     const receive = model.expect()
     return (snapshot) => {
-      const last = model.entries.at(-1)
+      const { history, local } = model
+      const { entries } = history
       receive(snapshot)
-      if (connectivity.state !== 'live' || model.entries.at(-1) !== last) outdate()
+      if (model.history !== history) dialogs.dialog.close()
+      if (model.local && (!local || model.history !== history)) {
+        note(`The page follows ${model.local} from here. It knows only some earlier events`)
+        health.renew(0)
+        lostAt = 0
+      }
+      if (connectivity.state !== 'live' || history.entries !== entries || model.undated.size) outdate()
       seenAt = time.now()
+      dateDeaths()
       schedule()
     }
   },
@@ -78,13 +93,26 @@ const connection = new Connection(source, {
     if (event.kind !== 'broadcast' && event.kind !== 'message') outdate()
     if (model.leader && model.leader !== leader) connection.refresh().then(outdate)
     schedule()
-    // The present state, with which a stream begins, ends with the quorum.
-    if (!model.isRecalled && event.kind === 'validity') recall()
   },
   heard() {
     seenAt = time.now()
   },
 })
+
+/** @param {string} text */
+function note(text) {
+  model.history.add(line('quiet', [], text), 'page', time.now())
+}
+
+/** Reads the times of the deaths and suspicions that no event has reported. The next snapshot retries a failure. */
+function dateDeaths() {
+  for (const member of [...model.undated.values()].slice(0, MOST_REASONS)) {
+    source.member(member).then(({ status, why }) => {
+      if (why && status === member.status) model.date(member, (why.at ?? time.now()) - why.since_millis)
+      schedule()
+    }, schedule)
+  }
+}
 
 function outdate() {
   health.outdate()
@@ -98,6 +126,7 @@ function schedule() {
 
 function draw() {
   timer = 0
+  const clusterName = model.cluster || 'seafoam'
   const { tone, title } = writeVerdict(model, health, connectivity, seenAt, showStatus)
   writeFacts(model, work.jobs, open)
   work.draw()
@@ -109,7 +138,7 @@ function draw() {
   setText(byId('cluster'), clusterName)
   setText(byId('viewpoint'), model.local && `seen by ${model.local}`)
   if (model.changed.size) drawMembers(model.changed)
-  writeTimeline(byId('timeline'), pause, model.entries, open)
+  writeTimeline(byId('timeline'), pause, model.history.entries, open)
   if (details.name) details.update(model)
   // Read by screen readers whenever it changes.
   setText(byId('announcer'), `${title}. ${model.leader ? `${model.leader.name} leads.` : ''}`)
@@ -182,42 +211,16 @@ function follow() {
   drawMembers(model.members.keys())
   members.select(filter.member)
   draw()
-  // On a small screen the details cover the page, whose rest cannot have the focus meanwhile.
-  const isCovered = filter.member !== '' && getComputedStyle(details.root).position === 'fixed'
-  for (const each of document.querySelectorAll('.bar, #summary, .views, main'))
-    each.toggleAttribute('inert', isCovered)
 }
 
 /** Opens the details of a member. An empty name closes them. @param {string} name */
 function open(name) {
   const before = filter.member
+  if (name && !details.root.contains(document.activeElement)) opener = document.activeElement
   change({ member: name })
   if (name) details.focus()
+  else if (opener instanceof HTMLButtonElement && opener.checkVisibility()) opener.focus()
   else members.focus(before)
-}
-
-async function readConfig() {
-  const config = await source.config().catch(() => null)
-  clusterName = config?.cluster_name || clusterName
-  dialogs.broadcastBytes = Number(config?.max_broadcast_bytes) || dialogs.broadcastBytes
-  schedule()
-}
-
-/** Fills the timeline with what happened before the page was opened. */
-async function recall() {
-  model.isRecalled = true
-  const silent = [...model.members.values()].filter(
-    ({ status }) => status === 'suspected' || status === 'dead',
-  )
-  /** When the members got their status. @type {Map<string, number>} */
-  const times = new Map()
-  const asked = silent.slice(0, MOST_REASONS).map(async (member) => {
-    const { why } = await source.member(member).catch(() => ({ why: null }))
-    if (why) times.set(member.name, (why.at ?? time.now()) - why.since_millis)
-  })
-  await Promise.all(asked)
-  model.recall(times)
-  schedule()
 }
 
 async function refresh() {
@@ -243,7 +246,10 @@ byId('menu').addEventListener('click', ({ target }) => {
   if (name) dialogs[/** @type {'broadcast' | 'tags' | 'keys' | 'resign' | 'token'} */ (name)]()
 })
 byId('menu').addEventListener('beforetoggle', () => {
-  byId('menu').querySelector('[name=resign]')?.toggleAttribute('disabled', !model.leads)
+  /** @type {Record<string, unknown>} */
+  const allowed = { token: true, resign: model.leads, broadcast: model.local && model.hasPeers }
+  for (const each of byId('menu').querySelectorAll('button'))
+    each.disabled = !(allowed[each.name] ?? model.local)
 })
 byId('show-work').addEventListener('click', () => work.open())
 byId('show-all').addEventListener('click', () => {
@@ -258,10 +264,11 @@ dialogs.dialog.addEventListener('close', () => {
 })
 grouping.addEventListener('change', () => change({ by: grouping.value, group: '' }))
 addEventListener('keydown', (event) => {
-  const isTyping = document.querySelector('dialog[open], #search:focus')
-  if (event.key !== '/' || event.metaKey || event.ctrlKey !== event.altKey || isTyping) return
+  if (document.querySelector('dialog[open], :popover-open, #search:focus')) return
+  if (event.key === 'Escape' && filter.member) open('')
+  if (event.key !== '/' || event.metaKey || event.ctrlKey !== event.altKey) return
   event.preventDefault()
-  if (byId('members').inert) change({ member: '' })
+  if (!byId('members').checkVisibility()) change({ member: '' })
   byId('show-members').click()
   search.focus()
   search.select()
@@ -294,4 +301,4 @@ setInterval(() => {
 
 setTimeout(refresh, REFRESH_MILLIS)
 
-export { connection, health, model, open, schedule }
+export { connection, details, health, model, open, schedule }

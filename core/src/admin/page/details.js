@@ -11,11 +11,11 @@ import {
   NO_DATACENTER,
   predicate,
   roundTrip,
-  short,
   started,
   tagList,
   time,
   uptime,
+  when,
 } from './words.js'
 
 const MOST_EVENTS = 8
@@ -27,7 +27,6 @@ function facts(member, isLocal) {
   // Packets of a healthy member may have arrived since it was read.
   const silence = status === 'alive' ? age : age + time.now() - readAt
   return [
-    ['Name', short(member.name) === member.name ? '' : member.name],
     ['Role', member.rank === 'leader' ? `leader, ${voter}` : voter],
     ['Datacenter', member.datacenter === NO_DATACENTER ? '' : datacenter(member.datacenter)],
     ['Address', member.address],
@@ -66,6 +65,7 @@ export class Details {
   #past = h('ol')
   /** The state that the reason explains. */
   #explained = ''
+  #mustRetry = false
 
   /** @param {HTMLElement} root @param {Source} source @param {Dialogs} dialogs @param {() => void} close @param {(names: string[]) => void} forget */
   constructor(root, source, dialogs, close, forget) {
@@ -75,7 +75,6 @@ export class Details {
     this.dialogs = dialogs
     root.append(h('header', {}, this.#title, button('Close', close)), this.#state, this.#why, this.#stuck)
     root.append(this.#actions, this.#result, this.#facts, this.#past)
-    root.addEventListener('keydown', ({ key }) => key === 'Escape' && close())
   }
 
   /** Opens the details of a member, or closes them with an empty name. @param {string} name */
@@ -83,7 +82,7 @@ export class Details {
     this.name = name
     this.root.hidden = !name
     this.#explained = ''
-    setText(this.#title, short(name))
+    setText(this.#title, name)
     setText(this.#result, '')
   }
 
@@ -96,7 +95,7 @@ export class Details {
     const { name, dialogs } = this
     const member = model.members.get(name)
     if (!member) {
-      fill(this.#state, name, () => [model.local && `${short(model.local)} knows no member with this name.`])
+      fill(this.#state, name, () => [model.local && `${model.local} knows no member with this name.`])
       for (const each of [this.#why, this.#stuck, this.#actions, this.#facts, this.#past])
         fill(each, null, () => [])
       return
@@ -121,10 +120,10 @@ export class Details {
     // One by one, so that a running duration does not end the selection of another value.
     for (const [index, element] of [...this.#facts.querySelectorAll('dd')].entries())
       setText(element, rows[index]?.[1] ?? '')
-    const past = model.entries.filter(({ names }) => names.includes(name)).slice(-MOST_EVENTS)
+    const past = model.history.entries.filter(({ names }) => names.includes(name)).slice(-MOST_EVENTS)
     fill(this.#past, [name, past.map(({ id }) => id)], () =>
       past.map((entry) =>
-        h('li', {}, h('time', {}, clock(entry.at)), mark(entry.tone), predicate({ ...entry, names: [name] })),
+        h('li', {}, h('time', {}, when(entry)), mark(entry.tone), predicate({ ...entry, names: [name] })),
       ),
     )
     this.#explain(member, model.local)
@@ -145,18 +144,18 @@ export class Details {
   async #explain(member, local) {
     const { name, status, generation, incarnation } = member
     const state = `${name} ${status} ${generation} ${incarnation}`
-    if (state === this.#explained) return
+    if (state !== this.#explained) fill(this.#why, null, () => [])
+    else if (!this.#mustRetry) return
     this.#explained = state
-    fill(this.#why, null, () => [])
+    this.#mustRetry = false
     if (status !== 'suspected' && status !== 'dead') return
     const answer = await this.source.member(member).catch((error) => error)
     // The answer may be late: to another member, or to a state that is over.
     if (state !== this.#explained) return
     this.#why.dataset.tone = status === 'dead' ? 'bad' : 'warn'
-    fill(this.#why, state, () =>
-      answer.why
-        ? reason(explain(answer, answer.why, local))
-        : [answer.message ?? 'The reason is not known.'],
+    this.#mustRetry = !answer.why
+    fill(this.#why, [state, this.#mustRetry], () =>
+      answer.why ? reason(explain(answer, answer.why, local)) : ['The page has not received the reason yet.'],
     )
   }
 }

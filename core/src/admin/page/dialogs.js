@@ -3,7 +3,7 @@
 import { button, h, setText } from './dom.js'
 import { tally } from './health.js'
 import { AnswerError, setToken } from './source.js'
-import { count, list, short, tagList } from './words.js'
+import { count, list, tagList } from './words.js'
 
 const MOST_TAG_BYTES = 512
 const MOST_MESSAGE_BYTES = 65_536
@@ -12,9 +12,6 @@ const MOST_MESSAGE_BYTES = 65_536
 const bytes = (text) => new TextEncoder().encode(text).length
 
 export class Dialogs {
-  /** Longest broadcast. */
-  broadcastBytes = 256
-
   /** @param {HTMLDialogElement} dialog @param {Source} source @param {Model} model */
   constructor(dialog, source, model) {
     this.dialog = dialog
@@ -87,7 +84,8 @@ export class Dialogs {
 
   broadcast() {
     const { alive, suspected } = tally(this.model)
-    this.#write('Broadcast', count(alive + suspected - 1, 'member'), this.broadcastBytes, async (text) => {
+    const others = count(Math.max(0, alive + suspected - 1), 'member')
+    this.#write('Broadcast', others, this.model.broadcastBytes, async (text) => {
       const { confirmed, missing } = await this.source.actions.broadcast(text)
       const absent = missing.length ? ` Not confirmed by ${list(missing, 5)}.` : ''
       return `Confirmed by ${count(confirmed.length, 'member')}.${absent}`
@@ -96,7 +94,7 @@ export class Dialogs {
 
   /** @param {Member} member */
   send(member) {
-    this.#write('Message', short(member.name), MOST_MESSAGE_BYTES, async (text) => {
+    this.#write('Message', member.name, MOST_MESSAGE_BYTES, async (text) => {
       await this.source.actions.send(member, text)
       return `${member.name} has received it.`
     })
@@ -110,9 +108,7 @@ export class Dialogs {
   /** @param {string} name */
   transfer(name) {
     const effect = `${this.model.local} stops leading, and ${name} takes over.`
-    this.#ask('Hand over the lead', effect, `Let ${short(name)} lead`, () =>
-      this.source.actions.transfer(name),
-    )
+    this.#ask('Hand over the lead', effect, `Let ${name} lead`, () => this.source.actions.transfer(name))
   }
 
   /** @param {string[]} names of dead members, or of members that left @param {() => unknown} done */
@@ -162,7 +158,6 @@ export class Dialogs {
     const explanation = `${reason} This tab keeps it until you close it.`
     const use = async () => {
       const token = field.value.trim()
-      if (!/^[!-~]+$/.test(token)) throw new Error('A token is one word in ASCII. Copy it again.')
       await this.source.actions.check(token)
       setToken(token)
       location.reload()
@@ -177,12 +172,17 @@ export class Dialogs {
  * @type {(old: Record<string, string>, text: string) => Record<string, string | null>}
  */
 export function tagChanges(old, text) {
-  const lines = text.split('\n').filter((line) => line.trim())
-  if (lines.some((line) => line.includes(','))) throw new Error('Tags cannot contain a comma.')
-  if (lines.some((line) => line.startsWith('='))) throw new Error('Each tag needs a name.')
-  if (bytes(lines.join()) > MOST_TAG_BYTES)
+  /** @type {Map<string, string>} */
+  const wanted = new Map()
+  for (const line of text.split('\n').filter((line) => line.trim())) {
+    const [name, value] = [line.replace(/=.*/, '').trim(), line.replace(/^[^=]*=?/, '')]
+    if (!name || line.includes(','))
+      throw new Error(`"${line}" is no tag. Write name=value, without a comma.`)
+    if (wanted.has(name)) throw new Error(`"${name}" is the name of two tags. Keep one of them.`)
+    wanted.set(name, old[name] === value ? value : value.trim())
+  }
+  if (bytes(tagList(Object.fromEntries(wanted)).join()) > MOST_TAG_BYTES)
     throw new Error(`All tags together can have ${MOST_TAG_BYTES} bytes.`)
-  const wanted = lines.map((line) => [line.replace(/=.*/, ''), line.replace(/^[^=]*=?/, '')])
   const removed = Object.keys(old).map((name) => [name, null])
   const all = Object.entries(Object.fromEntries([...removed, ...wanted]))
   return Object.fromEntries(all.filter(([name, value]) => old[name] !== value))

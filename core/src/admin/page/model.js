@@ -1,10 +1,8 @@
-// What the page knows of the cluster: the members, the leader, the quorum, and what happened.
+// What the page knows of the cluster: the members, the leader and the quorum. Changes go into the history.
 
-import { describe, HANDOVER_MILLIS, time } from './words.js'
+import { History } from './history.js'
+import { describe, HANDOVER_MILLIS, line, statusWords, time } from './words.js'
 
-/** Members with the same change within this time share a line of the timeline. */
-const TOGETHER_MILLIS = 3000
-const MOST_ENTRIES = 400
 const RECENT_START_MILLIS = 3_600_000
 /** Subjects of events, beside the names of members. */
 const LEADER = Symbol()
@@ -12,6 +10,10 @@ const QUORUM = Symbol()
 
 export class Model {
   local = ''
+  cluster = ''
+  hasPeers = true
+  /** Longest broadcast. */
+  broadcastBytes = 0
   /** @type {Map<string, Member>} */
   members = new Map()
   /** @type {Leader | null} */
@@ -24,13 +26,17 @@ export class Model {
   links = new Map()
   /** When members got their present status, if it is known. @type {Map<string, number>} */
   since = new Map()
-  /** Oldest first. An entry that changes is replaced. @type {Entry[]} */
-  entries = []
+  history = new History()
+  /** Suspicions and deaths that wait for `date`, by member. @type {Map<string, Member>} */
+  undated = new Map()
+  /** What the node's last process knew. The next one learns it again, which is no news. */
+  earlier = {
+    members: /** @type {Map<string, Member>} */ (new Map()),
+    leader: /** @type {Leader | null} */ (null),
+    isQuorumLost: false,
+  }
   /** Members that changed. The view empties it. @type {Set<string>} */
   changed = new Set()
-  /** Whether the timeline has what happened before the page was opened. */
-  isRecalled = false
-  #lastId = 0
   /** Whether one leader serves all datacenters. */
   #isOneScope = false
   /** Numbers the events and the requests for snapshots in their order. */
@@ -68,43 +74,50 @@ export class Model {
     const changed = new Set([...this.changed, ...this.members.keys()])
     Object.assign(this, new Model(), { changed })
     this.#snapshotOrder = ++this.#order
+    this.#eventOrder.clear()
   }
 
-  /**
-   * Applies the differences like events, so that the timeline has them too.
-   * @param {Snapshot} snapshot @param {(subject: string | symbol) => boolean} isNewest
-   */
-  #replace({ local, members, links, leader, since, quorum }, isNewest) {
+  /** @param {Snapshot} snapshot @param {(subject: string | symbol) => boolean} isNewest */
+  #replace({ members, links, leader, since, quorum, ...node }, isNewest) {
+    if (this.local && (node.local !== this.local || node.cluster !== this.cluster)) this.reset()
     const isFirst = !this.local
-    this.local = local
-    const names = new Set(members.map(({ name }) => name))
+    const now = time.now()
+    Object.assign(this, node)
+    const present = new Map(members.map((member) => [member.name, member]))
+    if (present.get(this.local)?.generation !== this.members.get(this.local)?.generation) {
+      this.earlier.members = new Map(this.members)
+      this.leader = null
+    }
     for (const name of this.members.keys()) {
-      if (names.has(name) || !isNewest(name)) continue
-      for (const known of [this.members, this.links, this.since]) known.delete(name)
+      if (present.has(name) || !isNewest(name)) continue
+      for (const known of [this.members, this.links, this.since, this.undated]) known.delete(name)
       this.changed.add(name)
     }
-    for (const node of members.filter(({ name }) => isNewest(name))) {
-      const { name, status } = node
-      this.#apply({ kind: 'status', node, status, previous: 'unknown', source: local })
+    for (const member of members.filter(({ name }) => isNewest(name))) {
+      const { name } = member
+      this.#find(member, now, isFirst)
       const link = Object.hasOwn(links, name) && links[name]
       if (link) this.links.set(name, link)
       else this.links.delete(name)
     }
-    if (isNewest(QUORUM)) this.#apply({ kind: 'validity', validity: quorum })
-    if (isNewest(LEADER)) {
-      this.#apply({ kind: 'leader', leader, term: null, scope: null })
-      if (this.leader) this.leader.since = since
-    }
-    if (isFirst) this.entries = []
+    if (isNewest(QUORUM)) this.#count(quorum, now, true)
+    if (!isNewest(LEADER)) return
+    // The same member has been elected again.
+    if ((since ?? 0) > (this.earlier.leader?.since ?? Infinity) + HANDOVER_MILLIS)
+      this.leader = this.earlier.leader = null
+    this.#lead({ kind: 'leader', leader, term: null, scope: null }, since ?? now, since === null, since)
   }
 
-  /** @param {Member} member */
+  /** Returns the state that it replaces. @param {Member} member */
   #put(member) {
+    const before = this.members.get(member.name) ?? this.earlier.members.get(member.name)
+    this.earlier.members.delete(member.name)
     // Events have neither the groups nor the process.
-    const { groups, stuck_groups, about, generation } = this.members.get(member.name) ?? {}
+    const { groups, stuck_groups, about, generation } = before ?? {}
     const kept = { groups, stuck_groups, about: generation === member.generation ? about : null }
     this.members.set(member.name, { ...kept, readAt: time.now(), ...member, rank: this.#rank(member) })
     this.changed.add(member.name)
+    return before
   }
 
   /** Returns the rank that agrees with `leader`. Another datacenter can have its own leader. @param {Member} member */
@@ -117,112 +130,116 @@ export class Model {
 
   /** Applies an event of the stream. @param {ClusterEvent} event */
   apply(event, now = event.at ?? time.now()) {
-    if ('node' in event && event.node) this.#eventOrder.set(event.node.name, ++this.#order)
-    if (event.kind === 'validity') this.#eventOrder.set(QUORUM, ++this.#order)
+    if (event.kind === 'validity') {
+      this.#eventOrder.set(QUORUM, ++this.#order)
+      return this.#count(event.validity, now, false)
+    }
     if (event.kind === 'leader') {
       this.#eventOrder.set(LEADER, ++this.#order)
       this.#isOneScope = event.scope === null
+      return this.#lead(event, now, false)
     }
-    this.#apply(event, now)
-  }
-
-  /**
-   * Applies a change, and adds it to the timeline if it says something new. A new stream begins with
-   * the present state, most of which is known.
-   * @param {ClusterEvent} event
-   */
-  #apply(event, now = time.now()) {
-    if (event.kind === 'leader' && this.hasLeft) return
-    const before = 'node' in event ? this.members.get(event.node?.name) : undefined
-    if (this.#update(event, before, now)) this.#tell(event, now, before)
-    if (this.leader && this.hasLeft) this.#lead({ leader: null, term: null, scope: null }, now)
-  }
-
-  /** @param {ClusterEvent} event @param {number} at @param {Member} [before] */
-  #tell(event, at, before) {
-    const words = describe(event, before)
-    if (!words) return
-    if (event.kind === 'leader' && event.leader) {
-      // A handover is one line.
-      const { text } = describe({ ...event, leader: null }) ?? {}
-      this.entries = this.entries.filter((each) => each.text !== text || at - each.at >= HANDOVER_MILLIS)
-    }
-    const index = this.entries.findLastIndex(
-      ({ kind, text, at: first }) => kind === 'status' && text === words.text && at - first < TOGETHER_MILLIS,
-    )
-    const same = this.entries[index]
-    if (same) this.entries[index] = { ...same, names: [...new Set([...same.names, ...words.names])] }
-    else this.entries.push({ ...words, id: ++this.#lastId, at, kind: event.kind })
-    if (this.entries.length <= MOST_ENTRIES) return
-    // A flood of messages does not push out what happened to members.
-    const older = this.entries.slice(0, MOST_ENTRIES / 2)
-    const oldest = older.find(({ payload }) => payload !== undefined) ?? this.entries[0]
-    this.entries = this.entries.filter((entry) => entry !== oldest)
-  }
-
-  /**
-   * Returns whether the event says something new.
-   * @param {ClusterEvent} event @param {Member | undefined} before @param {number} now
-   */
-  #update(event, before, now) {
-    if ('node' in event && event.node) {
-      const { name } = event.node
-      this.#put(event.node)
-      if (event.kind === 'link') {
-        this.links.set(name, event.direction)
-        if (event.direction === 'both') this.links.delete(name)
-      }
-      if (event.kind !== 'status') return true
-      if (before?.status === event.status && before.generation === event.node.generation) return false
+    if (!('node' in event && event.node)) return this.history.add(describe(event), event.kind, now)
+    const { node } = event
+    const { name } = node
+    this.#eventOrder.set(name, ++this.#order)
+    // A new stream begins with the present state, and a new process learns what is long past.
+    const isOld = this.members.has(name) || this.earlier.members.has(name) || node.status !== 'alive'
+    if (event.kind === 'status' && event.previous === 'unknown' && isOld) return this.#find(node, now, false)
+    const before = this.#put(node)
+    if (event.kind === 'link') {
+      if (event.direction === 'both') this.links.delete(name)
+      else this.links.set(name, event.direction)
+    } else if (event.kind === 'status') {
+      if (!this.#changeStatus(node, before, now)) return
       if (before) this.since.set(name, now)
-      if (event.status !== 'alive') this.links.delete(name)
     }
-    if (event.kind === 'leader') return this.#lead(event, now)
-    if (event.kind === 'validity') {
-      const known = this.quorum
-      this.quorum = event.validity
-      return known?.state !== event.validity.state || `${known.missing}` !== `${event.validity.missing}`
+    this.history.add(describe(event, before), event.kind, now)
+  }
+
+  /** Returns whether the status or the process is new. @param {Member} member @param {Member | undefined} before @param {number} now */
+  #changeStatus({ name, status, generation }, before, now) {
+    if (before?.status === status && before.generation === generation) return false
+    this.since.delete(name)
+    this.undated.delete(name)
+    if (status !== 'alive') this.links.delete(name)
+    if (this.hasLeft && name === this.local) {
+      // This node cannot see the end of its own handover.
+      this.history.endVacancy(now)
+      this.#setLeader(null)
     }
     return true
   }
 
-  /** @param {Omit<ClusterEvent & { kind: 'leader' }, 'kind'>} event @param {number} now */
-  #lead({ leader, term, scope }, now) {
-    // A node follows the leader of its own datacenter if each has one.
-    if (scope !== null && scope !== this.members.get(this.local)?.datacenter) return true
-    const known = this.leader
-    const isNew = known?.name !== leader?.name || (term !== null && (known?.term ?? term) !== term)
-    if (known && !leader) this.vacantAt = now
-    // The election may be long past, as after a partition. Only a snapshot has its time.
-    if (isNew) this.leader = leader && { name: leader.name, term, since: null }
-    else if (known) known.term ??= term
+  /**
+   * Applies a state that was reached at an unknown time.
+   * @param {Member} member @param {number} now @param {boolean} isFirst
+   */
+  #find(member, now, isFirst) {
+    const { name, status, generation } = member
+    const before = this.#put(member)
+    if (!this.#changeStatus(member, before, now)) return
+    if (status === 'suspected' || status === 'dead') this.undated.set(name, member)
+    else if (status === 'alive' && generation !== before?.generation) {
+      const words = line('good', [name], before ? 'restarted' : 'started')
+      if (before || now - generation < RECENT_START_MILLIS)
+        this.history.add(words, 'status', Math.min(generation, now))
+    } else if (!isFirst) this.history.add(statusWords(member, before), 'status', now, true)
+  }
+
+  /** Sets the time of an entry of `undated`, unless that state is over. @param {Member} member @param {number} at */
+  date(member, at) {
+    if (this.undated.get(member.name) !== member) return
+    this.undated.delete(member.name)
+    this.since.set(member.name, at)
+    this.changed.add(member.name)
+    this.history.add(statusWords(member), 'status', at)
+  }
+
+  /** A node has no quorum while it starts or leaves, which says nothing about the cluster. @param {Quorum} validity @param {number} at @param {boolean} isLate */
+  #count(validity, at, isLate) {
+    this.quorum = validity
+    const isLost = validity.state === 'invalid'
+    if (this.hasLeft || validity.state === 'forming' || isLost === this.earlier.isQuorumLost) return
+    this.earlier.isQuorumLost = isLost
+    this.history.add(describe({ kind: 'validity', validity }), 'validity', at, isLate)
+  }
+
+  /** @param {Leader | null} leader */
+  #setLeader(leader) {
+    this.leader = leader
     for (const member of this.members.values()) if (member.rank !== this.#rank(member)) this.#put(member)
-    return isNew
   }
 
   /**
-   * Begins the timeline with what the present state says about the past: deaths, suspicions, recent
-   * starts and the election of the leader.
-   * @param {Map<string, number>} times of the deaths and suspicions
+   * Only a snapshot has `since`, the time of the election.
+   * @param {ClusterEvent & { kind: 'leader' }} event @param {number} at @param {boolean} isLate @param {number | null} since
    */
-  recall(times, now = time.now()) {
-    /** @type {{ at: number, event: ClusterEvent }[]} */
-    const past = []
-    for (const node of this.members.values()) {
-      const { name, status, generation } = node
-      const at = times.get(name) ?? (status === 'alive' ? generation : 0)
-      // What happened since the page was opened is in the timeline already.
-      if (this.since.has(name) || (!times.has(name) && now - at > RECENT_START_MILLIS)) continue
-      past.push({ at, event: { kind: 'status', node, status, previous: 'unknown', source: name } })
-      this.since.set(name, at)
-      this.changed.add(name)
-    }
-    const leader = this.members.get(this.leader?.name ?? '')
-    const at = this.leader?.since
-    if (leader && at) past.push({ at, event: { kind: 'leader', leader, term: 0, scope: null } })
-    const present = this.entries
-    this.entries = []
-    for (const { at, event } of past.sort((a, b) => a.at - b.at)) this.#tell(event, at)
-    this.entries.push(...present)
+  #lead(event, at, isLate, since = null) {
+    const { leader, term, scope } = event
+    if (this.hasLeft) return
+    // A node follows the leader of its own datacenter if each has one.
+    if (scope !== null && scope !== this.members.get(this.local)?.datacenter)
+      return this.#tellLeader(event, at, false)
+    // The last line names a leader that this node has lost sight of by its own restart.
+    const isHidden = !this.leader && !!this.history.last('leader')?.names.length
+    const known = leader && isHidden ? this.earlier.leader : this.leader
+    const isNew = known?.name !== leader?.name || (term !== null && (known?.term ?? term) !== term)
+    const kept = isNew ? null : known
+    this.#setLeader(
+      leader && { name: leader.name, term: term ?? kept?.term ?? null, since: since ?? kept?.since ?? null },
+    )
+    this.earlier.leader = this.leader ?? this.earlier.leader
+    if (!isNew) return
+    if (!leader) this.vacantAt = at
+    this.#tellLeader(event, at, isLate || (isHidden && since === null))
+  }
+
+  /** @param {ClusterEvent & { kind: 'leader' }} event @param {number} at @param {boolean} isLate */
+  #tellLeader(event, at, isLate) {
+    if (event.leader) this.history.endVacancy(at, describe({ ...event, leader: null })?.text)
+    const words =
+      event.leader || this.hasPeers ? describe(event) : line('quiet', [], 'This node no longer leads')
+    this.history.add(words, 'leader', at, isLate)
   }
 }

@@ -3,7 +3,10 @@
 const ANSWER_MILLIS = 15_000
 /** The endpoint sends a comment each second, so a silent stream is broken. */
 const SILENCE_MILLIS = 4000
-const DOWN = 'The node does not answer. Check that it runs, or open the page of another member.'
+/** The page of a simulated cluster has another text. */
+export const texts = {
+  down: 'The node does not answer. Check that it runs, or open the page of another member.',
+}
 
 /** The endpoint refused a request. */
 export class AnswerError extends Error {
@@ -14,7 +17,7 @@ export class AnswerError extends Error {
   }
 }
 
-const down = () => Promise.reject(new Error(DOWN))
+const down = () => Promise.reject(new Error(texts.down))
 
 /** Other first words can be names. @param {string} text */
 const sentence = (text) =>
@@ -63,23 +66,46 @@ const path = ({ name, address }) => `members/${encodeURIComponent(/^\.\.?$/.test
 
 /** @type {(url: string, options: RequestInit, token?: string | null) => Promise<Response>} */
 async function ask(url, options, token = sessionStorage.getItem(TOKEN)) {
+  // A character that a header cannot have makes the token wrong.
+  const bearer = token && { Authorization: `Bearer ${token.replace(/[^ -~]/g, '?')}` }
   // Behind a proxy, the endpoint recognises its own page by this header.
-  const headers = { 'X-Requested-With': 'seafoam', ...(token && { Authorization: `Bearer ${token}` }) }
+  const headers = { 'X-Requested-With': 'seafoam', ...bearer }
   const answer = await fetch(url, { cache: 'no-store', headers, ...options }).catch(() => null)
   if (answer?.ok) return answer
-  if (answer?.status === 401)
-    throw new AnswerError(
-      401,
-      tokenAdvice(answer, token) + (options.method ? ' Use Actions, Enter token.' : ''),
-    )
+  if (answer?.status === 401) throw new AnswerError(401, tokenAdvice(answer, token))
   const body = await answer?.json().catch(() => null)
   // A proxy reports a node that is down with a page of its own.
   if (!answer || (answer.status > 500 && !body))
-    throw new Error(options.method ? `${DOWN} It is unknown whether the action took effect.` : DOWN)
+    throw new Error(texts.down + (options.method ? ' It is unknown whether the action took effect.' : ''))
   throw new AnswerError(
     answer.status,
     sentence(body?.error?.message || `the endpoint answered ${answer.status}`),
   )
+}
+
+/** @type {(config: Record<string, string>) => string} */
+const identity = (config) => `${config.name} of the cluster ${config.cluster_name}`
+
+/** @type {(json: (path: string) => Promise<any>) => Promise<[Snapshot, string]>} */
+async function readSnapshot(json) {
+  // First, because it can take a second.
+  const { local, members, links, groups, stuck_groups } = await json('members')
+  const [{ leader, since }, quorum, config] = await Promise.all(
+    ['leader', 'quorum', 'config'].map((path) => json(path)),
+  )
+  // A member can have the name of a property that each object has.
+  const stuck = new Map(Object.entries(stuck_groups))
+  const sets = Object.keys(groups).map((name) => ({ name, names: new Set(groups[name]) }))
+  for (const member of members) {
+    member.groups = sets.filter(({ names }) => names.has(member.name)).map(({ name }) => name)
+    member.stuck_groups = stuck.get(member.name) ?? []
+  }
+  const settings = {
+    cluster: config.cluster_name,
+    hasPeers: config.peers_enabled !== 'false',
+    broadcastBytes: Number(config.max_broadcast_bytes),
+  }
+  return [{ local, members, links, leader, since, quorum, ...settings }, identity(config)]
 }
 
 /** @type {(base: string) => Source} */
@@ -87,22 +113,23 @@ export function httpSource(base) {
   /** @type {(path: string, options?: RequestInit) => Promise<any>} */
   const json = async (path, options) =>
     (await ask(base + path, { signal: AbortSignal.timeout(ANSWER_MILLIS), ...options })).json().catch(down)
-  /** @type {(path: string, body?: string) => Promise<any>} */
-  const post = (path, body = '') => json(path, { method: 'POST', body })
+  /** The node of the last snapshot. Another one can take over its address at any time. */
+  let shown = ''
+  /** @type {(path: string, body?: string, method?: string) => Promise<any>} */
+  async function post(path, body = '', method = 'POST') {
+    const config = await json('config').catch((error) => {
+      throw error.status === 401 ? new AnswerError(401, `${error.message} Use Actions, Enter token.`) : error
+    })
+    if (identity(config) !== shown)
+      throw new Error(`This address now belongs to ${identity(config)}. Nothing has changed.`)
+    return json(path, { method, body })
+  }
 
   return {
     async snapshot() {
-      // First, because it can take a second.
-      const { local, members, links, groups, stuck_groups } = await json('members')
-      const [{ leader, since }, quorum] = await Promise.all([json('leader'), json('quorum')])
-      // A member can have the name of a property that each object has.
-      const stuck = new Map(Object.entries(stuck_groups))
-      const sets = Object.keys(groups).map((name) => ({ name, names: new Set(groups[name]) }))
-      for (const member of members) {
-        member.groups = sets.filter(({ names }) => names.has(member.name)).map(({ name }) => name)
-        member.stuck_groups = stuck.get(member.name) ?? []
-      }
-      return { local, members, links, leader, since, quorum }
+      const [snapshot, node] = await readSnapshot(json)
+      shown = node
+      return snapshot
     },
     async follow(opened, report, heard) {
       const silence = new AbortController()
@@ -128,8 +155,7 @@ export function httpSource(base) {
     stop() {},
     member: (member) => json(path(member)),
     findings: async () => (await json('status?cached=true')).headlines,
-    config: () => json('config'),
-    work: () => json('work?limit=200&timeout=2'),
+    work: (limit) => json(`work?limit=${limit}&timeout=2`),
     tasks: () => json('tasks'),
     locks: () => json('locks'),
     maps: () => json('maps'),
@@ -140,7 +166,7 @@ export function httpSource(base) {
       broadcast: (text) => post('broadcast?receipt=5', text),
       resign: () => post('leader/resign'),
       transfer: (name) => post(`leader/transfer?to=${encodeURIComponent(name)}`),
-      tag: (changes) => json('tags', { method: 'PATCH', body: JSON.stringify(changes) }),
+      tag: (changes) => post('tags', JSON.stringify(changes), 'PATCH'),
       keys: () => json('keys'),
       check: (token) => ask(`${base}config`, { signal: AbortSignal.timeout(ANSWER_MILLIS) }, token),
     },

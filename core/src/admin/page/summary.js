@@ -2,13 +2,13 @@
 
 import { button, byId, fill, h, mark, setText } from './dom.js'
 import { headlines } from './health.js'
-import { ARBITER, clock, count, duration, list, short, time } from './words.js'
+import { ARBITER, clock, count, duration, list, time } from './words.js'
 
 /**
  * Returns what interrupts the data, or null if the page is live. `seenAt` is the time of the data.
  * @type {(connectivity: Connectivity, model: Model, seenAt: number) => Headline | null}
  */
-function interruption(connectivity, { local, entries }, seenAt) {
+function interruption(connectivity, { local, history }, seenAt) {
   if (connectivity.state === 'live') return null
   if (connectivity.state === 'connecting') return { tone: 'quiet', title: 'Connecting', detail: '' }
   const { state, reason, retryAt } = connectivity
@@ -17,9 +17,9 @@ function interruption(connectivity, { local, entries }, seenAt) {
   const old = seenAt ? ` What you see is the state of ${clock(seenAt)}.` : ''
   const detail = `${reason}${old} Next attempt at ${clock(retryAt)}.`
   const title =
-    entries.at(-1)?.kind === 'closed'
-      ? `${short(local)} has closed`
-      : `No connection to ${short(local) || 'the node'}`
+    history.entries.at(-1)?.kind === 'closed'
+      ? `${local} has closed`
+      : `No connection to ${local || 'the node'}`
   return { tone: 'warn', title, detail }
 }
 
@@ -28,9 +28,9 @@ const fact = (label, value, ...more) =>
   h('div', {}, h('dt', {}, label), h('dd', {}, value), h('dd', {}, ...more))
 
 /** @type {(model: Model, jobs: string[], open: Open) => void} */
-export function writeFacts({ leader, quorum, hasLeft }, jobs, open) {
+export function writeFacts({ leader, quorum, hasLeft, hasPeers }, jobs, open) {
   if (hasLeft) quorum = null
-  const link = (/** @type {string} */ name) => button(short(name), () => open(name), 'link')
+  const link = (/** @type {string} */ name) => button(name, () => open(name), 'link')
   /** @type {(quorum: Quorum) => Node} */
   function basis({ state, seen, needed, missing }) {
     if (state === 'fallback' && jobs.length) return fact('Jobs', `${jobs.length} running`, list(jobs, 3))
@@ -41,9 +41,10 @@ export function writeFacts({ leader, quorum, hasLeft }, jobs, open) {
     const voters = `${seen.length} of ${count(marks.length, 'voter')}`
     return fact('Quorum', voters, ...marks, ...(absent.length ? absent : [`${needed} needed`]))
   }
-  fill(byId('facts'), [leader?.name, quorum, jobs], () =>
+  const nobody = hasPeers ? 'nobody' : quorum?.state === 'valid' ? 'another process' : 'not known'
+  fill(byId('facts'), [leader?.name, nobody, quorum, jobs], () =>
     quorum
-      ? [fact('Leader', leader ? link(leader.name) : 'nobody', h('span', { id: 'tenure' })), basis(quorum)]
+      ? [fact('Leader', leader ? link(leader.name) : nobody, h('span', { id: 'tenure' })), basis(quorum)]
       : [],
   )
   const at = leader?.since

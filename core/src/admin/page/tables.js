@@ -1,7 +1,12 @@
 // The tables of the view of work.
 
 import { h } from './dom.js'
-import { count, duration, list, listParts, short, time } from './words.js'
+import { count, duration, list, listParts, time } from './words.js'
+
+/** Maximum number of rows for the keys of a group. */
+export const MOST_KEYS = 200
+const NO_PEERS =
+  'This node has no peers, so it cannot see which other processes wait for a job or have failed.'
 
 /** @type {(text: string) => HTMLElement} */
 export const problem = (text) => h('p', { 'data-tone': 'bad' }, text)
@@ -16,8 +21,8 @@ function table(titles, rows) {
   return [h('table', {}, h('tr', {}, ...titles.map((title) => h('th', {}, title))), ...body)]
 }
 
-/** @type {(report: WorkReport) => HTMLElement[]} */
-export function workTables({ groups, jobs, unanswered, failing }) {
+/** @type {(report: WorkReport, model: Model) => HTMLElement[]} */
+export function jobTable({ jobs, unanswered, failing }, { hasPeers }) {
   const rows = jobs.map((job) => ({ ...job, key: job.name })).sort((a, b) => +!a.idle - +!b.idle)
   return [
     ...(unanswered.length
@@ -26,16 +31,21 @@ export function workTables({ groups, jobs, unanswered, failing }) {
     ...failing.map(({ state, title, detail, fix }) =>
       h('p', { 'data-tone': state === 'problem' ? 'bad' : 'warn' }, `${title}. ${detail} ${fix}`),
     ),
-    ...(rows.length || !groups.length ? keyTable('Job', rows) : []),
-    ...groups.map(group),
+    ...keyTable('Job', rows),
+    ...(hasPeers ? [] : [h('small', {}, NO_PEERS)]),
   ]
 }
 
-/** @type {(group: GroupWork) => HTMLElement} */
-function group({ name, is_exclusive, key_count, idle_count, duplicate_count, workers, keys }) {
+/** @type {(report: WorkReport, search: string) => HTMLElement[]} */
+export const keyTables = ({ groups }, search) =>
+  groups.length ? groups.map((each) => group(each, search)) : table([], [])
+
+/** @type {(group: GroupWork, search: string) => HTMLElement} */
+function group({ name, is_exclusive, key_count, idle_count, duplicate_count, workers, keys }, search) {
+  const found = keys.filter(({ key }) => key.includes(search))
+  const omitted = key_count - keys.length + Math.max(0, found.length - MOST_KEYS)
   const shares = workers.map(
-    ({ name, held_count, state }) =>
-      `${short(name)} has ${held_count}${state === 'ready' ? '' : ` (${state})`}`,
+    ({ name, held_count, state }) => `${name} has ${held_count}${state === 'ready' ? '' : ` (${state})`}`,
   )
   return h(
     'section',
@@ -44,8 +54,9 @@ function group({ name, is_exclusive, key_count, idle_count, duplicate_count, wor
     idle_count > 0 && problem(`${idle_count} without a known worker`),
     duplicate_count > 0 && problem(`${duplicate_count} with several workers`),
     h('p', {}, listParts(shares, 12).join('')),
-    ...keyTable('Key', keys),
-    key_count > keys.length && h('small', {}, `and ${key_count - keys.length} more`),
+    omitted > 0 &&
+      h('small', {}, `${omitted} more are not shown. "seafoam work ${name} --limit ${key_count}" lists all.`),
+    ...keyTable('Key', found.slice(0, MOST_KEYS)),
   )
 }
 
@@ -76,28 +87,35 @@ export function taskTable(tasks) {
       run?.outcome ?? 'missed',
       run ? duration(time.now() - run.started_millis) : '',
       took === null ? '' : duration(took),
-      run ? `${cut(run.host, 40)} ${cut(run.member, 47)}` : '',
+      cut(run?.member ?? '', 47),
+      cut(run?.host ?? '', 40),
       `${task.missed}`,
     ]
     return { texts, isBad: trouble > (task.last_success_millis ?? 0) }
   })
-  return table(['Task', 'Outcome', 'Since', 'Took', 'Host', 'Missed'], rows)
+  return table(['Task', 'Outcome', 'Since', 'Took', 'Member', 'Host', 'Missed'], rows)
 }
 
-/** @type {(locks: LockRecord[]) => HTMLElement[]} */
-export function lockTable(locks) {
+/** @type {(locks: LockRecord[], model: Model) => HTMLElement[]} */
+export function lockTable(locks, { members }) {
   const rows = locks.map((lock) => {
+    // The label of a member without a name ends with its host.
+    const member = members.get(lock.holder) ?? members.get(lock.holder.replace(/@.*/, ''))
+    const status = member?.status !== 'alive' && member?.status
+    const notes = [status, lock.is_revoked && 'told to stop'].filter(Boolean).join(', ')
     const expiry = `in ${duration(lock.remaining_millis)}`
     const texts = [
       lock.name || `id:${lock.id}`,
-      lock.is_revoked ? `${lock.holder} (told to stop)` : lock.holder,
+      cut(lock.holder, 47) + (notes && ` (${notes})`),
       lock.acquired_millis === null ? '' : duration(time.now() - lock.acquired_millis),
       lock.has_lease && !lock.is_revoked ? `${expiry} unless renewed` : expiry,
       `${lock.waiters}`,
     ]
-    return { texts }
+    return { texts, isBad: !!status }
   })
-  return table(['Lock', 'Holder', 'Age', 'Expires', 'Waiters'], rows)
+  const queue = h('small', {}, 'A process that has crashed can stay in the queue until its turn.')
+  const all = table(['Lock', 'Holder', 'Age', 'Expires', 'Queued'], rows)
+  return locks.some(({ waiters }) => waiters) ? [...all, queue] : all
 }
 
 /** @type {(maps: MapInfo[], local: string) => HTMLElement[]} */
@@ -106,6 +124,6 @@ export function mapTable(maps, local) {
     const size = `${Math.ceil(bytes / 1024)} KiB (${Math.round((100 * bytes) / max_bytes)} %)`
     return { texts: [name, `${entries}`, size, copies.join(', '), problem ?? 'available'], isBad: !!problem }
   })
-  const limit = `Only maps that ${short(local)} has opened are listed. Other members may have more.`
+  const limit = `Only maps that ${local} has opened are listed. Other members may have more.`
   return [...table(['Map', 'Entries', 'Size', 'Copies', 'State'], rows), h('small', {}, limit)]
 }

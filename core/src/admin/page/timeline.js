@@ -1,18 +1,18 @@
 // The list of events, newest first.
 
 import { button, h, keepFocus, mark, setText, visible } from './dom.js'
-import { clock, listParts, predicate, short } from './words.js'
+import { listParts, predicate, when } from './words.js'
 
 /** @type {(entry: Entry, open: Open) => HTMLElement} */
 function line(entry, open) {
   const names = listParts(entry.names).map((part) =>
-    entry.names.includes(part) ? button(short(part), () => open(part), 'link') : part,
+    entry.names.includes(part) ? button(part, () => open(part), 'link') : part,
   )
   const payload = entry.payload !== undefined && h('q', { dir: 'auto' }, new Text(visible(entry.payload)))
   return h(
     'li',
     {},
-    h('time', {}, clock(entry.at)),
+    h('time', {}, when(entry)),
     mark(entry.tone),
     h('span', {}, ...names, predicate(entry), payload),
     h('small', {}, entry.kind),

@@ -82,6 +82,10 @@ interface Finding {
 interface Snapshot {
   /** Name of the node that answers. */
   local: string
+  cluster: string
+  hasPeers: boolean
+  /** Longest broadcast. */
+  broadcastBytes: number
   members: Member[]
   /** One-way links, by the member at the other end. */
   links: Record<string, Direction>
@@ -189,15 +193,15 @@ interface Source {
   /** Returns one member, with the reason if it is suspected or dead. */
   member(member: Member): Promise<Member & { why: Why | null }>
   findings(): Promise<Finding[]>
-  config(): Promise<Record<string, string>>
-  /** Asks the members for their keys and jobs. */
-  work(): Promise<WorkReport>
+  /** Asks the members for their jobs, and for at most `limit` keys of each group. */
+  work(limit: number): Promise<WorkReport>
   tasks(): Promise<TaskRecord[]>
   locks(): Promise<LockRecord[]>
   maps(): Promise<MapInfo[]>
   actions: Actions
 }
 
+/** An action fails if another node responds than that of the last snapshot. */
 interface Actions {
   ping(member: Member): Promise<{ millis: number }>
   send(member: Member, text: string): Promise<unknown>
@@ -242,8 +246,11 @@ interface Explanation {
 interface Entry {
   id: number
   at: number
+  /** Whether `at` is only the time at which the page noticed it. */
+  isLate: boolean
   tone: Tone
-  kind: ClusterEvent['kind']
+  /** `page`: about the page's connection. */
+  kind: ClusterEvent['kind'] | 'page'
   /** Members that the line is about. Members with the same change share a line. */
   names: string[]
   /** The rest of the sentence after the names, for one member and for several. */
@@ -291,7 +298,7 @@ type Reading<T> = import('./reading.js').Reading<T>
 type Child = Node | string | false | null | undefined
 /** Opens the details of a member. */
 type Open = (name: string) => void
-type Words = Omit<Entry, 'id' | 'at' | 'kind'>
+type Words = Omit<Entry, 'id' | 'at' | 'isLate' | 'kind'>
 
 /** What a connection reports. */
 interface Listener {

@@ -2,7 +2,6 @@
 
 import { button, fill, h } from './dom.js'
 import { divide } from './grouping.js'
-import { short } from './words.js'
 
 const LABELS = { program: 'Programs', 'tag:version': 'Versions', version: 'Library' }
 const MOST_VERSIONS = 6
@@ -29,7 +28,7 @@ export function writeVersions(root, members, choose) {
   fill(root, found, () =>
     found.map(({ by, label, counts }) => {
       const shown = counts.slice(0, MOST_VERSIONS).map(([title, number]) => {
-        const link = button(short(title), () => choose(by, title), 'link')
+        const link = button(title, () => choose(by, title), 'link')
         return h('span', {}, link, ` on ${number}`)
       })
       const rest = counts.length - shown.length

@@ -28,11 +28,8 @@ export function listParts(names, most = 3) {
   return rest ? [...parts, ` and ${count(rest, 'other')}`] : parts
 }
 
-/** Cuts the middle out of a long name. @type {(name: string) => string} */
-export const short = (name) => name.replace(/^(.{28}).{4,}(.{16})$/su, '$1…$2')
-
 /** @type {(names: string[], most?: number) => string} */
-export const list = (names, most) => listParts(names, most).map(short).join('')
+export const list = (names, most) => listParts(names, most).join('')
 
 /** Returns a duration in its largest unit. @type {(millis: number) => string} */
 export function duration(millis) {
@@ -88,28 +85,25 @@ export const LINK = {
   both: 'is reachable in both directions again',
 }
 
-/** @type {(quorum: Quorum) => Headline} */
-export function quorumWords({ state, seen, needed, missing }) {
-  if (seen.includes(ARBITER)) return { tone: 'good', title: 'A member leads by the arbiter', detail: '' }
-  if (missing.includes(ARBITER) && state === 'forming')
-    return { tone: 'warn', title: 'Waiting for the first leader', detail: '' }
-  if (missing.includes(ARBITER)) return { tone: 'bad', title: 'No member leads by the arbiter', detail: '' }
+/** @type {(tone: Tone, names: string[], text: string, plural?: string) => Words} */
+export const line = (tone, names, text, plural = text) => ({ tone, names, text, plural })
+
+/** @type {(quorum: Quorum) => Words} */
+function quorumWords({ state, seen, needed, missing }) {
+  if (seen.includes(ARBITER)) return line('good', [], 'The arbiter has a leader again')
+  if (missing.includes(ARBITER)) return line('bad', [], 'This node finds no leader in the arbiter')
+  if (state !== 'invalid') return line('good', [], 'There is a quorum again')
   const absent = missing.length ? ` Missing: ${list(missing, 5)}.` : ''
-  const detail = `${seen.length} of ${count(seen.length + missing.length, 'voter')} can be reached, ${needed} needed.${absent}`
-  if (state === 'invalid' && seen.length >= needed)
-    return { tone: 'warn', title: 'The quorum is being restored', detail }
-  if (state === 'invalid') return { tone: 'bad', title: 'The quorum is lost', detail }
-  if (state === 'forming') return { tone: 'warn', title: 'Waiting for a quorum', detail }
-  if (state === 'fallback') return { tone: 'quiet', title: 'No voters are configured', detail: '' }
-  if (missing.length) return { tone: 'warn', title: `${count(missing.length, 'voter')} missing`, detail }
-  return { tone: 'good', title: 'There is a quorum', detail }
+  const voters = count(seen.length + missing.length, 'voter')
+  return line(
+    'bad',
+    [],
+    `The quorum is lost: ${seen.length} of ${voters} can be reached, ${needed} needed.${absent}`,
+  )
 }
 
-/** @type {(tone: Tone, names: string[], text: string, plural?: string) => Words} */
-const line = (tone, names, text, plural = text) => ({ tone, names, text, plural })
-
 /** @type {(node: Member, before?: Member) => Words} */
-function statusWords(node, before) {
+export function statusWords(node, before) {
   const one = [node.name]
   if (node.status === 'dead') return line('bad', one, 'is dead', 'are dead')
   if (node.status === 'suspected') return line('warn', one, 'does not answer', 'do not answer')
@@ -144,10 +138,8 @@ export function describe(event, before) {
       return statusWords(event.node, before)
     case 'node':
       return changeWords(event.node, before)
-    case 'validity': {
-      const { tone, title, detail } = quorumWords(event.validity)
-      return line(tone, [], detail ? `${title}: ${detail}` : title)
-    }
+    case 'validity':
+      return quorumWords(event.validity)
     case 'leader': {
       const where = event.scope === null ? '' : ` datacenter ${event.scope}`
       return event.leader
@@ -177,11 +169,18 @@ export function describe(event, before) {
     case 'lagged':
       return event.missed ? line('warn', [], `This page missed ${count(event.missed, 'event')}`) : null
     case 'closed':
-      return line('bad', [], `This node has closed${event.error ? `: ${event.error.message}` : ''}`)
+      return line(
+        event.error ? 'bad' : 'quiet',
+        [],
+        `This node has closed${event.error ? `: ${event.error.message}` : ''}`,
+      )
     default:
       return null
   }
 }
+
+/** @type {(entry: Entry) => string} */
+export const when = ({ at, isLate }) => `${isLate ? 'by ' : ''}${clock(at)}`
 
 /** Returns what follows the names in the sentence of an entry. @type {(entry: Entry) => string} */
 export const predicate = ({ names, text, plural }) =>

@@ -3,7 +3,10 @@
 import { READ_MILLIS_FOR_MEMBER } from './connection.js'
 import { button, fill, h } from './dom.js'
 import { Reading } from './reading.js'
-import { lockTable, mapTable, problem, taskTable, workTables } from './tables.js'
+import { jobTable, keyTables, lockTable, MOST_KEYS, mapTable, problem, taskTable } from './tables.js'
+
+/** Maximum number of keys of a group that a search covers. */
+const SEARCHED_KEYS = 10_000
 
 /**
  * Returns one part of the view. It shows an old value only with a warning.
@@ -28,20 +31,27 @@ function part(title, reading, render) {
 
 export class Work {
   #content = h('div', { id: 'work', tabindex: 0 })
+  #search = h('input', { type: 'search', placeholder: 'Search keys', 'aria-label': 'Search keys' })
 
   /** @param {HTMLDialogElement} dialog @param {Source} source @param {Model} model @param {() => void} changed */
   constructor(dialog, source, model, changed) {
     this.dialog = dialog
     this.model = model
+    const survey = () => source.work(this.#isOpen && this.#search.value ? SEARCHED_KEYS : MOST_KEYS)
     // A survey asks every member.
-    this.survey = new Reading(source.work, changed, () => model.members.size * READ_MILLIS_FOR_MEMBER)
+    this.survey = new Reading(survey, changed, () => model.members.size * READ_MILLIS_FOR_MEMBER)
     this.parts = [
-      part('Jobs and keys', this.survey, workTables),
+      part('Jobs', this.survey, (report) => jobTable(report, model)),
       part('Scheduled tasks', new Reading(source.tasks, changed), taskTable),
-      part('Locks', new Reading(source.locks, changed), lockTable),
+      part('Locks', new Reading(source.locks, changed), (locks) => lockTable(locks, model)),
       part('Shared maps', new Reading(source.maps, changed), (maps) => mapTable(maps, model.local)),
+      part('Keys', this.survey, (report) => keyTables(report, this.#search.value)),
     ]
     this.#content.append(...this.parts.map(({ element }) => element))
+    this.#search.addEventListener('input', () => {
+      this.survey.renew()
+      this.draw()
+    })
   }
 
   get #isOpen() {
@@ -67,6 +77,7 @@ export class Work {
       'footer',
       {},
       button('Close', () => this.dialog.close()),
+      this.#search,
     )
     this.dialog.replaceChildren(h('h2', { id: 'dialog-title' }, 'Work'), this.#content, footer)
     this.dialog.showModal()

@@ -30,9 +30,8 @@ test('requests carry the token, names are encoded, and errors keep their message
     asked.push(`${request.method} ${request.url} ${request.headers.authorization}`)
     const isRight = request.headers.authorization === 'Bearer s3cret'
     answer.writeHead(request.url?.includes('gone') ? 404 : isRight ? 200 : 401)
-    answer.end(
-      isRight && !request.url?.includes('gone') ? '{"millis":1}' : '{"error":{"message":"no such node"}}',
-    )
+    const state = '{"millis":1,"members":[],"groups":{},"stuck_groups":{}}'
+    answer.end(isRight && !request.url?.includes('gone') ? state : '{"error":{"message":"no such node"}}')
   })
   await new Promise((resolve) => server.listen(0, '127.0.0.1', () => resolve(null)))
   t.after(() => server.close())
@@ -46,9 +45,10 @@ test('requests carry the token, names are encoded, and errors keep their message
       /^This node asks for its token.*admin_token_file.*Enter token/.test(error.message),
   )
   setToken('s3cret')
+  await source.snapshot()
   await assert.rejects(source.actions.ping(member('gone')), { message: 'No such node.' })
-  assert.deepEqual(await source.actions.ping(member('[::1]:9/x')), { millis: 1 })
-  assert.equal(asked[2], 'POST /members/%5B%3A%3A1%5D%3A9%2Fx/ping Bearer s3cret')
+  assert.equal((await source.actions.ping(member('[::1]:9/x'))).millis, 1)
+  assert.equal(asked.at(-1), 'POST /members/%5B%3A%3A1%5D%3A9%2Fx/ping Bearer s3cret')
 })
 
 /**
@@ -88,7 +88,7 @@ function reports(answers, retry = false) {
 test('an error keeps the case of a name at its start', async (t) => {
   const body = { error: { message: 'n1 does not run' } }
   t.mock.method(globalThis, 'fetch', async () => Response.json(body, { status: 409 }))
-  await assert.rejects(httpSource('').config(), { message: 'n1 does not run.' })
+  await assert.rejects(httpSource('').tasks(), { message: 'n1 does not run.' })
 })
 
 test('the page connects again after a failure and after the end of the stream', async () => {

@@ -37,7 +37,7 @@ before(async () => {
 after(() => browser?.close())
 beforeEach(async () => {
   if (skip) return
-  const context = await browser.newContext({ viewport: { width: 1280, height: 800 } })
+  const context = await browser.newContext({ viewport: { width: 1280, height: 800 }, hasTouch: true })
   if (env.SEAFOAM_PAGE_FILES === 'disk') await context.route('**/page/*', fromDisk)
   page = await context.newPage()
   page.setDefaultTimeout(WAIT_MILLIS)
@@ -76,6 +76,35 @@ export async function writeBroadcast() {
   await click('Broadcast')
   await field('Text').fill('hello')
 }
+
+/**
+ * Drags a finger from the left end of an element to its middle, slowly enough for the page to redraw meanwhile.
+ * @type {(element: import('playwright-core').Locator, redraw: () => Promise<unknown>) => Promise<void>}
+ */
+export async function dragToMiddle(element, redraw) {
+  await element.scrollIntoViewIfNeeded()
+  const box = await element.boundingBox()
+  assert.ok(box)
+  const session = await page.context().newCDPSession(page)
+  for (let step = 0; step <= 8; step++) {
+    const touchPoints = [{ x: box.x + 8 + (step / 8) * (box.width / 2 - 8), y: box.y + box.height / 2 }]
+    await session.send('Input.dispatchTouchEvent', { type: step ? 'touchMove' : 'touchStart', touchPoints })
+    await redraw()
+  }
+  await redraw()
+  await session.send('Input.dispatchTouchEvent', { type: 'touchEnd', touchPoints: [] })
+}
+
+/** Returns whether a user sees the middle of an element. @param {import('playwright-core').Locator} element */
+export const isInView = (element) =>
+  element.evaluate((it) => {
+    const { x, y, width, height } = it.getBoundingClientRect()
+    return it.contains(document.elementFromPoint(x + width / 2, y + height / 2))
+  })
+
+/** Returns the lines of Events, newest first, except those about the page itself. */
+export const events = () =>
+  page.locator('#timeline li:not(:has(small:text-is("page"))) > span').allTextContents()
 
 /** Asserts that nothing is wider than the window, and that no short word is broken across lines. */
 export async function assertFits() {

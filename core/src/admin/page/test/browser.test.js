@@ -6,8 +6,10 @@ import {
   appears,
   assertFits,
   click,
+  events,
   field,
   heading,
+  isInView,
   page,
   row,
   skip,
@@ -207,7 +209,7 @@ test('the view of work loads on demand and keeps keys as text', { skip: slowIfRe
   const view = page.getByRole('dialog', { name: 'Work' })
   const rows = [/^<img src=x> none: worker-1 has been silent/, /^mailer db-1 28771234567890 12 min/]
   rows.push(/^logins 7 1 KiB \(25 %\) db-1 available/)
-  if (isReal) await view.getByRole('heading', { name: 'Jobs and keys', exact: true }).waitFor()
+  if (isReal) await view.getByRole('heading', { name: 'Jobs', exact: true }).waitFor()
   else for (const name of rows) await view.getByRole('row', { name }).waitFor()
   assert.equal(await page.locator('img').count(), 1, 'only the logo')
   await view.getByText(/Only maps that .* has opened/).waitFor()
@@ -336,7 +338,10 @@ test('without a connection the data is marked as old', { skip: needsMock }, asyn
   assert.equal(await page.locator('.row').count(), 3)
   await writeBroadcast()
   await click(/Send to/)
-  await appears(/does not answer. Check that it runs.*unknown whether the action took effect/)
+  await page
+    .locator('dialog')
+    .getByText(/does not answer. Check that it runs/)
+    .waitFor()
   await click('Close')
   await click('Work')
   await heading('Locks (unknown)').waitFor()
@@ -400,7 +405,7 @@ test('work that cannot be read again is marked as old', { skip: needsMock }, asy
   await click('Work')
   await page.getByRole('row', { name: /^mailer db-1/ }).waitFor()
   await page.route('**/work?*', () => {})
-  await heading('Jobs and keys (out of date)').waitFor()
+  await heading('Jobs (out of date)').waitFor()
 })
 
 test('a ping reaches a member named .., and tells a refusal from silence', { skip: needsMock }, async (t) => {
@@ -464,4 +469,143 @@ test('the dialogs work by keyboard, and return the focus', { skip: needsMock }, 
   await appears('Confirmed by 2 members')
   await page.keyboard.press('Escape')
   await page.locator('.bar button:focus, .row:focus').waitFor()
+})
+
+test('an action without a response may have taken effect', { skip: needsMock }, async () => {
+  await open()
+  await page.route('**/broadcast?*', (route) => route.abort())
+  await writeBroadcast()
+  await click(/Send to/)
+  await appears('unknown whether the action took effect')
+})
+
+test('a death during a lost connection has its own time, and the gap a line', {
+  skip: needsMock,
+}, async (t) => {
+  const { change } = await ownMock(t, '--members', '3')
+  await open()
+  await page.route('**/members/db-3', async (route) => {
+    const json = await (await route.fetch()).json()
+    await route.fulfill({ json: { ...json, why: { ...json.why, since_millis: 300_000 } } })
+  })
+  const cut = /\/(members|events)/
+  await page.route(cut, (route) => route.abort())
+  await change('drop', '')
+  await heading('No connection').waitFor()
+  await change('kill', 'db-3')
+  await page.clock.setSystemTime(Date.now() + 600_000)
+  await page.unroute(cut)
+  await row('db-3').getByText('dead for 5 min').waitFor()
+  await page.locator('#timeline li', { hasText: 'The page had no connection from' }).waitFor()
+  assert.equal((await events())[0], 'db-3 is dead')
+  await page.unrouteAll({ behavior: 'ignoreErrors' })
+})
+
+test('names that differ in the middle differ everywhere', { skip: needsMock }, async (t) => {
+  const { change } = await ownMock(t, '--members', '7', '--story', 'long')
+  const name = 'payments-api-production-eu-b-deployment-5d8f7c9b64-x2k9p-x0000'
+  await page.setViewportSize({ width: 320, height: 640 })
+  await open()
+  await change('lead', name)
+  await page.locator('#facts', { hasText: name }).waitFor()
+  await change('kill', name)
+  await heading(`${name} is dead`).waitFor()
+  await page.locator('#timeline li', { hasText: `${name} is dead` }).waitFor({ state: 'attached' })
+  await assertFits()
+  await row(name).tap()
+  await page.locator('#details h2', { hasText: name }).waitFor()
+  await page.getByRole('button', { name: 'Forget' }).tap()
+  await page.locator('dialog', { hasText: name }).waitFor()
+  await assertFits()
+})
+
+test('on a phone, the details show a lost connection and nothing behind them', {
+  skip: needsMock,
+}, async (t) => {
+  const mock = await ownMock(t, '--members', '7', '--story', 'long')
+  await page.setViewportSize({ width: 320, height: 640 })
+  await open()
+  await page.locator('.row[data-name^=billing0]').tap()
+  await page.locator('#details dd').last().tap() // below the first screen
+  mock.stop()
+  await heading('No connection').waitFor()
+  assert.ok(await isInView(heading('No connection')))
+  assert.ok(await row('db-1').isHidden())
+})
+
+test('the page beside the details works after the window has widened', { skip: needsMock }, async () => {
+  await page.setViewportSize({ width: 320, height: 640 })
+  await open()
+  await row('db-2').tap()
+  await page.setViewportSize({ width: 1100, height: 640 })
+  await row('db-1').tap()
+  await heading('db-1').waitFor()
+})
+
+test('a dialog does not act on another node at the same address', { skip: needsMock }, async (t) => {
+  const { change } = await ownMock(t, '--members', '3')
+  await open()
+  await page.route('**/members', (route) => route.abort()) // the page has not noticed yet
+  await click('Actions')
+  await click('Edit tags')
+  await field('Tags').fill('role=drain')
+  await change('rename', 'other')
+  await click('Save')
+  await appears('now belongs to db-1 of the cluster other. Nothing has changed.')
+  assert.equal((await read('tags')).role, 'db')
+  await page.unrouteAll()
+  await page.locator('#dialog').waitFor({ state: 'hidden' })
+  await heading('other').waitFor()
+})
+
+test('the focused row stays in view', { skip: needsMock }, async (t) => {
+  await ownMock(t, '--members', '40')
+  await open()
+  await row('db-1').press('End')
+  for (let step = 0; step < 39; step++) {
+    await page.keyboard.press('ArrowUp')
+    assert.ok(await isInView(page.locator('.row:focus')), `step ${step}`)
+  }
+})
+
+test('a link whose token was cut says so, and offers no other action', { skip: slowIfReal }, async () => {
+  await page.goto(`${endpoint.url}#token=${endpoint.token.slice(0, -2)}…`)
+  await page.locator('dialog', { hasText: 'The token is wrong' }).waitFor()
+  await click('Cancel')
+  await click('Actions')
+  assert.deepEqual(await page.locator('#menu button:enabled').allTextContents(), ['Enter token'])
+})
+
+test('the keys come last in Work, and a search finds those that are not listed', {
+  skip: needsMock,
+}, async () => {
+  await open()
+  await click('Work')
+  await appears('100 more are not shown. "seafoam work feeds --limit 300" lists all.')
+  assert.match((await page.locator('#work h3').last().textContent()) ?? '', /^Keys/)
+  await page.getByLabel('Search keys').fill('feed-298')
+  await page.getByRole('row', { name: /^feed-298 db-1/ }).waitFor()
+  assert.equal(await page.locator('#work td:first-child:visible').count(), 1)
+})
+
+test('Work marks a dead holder, and keeps member and host apart', { skip: needsMock }, async (t) => {
+  const { change } = await ownMock(t, '--members', '3')
+  await open()
+  await click('Work')
+  await page.locator('[data-title=Member]', { hasText: /^db-2$/ }).waitFor()
+  await page.locator('[data-title=Host]', { hasText: /^vm$/ }).waitFor()
+  await change('kill', 'db-3')
+  await page.getByRole('row', { name: /^migration db-3 \(dead\)/ }).waitFor()
+  await appears('has crashed can stay in the queue')
+})
+
+test('the reason of a death is requested again after a failure', { skip: needsMock }, async (t) => {
+  const { change } = await ownMock(t, '--members', '3')
+  await open()
+  await page.route('**/members/db-3', (route) => route.abort())
+  await change('kill', 'db-3')
+  await row('db-3').filter({ hasText: 'dead' }).click()
+  await appears('has not received the reason yet')
+  await page.unrouteAll()
+  await appears('The process has ended.')
 })

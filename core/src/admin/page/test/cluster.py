@@ -48,6 +48,7 @@ class Cluster:
         self.reasons: dict[str, Json] = {}
         self.links: dict[str, str] = {}
         self.stuck: dict[str, list[str]] = {}
+        self.name = "shop"
         self.is_closed = False
         self.broadcasts = 0
         self.nodes = {node["name"]: node for node in self._create(size, datacenters)}
@@ -156,7 +157,7 @@ class Cluster:
 
     def config(self) -> Json:
         """Answer GET /config."""
-        return {"cluster_name": "shop", "max_broadcast_bytes": "256"}
+        return {"name": self.local, "cluster_name": self.name, "max_broadcast_bytes": "256"}
 
     def keys(self) -> list[Json]:
         """Answer GET /keys."""
@@ -300,6 +301,7 @@ class Cluster:
             "leaderless": lambda: self.elect(None),
             "drop": lambda: self.emit(None),
             "close": self.close,
+            "rename": lambda: setattr(self, "name", name),
             "tag": lambda: self.change_tags({"canary": "yes"}, name),
             "hang": lambda: self.stuck.update({name: ["chat", "<img src=x>"]}),
         }

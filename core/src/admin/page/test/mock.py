@@ -6,8 +6,8 @@ It serves the page from this checkout, so the page can be developed without a bu
     python3 core/src/admin/page/test/mock.py --members 60 --story trouble
 
 `POST /mock/ACTION?name=NAME` changes the cluster: `kill`, `suspect`, `revive`, `tag`, `leaderless`,
-`hang` (the program reads no groups), `drop` (ends all event streams), `close` (the node closes) and
-`token` (only `name` is accepted).
+`hang` (the program reads no groups), `drop` (ends all event streams), `close` (the node closes),
+`rename` (the cluster is another one) and `token` (only `name` is accepted).
 """
 
 import argparse
@@ -44,6 +44,19 @@ _HELD = {
 }
 _SILENT = "worker-1 has been silent for 3.2 s; its permit expires in 3.8 s"
 MAP: Json = {"name": "logins", "entries": 7, "bytes": 1024, "max_bytes": 4096, "copies": ["db-1"]}
+LOCK: Json = {
+    "name": "migration",
+    "holder": "db-3",
+    "acquired_millis": None,
+    "remaining_millis": 60000,
+    "has_lease": True,
+    "waiters": 1,
+}
+TASK: Json = {
+    "name": "report",
+    "last_run": {"outcome": "done", "started_millis": 0, "member": "db-2", "host": "vm"},
+    "missed": 0,
+}
 WORK: Json = {
     "unanswered": ["worker-1"],
     "failing": [
@@ -70,11 +83,17 @@ WORK: Json = {
             ],
             "keys": [
                 {"key": "<img src=x>", "holders": [], "idle": {"message": _SILENT}},
-                *({"key": f"feed-{number}", **_HELD} for number in range(5)),
+                *({"key": f"feed-{number}", **_HELD} for number in range(299)),
             ],
         }
     ],
 }
+
+
+def work(limit: int) -> Json:
+    """Answer GET /work."""
+    groups = [{**group, "keys": group["keys"][:limit]} for group in WORK["groups"]]
+    return {**WORK, "groups": groups}
 
 
 class RefusedError(Exception):
@@ -194,9 +213,9 @@ class Handler(BaseHTTPRequestHandler):
             "GET /quorum": cluster.quorum,
             "GET /config": cluster.config,
             "GET /keys": cluster.keys,
-            "GET /work": lambda: WORK,
-            "GET /tasks": list,
-            "GET /locks": list,
+            "GET /work": lambda: work(int(query["limit"])),
+            "GET /tasks": lambda: [TASK],
+            "GET /locks": lambda: [LOCK],
             "GET /maps": lambda: [MAP],
             "GET /tags": lambda: dict(cluster.nodes[cluster.local]["tags"]),
         }

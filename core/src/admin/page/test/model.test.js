@@ -16,17 +16,18 @@ function modelOf(members, changes) {
 }
 
 /** @type {(model: Model) => string[]} */
-const lines = ({ entries }) => entries.map((entry) => list(entry.names) + predicate(entry))
+const lines = ({ history }) => history.entries.map((entry) => list(entry.names) + predicate(entry))
 
 /** @type {(model: Model, findings?: Finding[]) => string[]} */
 const titles = (model, findings = []) => headlines(findings, model).map(({ title }) => title)
 
 test('the present state, with which a stream begins, is no news', () => {
   const model = modelOf([member('a'), member('b')], { leader: member('b'), quorum: quorum() })
+  const before = lines(model)
   for (const name of ['a', 'b']) model.apply(changed(member(name), 'unknown'))
   model.apply({ kind: 'leader', leader: member('b'), term: 7, scope: null })
   model.apply({ kind: 'validity', validity: quorum() })
-  assert.deepEqual(lines(model), [])
+  assert.deepEqual(lines(model), before)
   assert.equal(model.leader?.term, 7)
 })
 
@@ -38,13 +39,73 @@ test('a node that has left names no leader', () => {
   model.apply(changed(b, 'unknown'))
   model.apply({ kind: 'leader', leader: b, term: 7, scope: null })
   assert.deepEqual([model.leader, model.members.get('b')?.rank], [null, 'normal'])
-  assert.equal(lines(model).length, 1)
+  assert.deepEqual(lines(model), ['b leads now', 'a left'])
 })
 
-test('what changed while the page was away is news', () => {
-  const model = modelOf([member('a'), member('b')])
+/** @type {(model: Model, name: string, at: number) => void} */
+function date(model, name, at) {
+  const undated = model.undated.get(name)
+  assert.ok(undated, name)
+  model.date(undated, at)
+}
+
+test('what changed while the page was away has its own time, or is marked as late', () => {
+  const model = modelOf(['a', 'b', 'c', 'd', 'e'].map((name) => member(name)))
+  const restarted = member('c', { generation: NOW - 30_000 })
+  const state = [member('a'), member('b'), restarted, member('d', { status: 'left' }), member('e')]
+  model.expect()(snapshot(state, { leader: member('e'), since: NOW - 20_000 }))
   model.apply(changed(member('b', { status: 'dead' }), 'unknown'))
-  assert.deepEqual(lines(model), ['b is dead'])
+  assert.equal(model.since.get('b'), undefined)
+  date(model, 'b', NOW - 40_000)
+  assert.deepEqual(lines(model), ['b is dead', 'c restarted', 'e leads now', 'd left'])
+  const times = model.history.entries.map(({ at, isLate }) => (isLate ? 'late' : NOW - at))
+  assert.deepEqual(times, [40_000, 30_000, 20_000, 'late'])
+})
+
+test('the stop and the start of the node itself are no outage', () => {
+  const [b, c, lost] = [member('b'), member('c'), quorum({ state: 'invalid', seen: [] })]
+  const model = modelOf([member('a'), b, c], { quorum: quorum() })
+  model.apply({ kind: 'leader', leader: b, term: 7, scope: null }, NOW)
+  model.apply(changed(member('a', { status: 'left' })), NOW + 1000)
+  model.apply({ kind: 'validity', validity: lost }, NOW + 1000)
+  const again = member('a', { generation: NOW + 2000 })
+  model.expect()(snapshot([again], { quorum: { ...lost, state: 'forming' } }))
+  for (const other of [b, c]) model.apply(changed(other, 'unknown'))
+  for (const missing of [['c'], []]) model.apply({ kind: 'validity', validity: quorum({ missing }) })
+  model.apply({ kind: 'leader', leader: b, term: 7, scope: null })
+  assert.deepEqual(lines(model), ['b leads now', 'a left', 'a restarted'])
+  assert.equal(model.leader?.name, 'b')
+  for (const validity of [lost, quorum()]) model.apply({ kind: 'validity', validity })
+  assert.match(lines(model).slice(3).join(), /^The quorum is lost.*,There is a quorum again$/)
+})
+
+test('a leader that stops leaves no line about a missing leader', () => {
+  const model = modelOf([member('a'), member('b')], { leader: member('a'), since: NOW - 9000 })
+  model.apply({ kind: 'leader', leader: null, term: 7, scope: null }, NOW)
+  model.apply(changed(member('a', { status: 'left' })), NOW + 10)
+  assert.deepEqual(lines(model), ['a leads now', 'a left'])
+})
+
+test('a node without peers does not say that nobody leads', () => {
+  const model = modelOf([member('a')], { hasPeers: false, leader: member('a'), since: NOW })
+  model.apply({ kind: 'leader', leader: null, term: 7, scope: null })
+  assert.deepEqual(lines(model), ['a leads now', 'This node no longer leads'])
+})
+
+test('another node at the same address has its own history', () => {
+  const model = modelOf([member('a'), member('b')])
+  model.apply(changed(member('b', { status: 'dead' })))
+  model.expect()(snapshot([member('a'), member('b')], { cluster: 'other' }))
+  assert.deepEqual([lines(model), model.cluster], [[], 'other'])
+})
+
+test('a healthy cluster is not claimed beside a dead member', () => {
+  const model = modelOf([member('a'), member('b')])
+  /** @type {Finding[]} */
+  const findings = [{ check: 'healthy', state: 'ok', title: 'All is well', detail: '' }]
+  assert.deepEqual(titles(model, findings), ['All is well'])
+  model.apply(changed(member('b', { status: 'dead' })))
+  assert.deepEqual(titles(model, findings), [])
 })
 
 test('an event that arrives during a request is newer than the answer', () => {
@@ -129,11 +190,11 @@ test('a member can have the name of a property of every object', () => {
 
 test('without a stream, the timeline has the differences between snapshots', () => {
   const model = modelOf([member('a'), member('b')])
-  const next = snapshot([member('a'), member('b', { status: 'dead' }), member('c')], { leader: member('a') })
-  for (let poll = 0; poll < 2; poll++) {
-    model.expect()(next)
-  }
-  assert.deepEqual(lines(model), ['b is dead', 'c joined', 'a leads now'])
+  const c = member('c', { generation: Date.now() })
+  const next = snapshot([member('a'), member('b', { status: 'dead' }), c], { leader: member('a') })
+  for (let poll = 0; poll < 2; poll++) model.expect()(next)
+  date(model, 'b', NOW)
+  assert.deepEqual(lines(model), ['b is dead', 'c started', 'a leads now'])
 })
 
 test('the leader of another datacenter is not the leader of this node', () => {
@@ -144,13 +205,14 @@ test('the leader of another datacenter is not the leader of this node', () => {
 })
 
 test('the timeline begins with what happened before', () => {
-  const dead = member('b', { status: 'dead', generation: NOW - 9 * HOUR_MILLIS })
-  const started = member('c', { generation: NOW - 600_000 })
-  const model = modelOf([member('a'), dead, started])
-  model.apply(changed(member('a', { status: 'suspected' })), NOW)
-  model.recall(new Map([['b', NOW - 60_000]]), NOW)
-  assert.deepEqual(lines(model), ['c joined', 'b is dead', 'a does not answer'])
-  assert.deepEqual([model.since.get('b'), model.entries[1]?.at], [NOW - 60_000, NOW - 60_000])
+  const now = Date.now()
+  const dead = member('b', { status: 'dead', generation: now - 9 * HOUR_MILLIS })
+  const model = modelOf([member('a'), dead, member('c', { generation: now - 600_000 })])
+  model.apply(changed(member('a', { status: 'suspected' })), now)
+  model.apply(changed(member('d'), 'unknown'), now)
+  date(model, 'b', now - 60_000)
+  assert.deepEqual(lines(model), ['c started', 'b is dead', 'a does not answer', 'd joined'])
+  assert.deepEqual([model.since.get('b'), model.history.entries[1]?.at], [now - 60_000, now - 60_000])
 })
 
 test('a flood of messages leaves the deaths in the timeline', () => {
@@ -159,17 +221,17 @@ test('a flood of messages leaves the deaths in the timeline', () => {
   for (let index = 0; index < 2000; index++) {
     model.apply({ kind: 'broadcast', origin: member('a'), index, label: '', bytes: '', text: `${index}` })
   }
-  assert.equal(model.entries.length, 400)
+  assert.equal(model.history.entries.length, 400)
   assert.equal(lines(model)[0], 'b is dead')
-  assert.equal(model.entries.at(-1)?.payload, '1999')
+  assert.equal(model.history.entries.at(-1)?.payload, '1999')
 })
 
-test('a finding gets a tone, a filter and short names', () => {
+test('a finding gets a tone, a filter and whole names', () => {
   const name = 'x'.repeat(100)
   const model = modelOf([member('a'), member(name)])
   /** @type {Finding[]} */
   const findings = [{ check: 'dead', state: 'problem', title: `${name} is dead`, detail: '' }]
-  const title = `${list([name])} is dead`
+  const title = `${name} is dead`
   assert.deepEqual(headlines(findings, model), [{ tone: 'bad', title, detail: '', status: 'dead' }])
 })
 
@@ -180,7 +242,7 @@ test('an event keeps the groups that a program does not read', () => {
 })
 
 test('a handover is no problem and one line, and a longer gap is shown', () => {
-  const model = modelOf([member('a'), member('b')], { leader: member('a'), quorum: quorum() })
+  const model = modelOf([member('a'), member('b')], { leader: member('a'), since: NOW, quorum: quorum() })
   /** @type {(name: string, at: number) => void} */
   const lead = (name, at) =>
     model.apply({ kind: 'leader', leader: name ? member(name) : null, term: at, scope: null }, at)
@@ -193,5 +255,5 @@ test('a handover is no problem and one line, and a longer gap is shown', () => {
   lead('', now + 60_000)
   assert.deepEqual(titles(model, findings), ['The leader is changing'])
   lead('a', now + 60_300)
-  assert.deepEqual(lines(model), ['Nobody leads', 'b leads now', 'a leads now'])
+  assert.deepEqual(lines(model), ['a leads now', 'Nobody leads', 'b leads now', 'a leads now'])
 })

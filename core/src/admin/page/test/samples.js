@@ -32,6 +32,9 @@ export const quorum = (changes = {}) => ({
 /** @type {(members: Member[], changes?: Partial<Snapshot>) => Snapshot} */
 export const snapshot = (members, changes = {}) => ({
   local: 'a',
+  cluster: 'shop',
+  hasPeers: true,
+  broadcastBytes: 256,
   members,
   links: {},
   leader: null,

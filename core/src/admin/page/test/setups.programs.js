@@ -1,12 +1,14 @@
 // The page of real applications in each setup: on one machine, with voters, with PostgreSQL, and with a key.
 
 import assert from 'node:assert/strict'
+import { once } from 'node:events'
 import test from 'node:test'
 import { freePort } from '../../../../../node/test/ports.mjs'
 import {
   appears,
   assertFits,
   click,
+  events,
   field,
   heading,
   page,
@@ -182,4 +184,48 @@ test('with PostgreSQL, the page shows tasks, locks, failing jobs and an outage',
   await heading('Locks (unknown)').waitFor()
   await work(/^Job ticker Worker a /).waitFor({ state: 'detached' })
   await agree(a, null)
+})
+
+test('a clean restart of the node is no outage in Events', { skip }, async (t) => {
+  const ports = { a: await freePort(), b: await freePort(), c: await freePort() }
+  const voters = Object.entries(ports).map(([name, port]) => `${name}=127.0.0.1:${port}`)
+  const start = newCluster(t, { SEAFOAM_LIGHTHOUSES: voters.join() })
+  const [a] = await Promise.all(
+    Object.entries(ports).map(([name, port]) =>
+      start(name, [], { SEAFOAM_LISTEN_PORT: `${port}`, SEAFOAM_LEADER_ELIGIBLE: `${name !== 'a'}` }),
+    ),
+  )
+  assert.ok(a)
+  await visit(a)
+  await page.locator('[data-rank=leader]').waitFor()
+  a.child.kill('SIGTERM')
+  await once(a.child, 'exit')
+  await start('a', [], a.variables)
+  await appears('The page had no connection')
+  await heading('All 3 members are healthy').waitFor()
+  const lines = (await events()).reverse()
+  assert.ok(lines.includes('a left') && lines.includes('a restarted'), `${lines}`)
+  assert.doesNotMatch(lines.slice(lines.indexOf('a left')).join(), /quorum|joined/)
+})
+
+test('a node without peers shows what it finds in the arbiter, and says what it cannot see', {
+  skip: skip || (!initdb && 'PostgreSQL is not installed'),
+}, async (t) => {
+  const postgres = await startPostgres(t)
+  const settings = { SEAFOAM_PEERS_ENABLED: 'false', SEAFOAM_INITIAL_HOSTS: '' }
+  const start = newCluster(t, { SEAFOAM_ARBITER: postgres.url, ...settings })
+  const p = await start('p', ['leader', 'job'])
+  await until(() => assert.match(p.command('work'), /ticker +p /))
+  await until(() => assert.match(p.command('status'), /p leads/))
+  const q = await start('q', ['leader', 'job'])
+  await visit(q)
+  await page.locator('#facts', { hasText: /^Leaderanother process/ }).waitFor()
+  await page.locator('#verdict', { hasText: 'peers_enabled = false' }).waitFor()
+  await click('Work')
+  await work(/^ticker p /).waitFor()
+  await appears('cannot see which other processes wait')
+  await click('Close')
+  q.child.kill('SIGTERM')
+  await heading(/q has closed|No connection/).waitFor()
+  assert.doesNotMatch((await events()).join(), /no leader|Nobody/)
 })

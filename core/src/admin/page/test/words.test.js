@@ -11,7 +11,7 @@ import { changed, member, quorum, why } from './samples.js'
 /** @type {(event: ClusterEvent, before?: Member) => string | null} */
 function told(event, before) {
   const words = describe(event, before)
-  return words && list(words.names) + predicate({ ...words, id: 1, at: 0, kind: event.kind })
+  return words && list(words.names) + predicate({ ...words, id: 1, at: 0, isLate: false, kind: event.kind })
 }
 
 test('numbers have their nouns and units', () => {
@@ -187,7 +187,9 @@ test('only touched tags are changed', () => {
     role: 'a=b',
     new: '',
   })
-  assert.throws(() => tagChanges(old, 'a=1,2'), /comma/)
+  assert.deepEqual(tagChanges({}, ' zone = eu 1 '), { zone: 'eu 1' })
+  assert.throws(() => tagChanges(old, 'a=1\na =2'), /"a" is the name of two tags/)
+  assert.throws(() => tagChanges(old, 'a=1,2'), /"a=1,2".*comma/)
   assert.throws(() => tagChanges(old, '=1'), /name/)
   assert.throws(() => tagChanges(old, `a=${'x'.repeat(511)}`), /512 bytes/)
 })
