@@ -194,6 +194,7 @@ mod tests {
                 assert!(text.contains(part), "{line} {body}: {text}");
             }
             assert_eq!(ask(url, "GET /?member=n1", "").await.0, 200);
+            assert_eq!(ask(url, "GET /from/n2", "").await.0, 307);
             assert_eq!(ask(url, "GET /from/n2/page/play.js", "").await.0, 200);
         })
         .await;

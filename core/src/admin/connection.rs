@@ -168,6 +168,7 @@ async fn run(state: &State, client: &Client, request: Request<Incoming>) -> Outc
     }
     let simulation = state.source.simulation();
     if let Some(simulation) = simulation {
+        super::page::check_slash(path)?;
         (name, path) = chosen(path);
         if path == "/play" {
             return play(simulation, request).await;

@@ -1,6 +1,7 @@
 //! The live page. Its files are part of the library.
 
 use hyper::StatusCode;
+use hyper::header::LOCATION;
 
 use super::answer::{Failure, Outcome, whole};
 use super::source::File;
@@ -28,6 +29,16 @@ pub(super) fn index(more: &[File]) -> Outcome {
         return file("index.html", more);
     }
     Ok(whole(HTML, content("index.html", more)?.replace("</head>", load)))
+}
+
+/// Redirects `/from/NAME` to `/from/NAME/`, because the requests of the page are relative to its address.
+pub(super) fn check_slash(path: &str) -> Result<(), Failure> {
+    if path.strip_prefix("/from/").is_none_or(|name| name.is_empty() || name.contains('/')) {
+        return Ok(());
+    }
+    let text = format!("the page is at {path}/");
+    let moved = Failure::new(StatusCode::TEMPORARY_REDIRECT, "not_found", text);
+    Err(moved.with_header(LOCATION, &format!("{path}/")))
 }
 
 /// Returns a file that the page loads.
