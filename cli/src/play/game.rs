@@ -13,8 +13,10 @@ use super::setup::{Action, Setup, refused};
 /// Time advances in steps of this length, and actions happen between them. So a run does not depend
 /// on the speed at which it is shown.
 pub const TICK: Duration = Duration::from_millis(5);
-/// Maximum number of entries of the story. The oldest are dropped first.
-const MAX_INCIDENTS: usize = 1000;
+/// Maximum numbers of entries of the story. Each kind drops only its own oldest entry, so the elections of
+/// an unstable cluster do not displace the actions.
+const MAX_ACTIONS: usize = 100;
+const MAX_ELECTIONS: usize = 10;
 /// Number of packets that are kept for the page to draw.
 const MAX_PACKETS: usize = 300;
 /// Pause of a process that continues when a person wants it to.
@@ -76,6 +78,19 @@ pub enum What {
 }
 
 impl What {
+    const fn is_election(&self) -> bool {
+        matches!(self, Self::Elected { .. })
+    }
+
+    /// Returns whether both are steps of the same slider.
+    const fn continues(&self, earlier: &Self) -> bool {
+        matches!(
+            (self, earlier),
+            (Self::Action(Action::Loss { .. }), Self::Action(Action::Loss { .. }))
+                | (Self::Action(Action::Latency { .. }), Self::Action(Action::Latency { .. }))
+        )
+    }
+
     /// Returns whether an action changes the state whose detection this incident measures.
     fn is_ended_by(&self, later: &Action) -> bool {
         match self {
@@ -109,6 +124,8 @@ pub struct Game {
     left: BTreeSet<usize>,
     /// Nodes on the smaller side of a split.
     island: BTreeSet<usize>,
+    /// The payload of the last broadcast, and the nodes whose present process has sent or received it.
+    last_broadcast: (String, BTreeSet<usize>),
     numbers: HashMap<String, usize>,
     /// Running nodes that hear of the others.
     witnesses: Vec<usize>,
@@ -150,6 +167,7 @@ impl Game {
             unplugged: BTreeSet::new(),
             left: BTreeSet::new(),
             island: BTreeSet::new(),
+            last_broadcast: Default::default(),
             opinions: vec![vec![Opinion::Unknown; count]; count],
             links: vec![Links::default(); count],
             leader: None,
@@ -274,6 +292,8 @@ impl Game {
         }
         self.history.push((self.now(), action.clone()));
         self.note(What::Action(action.clone()), spread);
+        // No tick follows while the clock is stopped.
+        self.observe();
         Ok(())
     }
 
@@ -284,6 +304,7 @@ impl Game {
         let sent = self.history.iter().filter(|(_, done)| matches!(done, Action::Broadcast { .. }));
         let text = format!("hello {}", sent.count() + 1);
         self.cluster.broadcast(node, text.as_bytes())?;
+        self.last_broadcast = (text.clone(), BTreeSet::from([self.number(node)]));
         Ok(Spread { text, reached: BTreeSet::new(), last: 0 })
     }
 
@@ -311,8 +332,14 @@ impl Game {
     }
 
     fn note(&mut self, what: What, spread: Option<Spread>) {
-        if self.deeds.len() >= MAX_INCIDENTS {
-            self.deeds.remove(0);
+        let is_alike = |deed: &Incident| deed.what.is_election() == what.is_election();
+        let most = if what.is_election() { MAX_ELECTIONS } else { MAX_ACTIONS };
+        let is_full = self.deeds.iter().filter(|deed| is_alike(deed)).count() >= most;
+        if self.deeds.pop_if(|last| what.continues(&last.what)).is_none()
+            && is_full
+            && let Some(oldest) = self.deeds.iter().position(is_alike)
+        {
+            self.deeds.remove(oldest);
         }
         self.deeds.push(Incident {
             at: self.now(),
@@ -330,6 +357,7 @@ impl Game {
         let number = self.number(node);
         self.paused.remove(&number);
         self.left.remove(&number);
+        self.last_broadcast.1.remove(&number);
         if let Some(opinions) = self.opinions.get_mut(number) {
             opinions.fill(Opinion::Unknown);
         }
@@ -377,6 +405,10 @@ impl Game {
     /// Records that a node has received a broadcast.
     fn record_receipt(&mut self, seen: &Seen) {
         let Event::Broadcast { bytes, .. } = &seen.event else { return };
+        let (text, receivers) = &mut self.last_broadcast;
+        if *text.as_bytes() == **bytes {
+            receivers.insert(seen.by);
+        }
         let now = self.now();
         for Incident { at, spread, .. } in &mut self.deeds {
             if let Some(spread) = spread
@@ -496,6 +528,7 @@ impl Game {
                 has_left: !runs && self.left.contains(&number),
                 unplugged: self.unplugged.contains(&number),
                 island: self.island.contains(&number),
+                has_broadcast: runs && self.last_broadcast.1.contains(&number),
                 seen,
             }
         };
@@ -504,7 +537,7 @@ impl Game {
             nodes: (0..count).map(node).collect(),
             leader: self.leader,
             replay_end: self.replay_end,
-            deeds: self.deeds.iter().rev().take(30).cloned().collect(),
+            deeds: self.deeds.iter().rev().cloned().collect(),
             packets: self.packets.iter().copied().collect(),
             setup: self.setup.clone(),
         }
@@ -533,6 +566,8 @@ struct Figure {
     has_left: bool,
     unplugged: bool,
     island: bool,
+    /// Whether its process has the last broadcast.
+    has_broadcast: bool,
     /// Number of other nodes that consider it alive, suspected and gone.
     seen: [u16; 3],
 }
@@ -637,6 +672,47 @@ mod tests {
         let reached: Vec<_> =
             spreads.map(|spread| Vec::from_iter(spread.reached.clone())).collect();
         assert_eq!(reached, [vec![0, 2, 3, 4], vec![0, 2, 3]]);
+    }
+
+    #[test]
+    fn neither_a_slider_nor_elections_displace_the_actions() {
+        let mut game = Game::new(Setup { loss: 0, ..setup() }).expect("a game");
+        run(&mut game, 4000);
+        game.act(&kill("n4")).expect("it runs");
+        for millis in 1..=200 {
+            game.act(&Action::Latency { millis }).expect("a latency");
+        }
+        for _ in 0..2000 {
+            let elected = What::Elected { r#do: "elected", node: "n0".to_owned(), without: None };
+            game.note(elected, None);
+        }
+        let deeds = game.picture().deeds;
+        let actions = deeds.iter().filter_map(|deed| match &deed.what {
+            What::Action(action) => Some(action.clone()),
+            What::Begin { .. } | What::Elected { .. } => None,
+        });
+        assert_eq!(Vec::from_iter(actions), [Action::Latency { millis: 200 }, kill("n4")]);
+        assert_eq!(deeds.len(), 3 + MAX_ELECTIONS);
+        for _ in 0..MAX_ACTIONS {
+            game.act(&Action::Heal {}).expect("always");
+        }
+        assert_eq!(game.picture().deeds.len(), MAX_ACTIONS + MAX_ELECTIONS);
+    }
+
+    #[test]
+    fn a_killed_process_loses_the_lead_and_the_broadcast_without_a_tick() {
+        let mut game = Game::new(Setup { loss: 0, ..setup() }).expect("a game");
+        run(&mut game, 4000);
+        let node = game.cluster.leader().expect("a leader").to_owned();
+        game.act(&Action::Broadcast { node: node.clone() }).expect("it runs");
+        run(&mut game, 2000);
+        let marks =
+            |game: &Game| game.picture().nodes.iter().filter(|node| node.has_broadcast).count();
+        assert_eq!(marks(&game), 5);
+        game.act(&kill(&node)).expect("it runs");
+        assert_eq!(game.picture().leader, None);
+        game.act(&Action::Start { node }).expect("it has exited");
+        assert_eq!(marks(&game), 4);
     }
 
     #[test]

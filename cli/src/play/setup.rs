@@ -7,7 +7,8 @@ use seafoam::{Error, Result};
 use seafoam_sim::Options;
 use serde::{Deserialize, Serialize};
 
-/// Maximum number of nodes that the page shows well, and that one core simulates in real time.
+/// Maximum number of nodes that the page shows well. One core simulates them in real time while they are
+/// quiet, but not during a split.
 const MAX_NODES: u16 = 300;
 /// Maximum number of voters, as in a real cluster.
 const MAX_VOTERS: u16 = 15;

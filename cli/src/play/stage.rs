@@ -16,6 +16,8 @@ use super::setup::{Control, MAX_SPEED, Setup, Wish, refused};
 /// Pause between two advances of the time, and the longest work without answering a question.
 const FRAME: Duration = Duration::from_millis(5);
 const SLICE: Duration = Duration::from_millis(20);
+/// Time for the next question. A request asks several, and a single step of a large cluster can take long.
+const FOLLOW_UP: Duration = Duration::from_millis(1);
 /// Pause while the time stands still.
 const IDLE: Duration = Duration::from_secs(3600);
 /// Maximum time that a page can skip.
@@ -44,7 +46,8 @@ impl Stage {
             if let Ok(game) = Game::new(setup) {
                 let clock = (Instant::now(), Duration::ZERO);
                 let run = UNIX_EPOCH.elapsed().map_or(0, |time| time.as_millis() as u64);
-                Player { game, run, speed, clock, feeds: Vec::new() }.play(&questions);
+                let last_speed = if speed > 0.0 { speed } else { 1.0 };
+                Player { game, run, speed, last_speed, clock, feeds: Vec::new() }.play(&questions);
             }
         };
         let thread = thread::Builder::new().name("seafoam-play".to_owned()).spawn(run);
@@ -52,7 +55,7 @@ impl Stage {
         thread.map(|_| Self(send)).map_err(no_thread)
     }
 
-    /// Asks the thread and waits for its answer, for some milliseconds at most.
+    /// Asks the thread and waits for its answer, which follows the present step of the simulation.
     ///
     /// # Errors
     /// `closed` if the simulation has failed.
@@ -77,6 +80,8 @@ pub struct Player {
     run: u64,
     /// Virtual seconds in a second.
     speed: f64,
+    /// The last speed above 0, with which a stopped clock continues.
+    last_speed: f64,
     /// A moment, and the virtual time at that moment.
     clock: (Instant, Duration),
     /// Pages, each with the number of the node whose events it gets.
@@ -88,6 +93,7 @@ pub struct Player {
 struct Frame {
     run: u64,
     speed: f64,
+    last_speed: f64,
     /// Wall clock of the simulated hosts.
     wall: u64,
     #[serde(flatten)]
@@ -101,7 +107,12 @@ impl Player {
             match questions.recv_timeout(pause) {
                 Ok(question) => {
                     question(&mut self);
-                    questions.try_iter().for_each(|question| question(&mut self));
+                    let began = Instant::now();
+                    while began.elapsed() < SLICE
+                        && let Ok(question) = questions.recv_timeout(FOLLOW_UP)
+                    {
+                        question(&mut self);
+                    }
                 }
                 Err(RecvTimeoutError::Timeout) => {}
                 Err(RecvTimeoutError::Disconnected) => return,
@@ -172,6 +183,9 @@ impl Player {
                     return Err(refused(text));
                 }
                 self.speed = *factor;
+                if *factor > 0.0 {
+                    self.last_speed = *factor;
+                }
                 self.reset_clock();
                 Ok(())
             }
@@ -202,7 +216,8 @@ impl Player {
     pub fn frame(&mut self) -> String {
         let wall = self.game.cluster.world().wall_millis();
         let picture = self.game.picture();
-        let frame = Frame { run: self.run, speed: self.speed, wall, picture };
+        let Self { run, speed, last_speed, .. } = *self;
+        let frame = Frame { run, speed, last_speed, wall, picture };
         serde_json::to_string(&frame).unwrap_or_default()
     }
 }

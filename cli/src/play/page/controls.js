@@ -1,6 +1,6 @@
 // The time, the network, and new runs.
 
-import { button, h, setText } from './dom.js'
+import { button, fill, h, setText } from './dom.js'
 import { time } from './words.js'
 
 const SPEEDS = [0.1, 1, 5, 20]
@@ -32,14 +32,12 @@ export class Controls {
   /** @type {Frame | undefined} */
   #frame
   #clock = h('output', { 'aria-live': 'off', 'aria-label': 'Time since the start' })
-  #run = button('', () => this.play({ do: 'speed', factor: this.#frame?.speed ? 0 : this.#last }))
-  #speeds = SPEEDS.map((factor) => {
-    const element = button(`${factor}×`, () => this.play({ do: 'speed', factor }))
-    return { factor, element }
-  })
+  #run = button('', () =>
+    this.play({ do: 'speed', factor: this.#frame?.speed ? 0 : (this.#frame?.last_speed ?? 1) }),
+  )
+  #speeds = h('div', { class: 'speeds' })
   #step = button(`+${STEP_MILLIS / 1000} s`, () => this.play({ do: 'skip', millis: STEP_MILLIS }))
   #split = button('', () => this.#cut())
-  #last = 1
   #replay = h('p', { role: 'status' })
   #pace = h('p')
   /** The frame from which the real speed is measured, and when it arrived. @type {{ frame: Frame, at: number } | undefined} */
@@ -55,7 +53,7 @@ export class Controls {
       'div',
       { id: 'time', role: 'group', 'aria-label': 'Time' },
       this.#run,
-      h('div', { class: 'speeds' }, ...this.#speeds.map(({ element }) => element)),
+      this.#speeds,
       this.#step,
       this.#clock,
       this.#replay,
@@ -83,11 +81,16 @@ export class Controls {
     const input = h('input', { type: 'range', max: most, 'aria-label': label })
     const show = () => setText(text, `${input.value} ${unit}`)
     input.addEventListener('input', show)
-    input.addEventListener('change', () => this.play(wish(Number(input.value))))
+    /** The value of the last frame. Only another one moves the thumb, so that frames do not disturb a drag. */
+    let written = Number.NaN
+    input.addEventListener('change', () => {
+      written = Number.NaN
+      this.play(wish(Number(input.value)))
+    })
     /** @param {number} value */
     const write = (value) => {
-      // Not while somebody moves it.
-      if (input.matches(':active')) return
+      if (value === written) return
+      written = value
       input.value = `${value}`
       show()
     }
@@ -97,10 +100,14 @@ export class Controls {
   /** @param {Frame} frame */
   write(frame) {
     this.#frame = frame
-    if (frame.speed) this.#last = frame.speed
     setText(this.#run, frame.speed ? '❚❚' : '▶')
     this.#run.ariaLabel = frame.speed ? 'Stop the clock' : 'Start the clock'
-    for (const { factor, element } of this.#speeds) element.ariaPressed = `${factor === frame.speed}`
+    const speeds = [...new Set([...SPEEDS, frame.last_speed])].sort((a, b) => a - b)
+    fill(this.#speeds, speeds, () =>
+      speeds.map((factor) => button(`${factor}×`, () => this.play({ do: 'speed', factor }))),
+    )
+    for (const [index, element] of [...this.#speeds.children].entries())
+      element.ariaPressed = `${speeds[index] === frame.last_speed}`
     this.#step.hidden = frame.speed > 0
     setText(this.#clock, time.text(frame.wall))
     setText(this.#split, frame.nodes.some(({ island }) => island) ? 'Heal the network' : 'Split the network')
@@ -119,7 +126,8 @@ export class Controls {
     if (sample?.frame.speed === frame.speed && sample.frame.run === frame.run) {
       if (at - sample.at < SAMPLE_MILLIS) return
       const speed = (frame.now - sample.frame.now) / (at - sample.at)
-      setText(this.#pace, speed < 0.75 * frame.speed ? `This machine reaches only ${speed.toFixed(1)}×.` : '')
+      const reached = speed < 0.1 ? 'less than 0.1' : `only ${speed.toFixed(1)}`
+      setText(this.#pace, speed < 0.75 * frame.speed ? `This machine reaches ${reached}×.` : '')
     } else setText(this.#pace, '')
     this.#sample = { frame, at }
   }

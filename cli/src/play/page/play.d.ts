@@ -19,6 +19,8 @@ interface Figure {
   unplugged: boolean
   /** Whether it is on the smaller side of a split. */
   island: boolean
+  /** Whether its process has the last broadcast. */
+  has_broadcast: boolean
   /** How many others consider it alive, suspected and gone. */
   seen: [number, number, number]
 }
@@ -61,6 +63,8 @@ interface Frame {
   /** Number of the run. */
   run: number
   speed: number
+  /** The last speed above 0. */
+  last_speed: number
   /** Time since the start of the run, in milliseconds. */
   now: number
   /** The clock of the simulated hosts, in milliseconds since the epoch. */

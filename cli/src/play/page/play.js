@@ -1,10 +1,11 @@
 // Adds a stage to the live page, on which a simulated cluster can be broken. The rest of the page shows
 // what one of its nodes knows, as it does for a real node.
 
-import { connection, health, model, open, schedule } from './app.js'
+import { connection, details, health, model, open, schedule } from './app.js'
 import { Controls } from './controls.js'
 import { byId, h, setText } from './dom.js'
 import { NodeControls } from './node.js'
+import { texts } from './source.js'
 import { Stage } from './stage.js'
 import { writeStory } from './story.js'
 import { time } from './words.js'
@@ -12,7 +13,7 @@ import { time } from './words.js'
 const FRAME_MILLIS = 100
 const HIDDEN_MILLIS = 1000
 const ANSWER_MILLIS = 4000
-const DOWN = 'The simulation does not answer. Check that "seafoam play" still runs.'
+const DOWN = 'The simulation is overloaded, or has exited. Check that "seafoam play" still runs.'
 /** The clock of the simulated hosts at the start of each run. */
 const START = 1_700_000_000_000
 
@@ -28,13 +29,13 @@ let viewpoint = decodeURIComponent(/^\/from\/([^/]+)/.exec(location.pathname)?.[
 const message = h('p', { id: 'refusal', role: 'alert' })
 const views = h('select', { id: 'views', 'aria-label': 'Node whose view is shown' })
 const story = h('ol', { id: 'story' })
-const stage = new Stage((name) => {
-  chosen.show(name)
-  if (frame) show(frame)
-})
+/** The buttons in the details, and the member whose details were open at the last frame. */
+const inDetails = { root: h('div', { class: 'actions simulated' }), name: '' }
+const stage = new Stage(choose)
 const controls = new Controls(play)
-const chosen = new NodeControls(play, turn, open)
+const chosen = new NodeControls(play, choose, turn, open)
 
+texts.down = DOWN
 time.now = () => frame?.wall ?? START
 time.text = (at) => {
   const millis = Math.max(0, at - START)
@@ -68,9 +69,16 @@ function play(wish) {
   return queue
 }
 
+/** @param {string} name */
+function choose(name) {
+  chosen.name = name
+  if (frame) show(frame)
+}
+
 /** @param {Frame} next */
 function show(next) {
-  const isNew = frame && frame.run !== next.run
+  // Also the first frame, because the page has had no clock before it.
+  const isNew = frame?.run !== next.run
   frame = next
   const names = next.nodes.map(({ name }) => name)
   if (views.length !== names.length)
@@ -84,17 +92,24 @@ function show(next) {
   if (!own) viewpoint = ''
   else if (isNew || own.name !== viewpoint) turn(own.name)
   views.value = viewpoint
+  if (details.name && details.name !== inDetails.name) chosen.name = details.name
+  inDetails.name = details.name
+  chosen.writeButtons(inDetails.root, next, details.name, viewpoint)
   stage.draw(next, viewpoint, chosen.name)
   controls.write(next)
   chosen.write(next, viewpoint)
   writeStory(story, next)
 }
 
+/** Requests are relative to the address of the page, so it must always name the viewpoint. */
+function writeAddress() {
+  if (viewpoint) history.replaceState(null, '', `/from/${encodeURIComponent(viewpoint)}/${location.search}`)
+}
+
 /** Shows what another node knows. @param {string} name */
 function turn(name) {
   viewpoint = name
-  // Requests are relative to the address of the page.
-  history.replaceState(null, '', `/from/${encodeURIComponent(name)}/${location.search}`)
+  writeAddress()
   model.reset()
   health.renew(0)
   connection.restart()
@@ -106,6 +121,8 @@ async function watch() {
   setTimeout(watch, document.hidden ? HIDDEN_MILLIS : FRAME_MILLIS)
 }
 
+addEventListener('popstate', writeAddress)
+details.root.querySelector('.actions')?.after(inDetails.root)
 views.addEventListener('change', () => turn(views.value))
 byId('viewpoint').before(h('label', { id: 'view' }, 'seen by ', views))
 byId('summary').before(

@@ -9,7 +9,16 @@ const LABEL_SIZE = 15
 const FLIGHT_MILLIS = 350
 const MOST_FLIGHTS = 80
 /** @type {Record<string, number>} */
-const STEPS = { ArrowRight: 1, ArrowDown: 1, ArrowLeft: -1, ArrowUp: -1 }
+const STEPS = {
+  ArrowRight: 1,
+  ArrowDown: 1,
+  ArrowLeft: -1,
+  ArrowUp: -1,
+  PageDown: 10,
+  PageUp: -10,
+  Enter: 0,
+  ' ': 0,
+}
 
 /** @type {(tag: string, attributes: Record<string, string | number>, ...children: Element[]) => SVGElement} */
 function svg(tag, attributes, ...children) {
@@ -51,6 +60,8 @@ export class Stage {
   #packets = svg('path', { class: 'packets' })
   #cut = svg('line', { class: 'cut', y1: 0, y2: 330 })
   #layer = svg('g', {})
+  /** Names the leader if the nodes are too small for labels. */
+  #flag = svg('text', { class: 'flag' })
   /** Stands at the node whose view is shown. */
   #eye = svg(
     'g',
@@ -63,22 +74,21 @@ export class Stage {
   constructor(choose) {
     this.choose = choose
     this.element = svg('svg', { viewBox: VIEW_BOX, role: 'group', 'aria-label': 'Nodes' })
-    this.element.append(this.#cut, this.#packets, this.#layer, this.#eye)
+    this.element.append(this.#cut, this.#packets, this.#layer, this.#eye, this.#flag)
     this.element.addEventListener('keydown', (event) => {
-      const step = STEPS[event.key]
-      const isOpening = event.key === 'Enter' || event.key === ' '
-      if (!step && !isOpening) return
-      event.preventDefault()
       const count = this.#nodes.length
-      if (step) this.#reach((this.#reached + step + count) % count)
-      else this.choose(this.#nodes[this.#reached]?.root.dataset.name ?? '')
+      const step = { ...STEPS, Home: -this.#reached, End: -this.#reached - 1 }[event.key]
+      if (step === undefined || event.altKey) return
+      event.preventDefault()
+      this.#reach((this.#reached + (step % count) + count) % count)
     })
   }
 
-  /** Gives a node the focus, and the place that the Tab key reaches. @param {number} index */
+  /** Chooses a node, and gives it the focus. @param {number} index */
   #reach(index) {
     this.#reached = index
     this.#nodes[index]?.root.focus()
+    this.choose(this.#nodes[index]?.root.dataset.name ?? '')
   }
 
   /** @param {number} index */
@@ -91,10 +101,7 @@ export class Stage {
     const letter = svg('rect', { class: 'letter' })
     const body = svg('circle', { class: 'body' })
     const root = svg('g', { role: 'button' }, title, body, ...arcs, label, letter)
-    root.addEventListener('click', () => {
-      this.#reach(index)
-      this.choose(root.dataset.name ?? '')
-    })
+    root.addEventListener('click', () => this.#reach(index))
     this.#layer.append(root)
     return { root, arcs, label, title }
   }
@@ -109,8 +116,10 @@ export class Stage {
     while (this.#nodes.length > nodes.length) this.#nodes.pop()?.root.remove()
     while (this.#nodes.length < nodes.length) this.#nodes.push(this.#create(this.#nodes.length))
     if (this.#reached >= nodes.length) this.#reached = 0
-    const sent = frame.deeds.find(({ spread }) => spread)
-    const receivers = new Set(sent?.spread?.reached)
+    const chief = places[leader ?? -1]
+    const flag = chief && chief.size < LABEL_SIZE ? `${nodes[leader ?? -1]?.name} leads` : ''
+    if (this.#flag.textContent !== flag) this.#flag.textContent = flag
+    if (chief) this.#flag.style.translate = `${chief.x}px ${Math.max(12, chief.y - chief.size - 3)}px`
     for (const [index, node] of nodes.entries()) {
       const drawn = this.#nodes[index]
       const place = places[index]
@@ -122,7 +131,7 @@ export class Stage {
       }
       const isLeader = index === leader
       const isVoter = index < setup.voters
-      const hasLetter = receivers.has(index) || (sent?.do === 'broadcast' && sent.node === node.name)
+      const hasLetter = node.has_broadcast
       const text = `${node.name}: ${describe(node, isLeader)}${hasLetter ? ', has the last broadcast' : ''}`
       root.style.transform = `translate(${place.x}px, ${place.y}px)`
       root.style.setProperty('--size', `${place.size}px`)

@@ -3,7 +3,6 @@
 import { fill, h } from './dom.js'
 import { count, list, time } from './words.js'
 
-const MOST_LINES = 30
 /** A broadcast that takes less time arrives everywhere between two frames. */
 const VISIBLE_MILLIS = 100
 
@@ -69,9 +68,8 @@ export function results(deed, nodes) {
 
 /** Writes the story, newest first. @param {HTMLElement} root @param {Frame} frame */
 export function writeStory(root, { deeds, wall, now, nodes }) {
-  const shown = deeds.slice(0, MOST_LINES)
-  fill(root, [shown, nodes.length], () =>
-    shown.map((deed) =>
+  fill(root, [deeds, nodes.length], () =>
+    deeds.map((deed) =>
       h(
         'li',
         {},

@@ -7,6 +7,9 @@ import test, { afterEach, beforeEach } from 'node:test'
 import {
   appears,
   assertFits,
+  dragToMiddle,
+  events,
+  isInView,
   page,
   row,
   skip,
@@ -44,6 +47,7 @@ const node = (text) => page.locator(`#stage [role=button][aria-label*="${text}"]
 /** @param {string} name */
 const press = (name) => page.locator('#stage').getByRole('button', { name, exact: true }).click()
 const story = () => page.locator('#story')
+const chosen = () => page.getByLabel('Node', { exact: true }).inputValue()
 const viewpoint = () => page.getByLabel('Node whose view is shown')
 
 /** @type {() => Promise<Frame>} */
@@ -113,7 +117,7 @@ test('a split takes the lead from the smaller side, until the network heals', { 
 test('everything works by keyboard', { skip: slow }, async () => {
   await node('n0:').focus()
   await page.keyboard.press('ArrowLeft')
-  await page.keyboard.press('Enter')
+  await page.keyboard.press('Tab')
   await page.keyboard.press('Tab')
   assert.equal(await page.evaluate(() => document.activeElement?.textContent), 'Kill')
   await page.keyboard.press('Enter')
@@ -203,7 +207,7 @@ test('Tab reaches a node after a run with fewer nodes has begun', { skip: slow }
   await newRun(3)
   await page.getByRole('button', { name: '20×' }).press('Tab')
   await page.keyboard.press('Enter')
-  await page.locator('#chosen b', { hasText: 'n0' }).waitFor()
+  assert.equal(await chosen(), 'n0')
 })
 
 test('the view of a paused node is not shown', { skip: slow }, async () => {
@@ -219,4 +223,109 @@ test('the page says when the command has ended, until it runs again', { skip: sl
   await start('--port', new URL(url).port)
   await page.locator('#refusal').waitFor({ state: 'hidden' })
   await headline('All 7 members are healthy')
+})
+
+const PHONE = { width: 320, height: 640 }
+const nextFrame = () => page.waitForResponse(`${url}play`)
+
+test('the middle of a dead node takes a tap and a click, even if no node runs', { skip }, async () => {
+  for (const { name } of (await frame()).nodes) await send({ do: 'kill', node: name })
+  await page.reload()
+  await node('n5: not running').tap()
+  assert.equal(await chosen(), 'n5')
+  await node('n3: not running').click()
+  await press('Start')
+  await node('n3: running').waitFor()
+})
+
+test('a finger drags the sliders', { skip }, async () => {
+  await page.setViewportSize(PHONE)
+  await dragToMiddle(page.getByRole('slider', { name: 'Latency' }), nextFrame)
+  await dragToMiddle(page.getByRole('slider', { name: 'Packet loss' }), nextFrame)
+  await until(async () => {
+    const { loss, latency } = (await frame()).setup
+    assert.ok(Math.abs(loss - 50) < 10 && Math.abs(latency - 500) < 100, `${loss} %, ${latency} ms`)
+  })
+})
+
+test('Back closes the details, and keeps the view that the header names', { skip }, async () => {
+  await row('n5').click()
+  await viewpoint().selectOption('n3')
+  await page.goBack()
+  await page.locator('#details').waitFor({ state: 'hidden' })
+  await page.waitForResponse(`${url}from/n3/members`)
+  await row('n3').getByText('this node').waitFor()
+  assert.equal(new URL(page.url()).pathname, '/from/n3/')
+})
+
+test('on a phone, the details have the actions, and the focus stays in sight', { skip }, async () => {
+  await page.setViewportSize(PHONE)
+  await node('n5:').tap()
+  await press('Ask n0 about it')
+  for (let step = 0; step < 2; step++) {
+    await page.keyboard.press('Shift+Tab')
+    assert.ok(await isInView(page.locator(':focus')), `step ${step}`)
+  }
+  await page.keyboard.press('Escape')
+  assert.equal(await page.locator(':focus').textContent(), 'Ask n0 about it')
+  await row('n4').tap()
+  await page.locator('#details').getByRole('button', { name: 'Kill' }).tap()
+  await page.locator('#details').getByRole('button', { name: 'Start', exact: true }).waitFor()
+  await page.getByRole('button', { name: 'Close' }).tap()
+  assert.equal(await chosen(), 'n4')
+})
+
+test('among nodes without labels, the leader is named, and keys and a list choose one', {
+  skip,
+}, async () => {
+  await page.setViewportSize(PHONE)
+  await newRun(80)
+  await page.locator('#stage text', { hasText: /^n\d+ leads$/ }).waitFor()
+  await node('n0:').focus()
+  for (const [key, name] of Object.entries({ End: 'n79', PageUp: 'n69', Home: 'n0', ArrowRight: 'n1' })) {
+    await page.keyboard.press(key)
+    assert.equal(await chosen(), name)
+  }
+  await page.getByLabel('Node', { exact: true }).selectOption('n42')
+  await press('Kill')
+  await node('n42: not running').waitFor()
+})
+
+test('any speed is shown, and the clock continues with it after a reload', { skip }, async () => {
+  await send({ do: 'speed', factor: 2 })
+  await page.getByRole('button', { name: '2×', exact: true, pressed: true }).waitFor()
+  await press('Stop the clock')
+  await page.getByRole('button', { name: 'Start the clock' }).waitFor()
+  await page.reload()
+  await press('Start the clock')
+  await until(async () => assert.equal((await frame()).speed, 2))
+})
+
+test('a slow simulation is not blamed on a node', { skip }, async () => {
+  const json = await frame()
+  await page.route('**/play', (route) => route.fulfill({ json }))
+  await appears('This machine reaches less than 0.1×')
+  program.kill()
+  await page.locator('#verdict', { hasText: 'The simulation is overloaded, or has exited' }).waitFor()
+})
+
+test('after a reload, Events dates a restart and a death, and says that it is incomplete', {
+  skip,
+}, async () => {
+  await send({ do: 'speed', factor: 0 })
+  for (const action of /** @type {const} */ (['kill', 'start'])) {
+    await send({ do: action, node: 'n5' })
+    await send({ do: 'skip', millis: 10_000 })
+  }
+  await send({ do: 'kill', node: 'n0' })
+  await send({ do: 'skip', millis: 10_000 })
+  await page.goto(`${url}from/n1`)
+  await appears('It knows only some earlier events')
+  const line = await page.locator('#timeline li', { hasText: 'n0 is dead' }).innerText()
+  await row('n0').click()
+  assert.equal(
+    seconds(line),
+    seconds(await page.locator('.why li', { hasText: 'declared dead' }).innerText()),
+  )
+  assert.ok((await events()).includes('n5 started'), `${await events()}`)
 })
