@@ -47,9 +47,26 @@ pub(super) struct Absence {
     last_silence: (Time, Time),
     /// When a member last became SUSPECTED or DEAD.
     pub(super) last_loss: Option<Time>,
+    /// The latest loss of a member that [may have been cut off](may_be_cut_off), and is no longer in the table.
+    removed_loss: Time,
+}
+
+/// Returns whether a member was lost without a prompt proof of its exit. A later proof does not rule out a cut.
+fn may_be_cut_off(member: &Member) -> bool {
+    member.status.is_accusation()
+        && !(member.has_exited() && member.since.since(member.heard) < SHORT_CUT)
 }
 
 impl Absence {
+    /// Notes a member that is forgotten, or replaced by a new process.
+    pub(super) fn note_removal(&mut self, member: &Member, now: Time) {
+        if member.is_healthy() {
+            self.removed_loss = now;
+        } else if may_be_cut_off(member) {
+            self.removed_loss = self.removed_loss.max(member.since);
+        }
+    }
+
     /// Returns whether a recent report already covers the absence that began at `since`.
     fn is_reported(&self, now: Time, since: Time) -> bool {
         self.reported.is_some_and(|at| since < at && now.since(at) < RETURN_TIME)
@@ -106,9 +123,20 @@ impl Membership {
             }
         } else if !was_known_before
             && self.absence.last_loss.take().is_some_and(|lost_at| lost_at > since)
+            && self.may_have_been_cut_off(since)
         {
             self.report_departure(layers, now, now);
         }
+    }
+
+    /// Returns false if all members that were lost after `since` have exited, so that the silence was no cut.
+    fn may_have_been_cut_off(&self, since: Time) -> bool {
+        self.absence.removed_loss > since
+            || self
+                .ctx
+                .members
+                .iter()
+                .any(|(_, member)| member.since > since && may_be_cut_off(member))
     }
 
     /// Handles the return of a member that was SUSPECTED or DEAD. `separated` is the result of

@@ -249,6 +249,7 @@ impl Membership {
         // The process has only raised its generation, to override an earlier instance. It keeps
         // running.
         let is_same_process = old.identity.instance == record.identity.instance;
+        self.absence.note_removal(old, now);
         // The old process may have run and broadcast behind a cut.
         if !old.has_exited() {
             self.absence.replaced = self.absence.replaced.max(self.separated_since(id));

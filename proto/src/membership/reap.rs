@@ -33,7 +33,8 @@ impl Membership {
         id: MemberId,
     ) -> Option<Member> {
         // A LEFT member's departure was recorded when its record arrived.
-        if self.ctx.members.get(id).is_some_and(|member| member.status != Status::Left) {
+        if let Some(member) = self.ctx.members.get(id).filter(|it| it.status != Status::Left) {
+            self.absence.note_removal(member, now);
             self.ctx.last_departure = now;
         }
 

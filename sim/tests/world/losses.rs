@@ -200,6 +200,18 @@ fn a_cut_is_reported_although_the_other_side_was_replaced() {
 }
 
 #[test]
+fn the_silence_after_an_exit_is_no_cut() {
+    for seed in seeds(0..5) {
+        let (mut world, _) = chat(seed, 2);
+        world.crash(1);
+        world.run(seconds(20));
+        world.start(&[0]);
+        world.run(seconds(10));
+        assert_eq!(received(&world, 0), (0, 0), "seed {seed}");
+    }
+}
+
+#[test]
 fn a_late_join_is_reported_if_a_sender_has_exited_meanwhile() {
     let endings: [fn(&mut World, usize); 2] = [leave_and_exit, World::crash];
     for ending in endings {
