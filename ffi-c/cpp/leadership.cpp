@@ -215,6 +215,29 @@ static void leaving_waits_neither_for_its_own_function_nor_for_a_kept_tenure() {
   node.close();
 }
 
+static void a_stop_token_ends_a_job_and_the_wait_for_it() {
+  Config settings = config("stop-token", "a", "");
+  settings.set("lighthouses", "a=127.0.0.1:1");
+  const Cluster node(settings.leader_lease_millis(3000));
+  std::promise<void> begun;
+  bool has_seen_stop = false;
+  const auto work = [&](const seafoam::Run& run) {
+    CHECK(run.is_held() && !run.wait_lost(Millis(1)));
+    begun.set_value();
+    has_seen_stop = run.wait_lost(check::deadline) && !run.is_held();
+  };
+  const auto lead = [&](const std::stop_token& stop) {
+    node.run_as_leader(work, "mailer", {}, stop);
+  };
+  {
+    const std::jthread holder(lead);
+    CHECK(begun.get_future().wait_for(check::deadline) == std::future_status::ready);
+    const std::jthread waiter(lead);
+  }
+  CHECK(has_seen_stop);
+  CHECK(node.job("mailer").leadership().next(check::deadline).has_value());
+}
+
 static Cluster alone(const std::string& group) {
   Config settings = config(group, "a", "");
   settings.set("arbiter", "in-process");
@@ -260,6 +283,7 @@ int main() {
   RUN(a_tenure_of_a_job_ends_with_its_scope);
   RUN(leaving_waits_for_a_tenure_that_has_moved_to_another_thread);
   RUN(leaving_waits_neither_for_its_own_function_nor_for_a_kept_tenure);
+  RUN(a_stop_token_ends_a_job_and_the_wait_for_it);
   RUN(leadership_is_refused_without_a_leader_or_a_function);
   return check::report();
 }

@@ -895,14 +895,18 @@ public:
   ///
   /// A second call for the same job in one process waits like another process.
   ///
-  /// Note: It blocks until the cluster closes. `function`
-  /// fails by throwing a `std::exception`. An empty `job` stands for the lead of the cluster.
+  /// Note: It blocks until the cluster closes, or until `stop` has a request and `function` has
+  /// returned. The function sees that request in `is_held` and `wait_lost`, and fails by throwing a
+  /// `std::exception`. An empty `job` stands for the lead of the cluster.
   void run_as_leader(const RunFunction& function, std::string_view job = {},
-                     std::optional<Millis> progress_timeout = std::nullopt) const {
+                     std::optional<Millis> progress_timeout = std::nullopt,
+                     const std::stop_token& stop = {}) const {
     const detail::Text text("job", job);
     const auto timeout = detail::positive_or_zero("progress_timeout", progress_timeout);
     const Run run(
-        detail::obtain<Run::Owned>(seafoam_cluster_run_as_leader, raw(), text.c_str(), timeout));
+        detail::obtain<Run::Owned>(seafoam_cluster_run_as_leader, raw(), text.c_str(), timeout),
+        stop);
+    const std::stop_callback on_stop(stop, [&] { seafoam_run_cancel(run.raw()); });
     std::exception_ptr logged;
     detail::drive(run, function, logged);
   }

@@ -5,6 +5,7 @@
 #include <chrono>
 #include <exception>
 #include <functional>
+#include <stop_token>
 
 #include "leadership.hpp"
 
@@ -46,17 +47,22 @@ inline std::uint64_t positive_or_zero(const char* name, std::optional<Millis> ti
 class Run {
 public:
   using Owned = detail::Handle<seafoam_run, seafoam_run_free>;
-  explicit Run(Owned handle) noexcept : handle_(std::move(handle)) {}
+  explicit Run(Owned handle, std::stop_token stop = {}) noexcept
+      : handle_(std::move(handle)), stop_(std::move(stop)) {}
 
   /// Returns the fencing token, which is higher than those of all earlier runs. For a leader, it is
   /// the term.
   std::uint64_t token() const noexcept { return seafoam_run_token(raw()); }
   /// Returns 1 for the first attempt, and higher numbers for retries.
   std::uint32_t attempt() const noexcept { return seafoam_run_attempt(raw()); }
-  /// Returns whether this run still excludes all others. Each call reads the clock.
-  bool is_held() const noexcept { return seafoam_run_is_held(raw()); }
+  /// Returns whether this run still excludes all others, and its stop token has no request. Each
+  /// call reads the clock.
+  bool is_held() const noexcept { return !stop_.stop_requested() && seafoam_run_is_held(raw()); }
   /// Waits until this run is no longer held. Returns false if it still is after the timeout.
   bool wait_lost(Millis timeout) const {
+    if (stop_.stop_possible()) {
+      return wait_lost_or_stopped(timeout);
+    }
     Error error;
     if (!detail::attempt(error, seafoam_run_lost, raw(), detail::millis(timeout)) &&
         error.code() != ErrorCode::timeout) {
@@ -71,7 +77,20 @@ public:
   const seafoam_run* raw() const noexcept { return handle_.get(); }
 
 private:
+  bool wait_lost_or_stopped(Millis timeout) const {
+    using Queue = detail::Handle<seafoam_completions, seafoam_completions_free>;
+    using Call = detail::Handle<seafoam_call, seafoam_call_free>;
+    const Queue queue(seafoam_completions_new());
+    const Call lost = detail::obtain<Call>(seafoam_run_lost_async, raw());
+    detail::must(seafoam_call_notify, lost.get(), queue.get(), std::uint64_t{0});
+    const std::stop_callback on_stop(stop_, [&] { seafoam_completions_close(queue.get()); });
+    std::uint64_t tag = 0;
+    return seafoam_completions_next(queue.get(), detail::millis(timeout), &tag, nullptr) !=
+           SEAFOAM_TIMEOUT;
+  }
+
   Owned handle_;
+  std::stop_token stop_;
 };
 
 /// The work of a task or a leader.
