@@ -145,6 +145,11 @@ seafoam_code seafoam_flat_serve_respond(const seafoam_group *group,
                                         size_t length,
                                         seafoam_error **error);
 
+seafoam_code seafoam_flat_serve_headers(const seafoam_group *group,
+                                        uint64_t id,
+                                        const seafoam_message *message,
+                                        seafoam_error **error);
+
 seafoam_code seafoam_flat_serve_part(const seafoam_group *group,
                                      uint64_t id,
                                      const void *bytes,

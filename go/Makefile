@@ -13,7 +13,7 @@ include $(TOP)/tools/library.mk
 LIB := $(abspath $(TARGET)/go-lib/$(PROFILE))
 DOOR := $(abspath $(TARGET)/c-tests/$(PROFILE)/door)
 # Folders with a module of their own.
-MODULES := . $(wildcard $(TOP)/examples/go $(TOP)/testing/agents/go)
+MODULES := . $(wildcard $(TOP)/examples/go $(TOP)/testing/agents/go $(TOP)/testing/hosts/tracing)
 
 export LD_LIBRARY_PATH := $(LIB):$(LD_LIBRARY_PATH)
 # The toolchain that is there, and no look at the network for it.

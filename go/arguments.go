@@ -23,6 +23,9 @@ type arguments struct {
 	full    [][]byte
 	list    []uintptr
 	payload []byte
+	// A seafoam_message, and the array of its headers.
+	sent    [5]uintptr
+	headers []uintptr
 	result  uintptr
 	second  uintptr
 	failure uintptr
@@ -77,6 +80,19 @@ func (a *arguments) bytes(payload []byte) *arguments {
 	return a.word(uintptr(unsafe.Pointer(unsafe.SliceData(payload))), uintptr(len(payload)))
 }
 
+// message adds a seafoam_message, without a copy of its payload. A call cannot have bytes as well.
+func (a *arguments) message(payload []byte, headers map[string]string) *arguments {
+	a.payload = payload
+	for name, value := range headers {
+		a.headers = append(a.headers, a.store("headers", name), a.store("headers", value))
+	}
+	a.sent = [...]uintptr{
+		unsafe.Sizeof(a.sent), uintptr(unsafe.Pointer(unsafe.SliceData(payload))), uintptr(len(payload)),
+		uintptr(unsafe.Pointer(unsafe.SliceData(a.headers))), uintptr(len(headers)),
+	}
+	return a.word(uintptr(unsafe.Pointer(&a.sent)))
+}
+
 // store copies a text, and returns the address of the copy.
 func (a *arguments) store(name, text string) uintptr {
 	if a.problem == nil {
@@ -93,7 +109,7 @@ func (a *arguments) store(name, text string) uintptr {
 
 func (a *arguments) recycle() {
 	if cap(a.buffer) <= keptTextBytes {
-		*a = arguments{buffer: a.buffer[:0], list: a.list[:0]}
+		*a = arguments{buffer: a.buffer[:0], list: a.list[:0], headers: a.headers[:0]}
 		spareArguments.Put(a)
 	}
 }

@@ -137,6 +137,20 @@ func (f *flat) lines(bytes flatBytes) []string {
 	return strings.Split(f.text(bytes), "\n")
 }
 
+// headers returns the headers of an event, or nil. NUL follows each name and each value.
+func (f *flat) headers(record *flatEvent) map[string]string {
+	if record.headers.length == 0 {
+		return nil
+	}
+	headers := map[string]string{}
+	for rest := f.text(record.headers); rest != ""; {
+		var name string
+		name, rest, _ = strings.Cut(rest, "\x00")
+		headers[name], rest, _ = strings.Cut(rest, "\x00")
+	}
+	return headers
+}
+
 // lent returns a text that is valid only until the next pull.
 func (f *flat) lent(bytes flatBytes) string {
 	if bytes.length == 0 {

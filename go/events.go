@@ -63,6 +63,8 @@ type MessageEvent struct {
 	Sender *Node
 	// Bytes is the payload.
 	Bytes []byte
+	// Headers are the headers, or nil if there are none.
+	Headers map[string]string
 }
 
 // LeaderEvent reports that a leader was elected, or that the leader was lost.
@@ -126,6 +128,8 @@ type DatacenterEvent struct {
 type LaggedEvent struct {
 	// Missed is the number of missing events, or 0 if it is unknown.
 	Missed uint64
+	// Sender is the only member of a group whose messages are missing, or nil if that is not known.
+	Sender *Node
 }
 
 // MemberEvent reports that a member joined a group of this program, or left it or died.
@@ -144,6 +148,8 @@ type RequestEvent struct {
 	ID uint64
 	// Bytes is the payload.
 	Bytes []byte
+	// Headers are the headers, or nil if there are none.
+	Headers map[string]string
 }
 
 // AnswerEvent is the answer of a member of a group to a request, or reports that there is none.
@@ -154,6 +160,8 @@ type AnswerEvent struct {
 	Bytes []byte
 	// Error is the reason if there is no answer, and nil otherwise.
 	Error error
+	// Headers are the headers, or nil if there are none.
+	Headers map[string]string
 }
 
 // StateEvent reports that a group exchanges the state of its members.
@@ -186,6 +194,8 @@ type SubjectMessageEvent struct {
 	Subject string
 	// Bytes is the payload of the message.
 	Bytes []byte
+	// Headers are the headers, or nil if there are none.
+	Headers map[string]string
 }
 
 // SubjectRequestEvent reports a request to a subject to which this application has subscribed.
@@ -198,6 +208,8 @@ type SubjectRequestEvent struct {
 	Subject string
 	// Bytes is the payload of the request.
 	Bytes []byte
+	// Headers are the headers, or nil if there are none.
+	Headers map[string]string
 }
 
 // PresenceEvent reports that a watched presence entry was added, changed or removed. It shares no
@@ -229,7 +241,7 @@ func (s *slabs) event(read *flat, record *flatEvent, node *Node) Event {
 		}
 		return place(&s.statuses, StatusEvent{node, NodeStatus(record.status), NodeStatus(record.previous), source})
 	case KindMessage:
-		return place(&s.messages, MessageEvent{node, read.payload(record)})
+		return place(&s.messages, MessageEvent{node, read.payload(record), read.headers(record)})
 	case KindLeader:
 		return &LeaderEvent{node, record.number, int(record.status)}
 	case KindValidity:
@@ -248,20 +260,20 @@ func (s *slabs) event(read *flat, record *flatEvent, node *Node) Event {
 	case KindDatacenter:
 		return &DatacenterEvent{uint8(record.number), record.status != 0}
 	case KindLagged:
-		return &LaggedEvent{record.number}
+		return &LaggedEvent{record.number, node}
 	case KindMember:
 		return &MemberEvent{node, record.status != 0}
 	case KindRequest:
-		return &RequestEvent{node, record.number, read.payload(record)}
+		return &RequestEvent{node, record.number, read.payload(record), read.headers(record)}
 	case KindSubjectMessage:
-		return place(&s.subjectMessages, SubjectMessageEvent{node, read.text(record.text), read.payload(record)})
+		return place(&s.subjectMessages, SubjectMessageEvent{node, read.text(record.text), read.payload(record), read.headers(record)})
 	case KindSubjectRequest:
-		return &SubjectRequestEvent{node, record.number, read.text(record.text), read.payload(record)}
+		return &SubjectRequestEvent{node, record.number, read.text(record.text), read.payload(record), read.headers(record)}
 	case KindPresence:
 		subject, key, _ := strings.Cut(strings.Clone(read.lent(record.text)), "\n")
 		return &PresenceEvent{PresenceEntry{node, subject, key, bytes.Clone(read.payload(record))}, record.status != 0}
 	case KindAnswer:
-		return place(&s.answers, AnswerEvent{node, read.payload(record), read.failure(record)})
+		return place(&s.answers, AnswerEvent{node, read.payload(record), read.failure(record), read.headers(record)})
 	case KindState:
 		return &StateEvent{node, record.number, record.status != 0, read.payload(record)}
 	case KindWork:

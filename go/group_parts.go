@@ -24,15 +24,12 @@ func (g *Group) Owner(key string) (*Node, error) {
 //
 // Errors: the same as [Group.Publish].
 func (g *Group) PublishTo(ctx context.Context, members []string, payload []byte) (*Receipt, error) {
-	return await(ctx, "publish", func(call uintptr) error {
-		message := pass().texts("members", members).bytes(payload)
-		return g.startSending(ctx, seafoamGroupPublishToAsync, seafoamGroupPublishToWithinAsync, message, call)
-	}, finishReceipt)
+	return g.publish(ctx, someMembers(members), payload)
 }
 
 // PostTo sends a message as [Group.PublishTo] does, without waiting.
 //
 // Errors: the same as [Group.Publish].
 func (g *Group) PostTo(members []string, payload []byte) error {
-	return g.callWith(seafoamGroupPostTo, pass().texts("members", members).bytes(payload))
+	return g.post(someMembers(members), payload)
 }

@@ -22,6 +22,12 @@ import (
 // read for too long misses messages, and gets a LaggedEvent. A Group can be used from several
 // goroutines. Leave ends the membership.
 type Group struct {
+	*membership
+	headers map[string]string
+}
+
+// membership is what the handles of a group share.
+type membership struct {
 	handle
 	cluster *Cluster
 	members listCache
@@ -73,7 +79,7 @@ func (c *Cluster) Group(name string, options ...GroupOption) (*Group, error) {
 	for _, option := range options {
 		option(&chosen)
 	}
-	group := &Group{cluster: c, name: name}
+	group := &membership{cluster: c, name: name}
 	var raw, events uintptr
 	var err error
 	switch {
@@ -97,15 +103,15 @@ func (c *Cluster) Group(name string, options ...GroupOption) (*Group, error) {
 		return nil, err
 	}
 	group.retire = c.watch(group.events)
-	runtime.SetFinalizer(group, (*Group).free)
-	return group, nil
+	runtime.SetFinalizer(group, (*membership).free)
+	return &Group{membership: group}, nil
 }
 
 // Name returns the name of the group.
 func (g *Group) Name() string { return g.name }
 
 // free releases the handle. The node leaves the group, unless it has presence entries there.
-func (g *Group) free() {
+func (g *membership) free() {
 	g.drop()
 	g.retire()
 }
@@ -175,24 +181,14 @@ func (g *Group) Settled(ctx context.Context) error {
 // ErrPayloadTooLarge; ErrBusy if the send queue for a member is full (64 MiB); ErrClosed, the
 // context's error. Nothing was sent in these cases.
 func (g *Group) Publish(ctx context.Context, payload []byte) (*Receipt, error) {
-	return await(ctx, "publish", func(call uintptr) error {
-		return g.startSending(ctx, seafoamGroupPublishAsync, seafoamGroupPublishWithinAsync, pass().bytes(payload), call)
-	}, finishReceipt)
-}
-
-// startSending calls the function within if ctx has a deadline, and otherwise plain, which has no timeout.
-func (g *Group) startSending(ctx context.Context, plain, within *function, message *arguments, call uintptr) error {
-	if _, ok := ctx.Deadline(); ok {
-		return g.callWith(within, message.word(timeoutOf(ctx, forever), call))
-	}
-	return g.callWith(plain, message.word(call))
+	return g.publish(ctx, everyone, payload)
 }
 
 // Post sends a message as [Group.Publish] does, without waiting.
 //
 // Errors: the same as [Group.Publish].
 func (g *Group) Post(payload []byte) error {
-	return g.callWith(seafoamGroupPost, pass().bytes(payload))
+	return g.post(everyone, payload)
 }
 
 // Send sends up to 64 MiB to one member, in order.
@@ -212,10 +208,7 @@ func (g *Group) Post(payload []byte) error {
 // ErrPayloadTooLarge; ErrBusy if the send queue for the member is full (64 MiB); ErrClosed, the
 // context's error.
 func (g *Group) Send(ctx context.Context, node string, payload []byte) error {
-	return wait(ctx, "send", func(call uintptr) error {
-		message := pass().text("node", node).bytes(payload)
-		return g.startSending(ctx, seafoamGroupSendAsync, seafoamGroupSendWithinAsync, message, call)
-	})
+	return wait(ctx, "send", g.starter(ctx, member(node), payload, awaitReceipt))
 }
 
 // Request sends a request to one member and returns its response.
@@ -232,15 +225,17 @@ func (g *Group) Send(ctx context.Context, node string, payload []byte) error {
 // the member are still unanswered, or if the member is at the limit of [Group.SetMaxRequests];
 // those of [Group.Send].
 func (g *Group) Request(ctx context.Context, node string, payload []byte) ([]byte, error) {
-	return await(ctx, "request", func(call uintptr) error {
-		return g.callWith(seafoamGroupRequestAsync, pass().text("node", node).bytes(payload).word(timeoutOf(ctx, forever), call))
-	}, finishHandle(seafoamCallFinishEvent, takePayload))
+	return request(ctx, g, member(node), payload, takePayload)
 }
 
-// takePayload copies the payload of a C event, and frees the event.
-func takePayload(event uintptr) []byte {
-	defer seafoamEventFree.call(event)
-	return lentBytes(seafoamEventBytes, event)
+// RequestEvent sends a request as [Group.Request] does, and returns the whole AnswerEvent with its
+// headers.
+//
+// The argument node is a name or an address.
+//
+// Errors: the same as [Group.Request].
+func (g *Group) RequestEvent(ctx context.Context, node string, payload []byte) (*AnswerEvent, error) {
+	return request(ctx, g, member(node), payload, takeAnswer)
 }
 
 // Ask sends a request to all other members, and yields their responses.
@@ -257,7 +252,11 @@ func takePayload(event uintptr) []byte {
 // Errors: ErrTimeout if this node has not found its cluster in time; ErrPayloadTooLarge, ErrBusy,
 // ErrClosed.
 func (g *Group) Ask(ctx context.Context, payload []byte) (iter.Seq[*AnswerEvent], error) {
-	raw, err := g.get(seafoamGroupAsk, pass().bytes(payload).word(timeoutOf(ctx, 5*time.Second)))
+	return g.ask(ctx, everyone, payload)
+}
+
+func (g *Group) ask(ctx context.Context, to target, payload []byte) (iter.Seq[*AnswerEvent], error) {
+	raw, err := g.open(ctx, to, payload, awaitAnswers, 5*time.Second)
 	if err != nil {
 		return nil, err
 	}
@@ -310,6 +309,17 @@ func (g *Group) SetMaxRequests(count uint32) error {
 	return g.call(seafoamGroupSetMaxRequests, uintptr(count))
 }
 
+// SetStateInterval changes how often this application exchanges its state with a random member.
+//
+// The default is one minute. Members also exchange their state when one joins or leaves, and after
+// a partition.
+//
+// Errors: ErrInvalidConfig for an interval below 0.1 s or above 24 h; ErrConflict if this
+// application shares no state in the group; ErrClosed.
+func (g *Group) SetStateInterval(interval time.Duration) error {
+	return g.call(seafoamGroupSetStateInterval, uintptr(millis(max(0, interval))))
+}
+
 // Reply replies to a request or to an exchange of state.
 //
 // id is the id of the RequestEvent, the SubjectRequestEvent or the StateEvent that you reply to.
@@ -321,7 +331,7 @@ func (g *Group) SetMaxRequests(count uint32) error {
 //
 // Errors: ErrPayloadTooLarge; ErrBusy if 64 MiB of responses are queued for that member; ErrClosed.
 func (g *Group) Reply(id uint64, payload []byte) error {
-	return g.callWith(seafoamGroupReply, pass().word(uintptr(id)).bytes(payload))
+	return g.callWith(seafoamGroupReplyMessage, pass().word(uintptr(id)).message(payload, g.headers))
 }
 
 // Refuse rejects a request, an exchange of state, or work.

@@ -2,10 +2,19 @@
 
 package seafoam
 
-// The layout of a flat batch, which include/seafoam.h documents.
+// The layout of a flat batch and other numbers, which include/seafoam.h documents.
 const (
 	flatVersion       = 1
 	flatAnyEventBytes = 131072
+	toAll             = 0
+	toMember          = 1
+	toMembers         = 2
+	toSubject         = 3
+	awaitNothing      = 0
+	awaitReceipt      = 1
+	awaitAnswer       = 2
+	awaitAnswers      = 3
+	awaitParts        = 4
 )
 
 type flatBytes struct {
@@ -34,6 +43,7 @@ type flatEvent struct {
 	previous int32
 	text     flatBytes
 	bytes    flatBytes
+	headers  flatBytes
 }
 
 type flatNode struct {

@@ -18,6 +18,7 @@ void seafoam_call_finish_double(void);
 void seafoam_call_finish_entries(void);
 void seafoam_call_finish_entry(void);
 void seafoam_call_finish_event(void);
+void seafoam_call_finish_events(void);
 void seafoam_call_finish_joined(void);
 void seafoam_call_finish_key_report(void);
 void seafoam_call_finish_lease(void);
@@ -126,6 +127,9 @@ void seafoam_error_is_member_gone(void);
 void seafoam_error_message(void);
 void seafoam_event_bytes(void);
 void seafoam_event_free(void);
+void seafoam_event_header_name(void);
+void seafoam_event_header_value(void);
+void seafoam_event_node(void);
 void seafoam_events_close(void);
 void seafoam_events_feed_callback(void);
 void seafoam_events_free(void);
@@ -162,6 +166,7 @@ void seafoam_flat_serve_cancel(void);
 void seafoam_flat_serve_decline(void);
 void seafoam_flat_serve_end(void);
 void seafoam_flat_serve_fail(void);
+void seafoam_flat_serve_headers(void);
 void seafoam_flat_serve_is_cancelled(void);
 void seafoam_flat_serve_lagged(void);
 void seafoam_flat_serve_log(void);
@@ -177,37 +182,24 @@ void seafoam_flat_work_waits(void);
 void seafoam_flush_log(void);
 void seafoam_generate_key(void);
 void seafoam_group_announce_async(void);
-void seafoam_group_ask(void);
 void seafoam_group_count_failure(void);
 void seafoam_group_fence(void);
 void seafoam_group_leave(void);
 void seafoam_group_members(void);
 void seafoam_group_owner(void);
 void seafoam_group_owners(void);
-void seafoam_group_post(void);
-void seafoam_group_post_subject(void);
-void seafoam_group_post_to(void);
 void seafoam_group_presence_async(void);
-void seafoam_group_publish_async(void);
-void seafoam_group_publish_subject_async(void);
-void seafoam_group_publish_subject_within_async(void);
-void seafoam_group_publish_to_async(void);
-void seafoam_group_publish_to_within_async(void);
-void seafoam_group_publish_within_async(void);
 void seafoam_group_ready_async(void);
 void seafoam_group_refuse(void);
 void seafoam_group_release(void);
-void seafoam_group_reply(void);
-void seafoam_group_request_async(void);
-void seafoam_group_request_subject_async(void);
-void seafoam_group_send_async(void);
-void seafoam_group_send_within_async(void);
+void seafoam_group_reply_message(void);
 void seafoam_group_set_max_requests(void);
+void seafoam_group_set_state_interval(void);
 void seafoam_group_set_weight(void);
 void seafoam_group_settled_async(void);
 void seafoam_group_share(void);
 void seafoam_group_share_exclusively(void);
-void seafoam_group_stream(void);
+void seafoam_group_submit(void);
 void seafoam_group_subscribe_async(void);
 void seafoam_group_token(void);
 void seafoam_group_unsubscribe(void);
@@ -345,6 +337,7 @@ static const struct {
   {"seafoam_call_finish_entries", seafoam_call_finish_entries},
   {"seafoam_call_finish_entry", seafoam_call_finish_entry},
   {"seafoam_call_finish_event", seafoam_call_finish_event},
+  {"seafoam_call_finish_events", seafoam_call_finish_events},
   {"seafoam_call_finish_joined", seafoam_call_finish_joined},
   {"seafoam_call_finish_key_report", seafoam_call_finish_key_report},
   {"seafoam_call_finish_lease", seafoam_call_finish_lease},
@@ -453,6 +446,9 @@ static const struct {
   {"seafoam_error_message", seafoam_error_message},
   {"seafoam_event_bytes", seafoam_event_bytes},
   {"seafoam_event_free", seafoam_event_free},
+  {"seafoam_event_header_name", seafoam_event_header_name},
+  {"seafoam_event_header_value", seafoam_event_header_value},
+  {"seafoam_event_node", seafoam_event_node},
   {"seafoam_events_close", seafoam_events_close},
   {"seafoam_events_feed_callback", seafoam_events_feed_callback},
   {"seafoam_events_free", seafoam_events_free},
@@ -489,6 +485,7 @@ static const struct {
   {"seafoam_flat_serve_decline", seafoam_flat_serve_decline},
   {"seafoam_flat_serve_end", seafoam_flat_serve_end},
   {"seafoam_flat_serve_fail", seafoam_flat_serve_fail},
+  {"seafoam_flat_serve_headers", seafoam_flat_serve_headers},
   {"seafoam_flat_serve_is_cancelled", seafoam_flat_serve_is_cancelled},
   {"seafoam_flat_serve_lagged", seafoam_flat_serve_lagged},
   {"seafoam_flat_serve_log", seafoam_flat_serve_log},
@@ -504,37 +501,24 @@ static const struct {
   {"seafoam_flush_log", seafoam_flush_log},
   {"seafoam_generate_key", seafoam_generate_key},
   {"seafoam_group_announce_async", seafoam_group_announce_async},
-  {"seafoam_group_ask", seafoam_group_ask},
   {"seafoam_group_count_failure", seafoam_group_count_failure},
   {"seafoam_group_fence", seafoam_group_fence},
   {"seafoam_group_leave", seafoam_group_leave},
   {"seafoam_group_members", seafoam_group_members},
   {"seafoam_group_owner", seafoam_group_owner},
   {"seafoam_group_owners", seafoam_group_owners},
-  {"seafoam_group_post", seafoam_group_post},
-  {"seafoam_group_post_subject", seafoam_group_post_subject},
-  {"seafoam_group_post_to", seafoam_group_post_to},
   {"seafoam_group_presence_async", seafoam_group_presence_async},
-  {"seafoam_group_publish_async", seafoam_group_publish_async},
-  {"seafoam_group_publish_subject_async", seafoam_group_publish_subject_async},
-  {"seafoam_group_publish_subject_within_async", seafoam_group_publish_subject_within_async},
-  {"seafoam_group_publish_to_async", seafoam_group_publish_to_async},
-  {"seafoam_group_publish_to_within_async", seafoam_group_publish_to_within_async},
-  {"seafoam_group_publish_within_async", seafoam_group_publish_within_async},
   {"seafoam_group_ready_async", seafoam_group_ready_async},
   {"seafoam_group_refuse", seafoam_group_refuse},
   {"seafoam_group_release", seafoam_group_release},
-  {"seafoam_group_reply", seafoam_group_reply},
-  {"seafoam_group_request_async", seafoam_group_request_async},
-  {"seafoam_group_request_subject_async", seafoam_group_request_subject_async},
-  {"seafoam_group_send_async", seafoam_group_send_async},
-  {"seafoam_group_send_within_async", seafoam_group_send_within_async},
+  {"seafoam_group_reply_message", seafoam_group_reply_message},
   {"seafoam_group_set_max_requests", seafoam_group_set_max_requests},
+  {"seafoam_group_set_state_interval", seafoam_group_set_state_interval},
   {"seafoam_group_set_weight", seafoam_group_set_weight},
   {"seafoam_group_settled_async", seafoam_group_settled_async},
   {"seafoam_group_share", seafoam_group_share},
   {"seafoam_group_share_exclusively", seafoam_group_share_exclusively},
-  {"seafoam_group_stream", seafoam_group_stream},
+  {"seafoam_group_submit", seafoam_group_submit},
   {"seafoam_group_subscribe_async", seafoam_group_subscribe_async},
   {"seafoam_group_token", seafoam_group_token},
   {"seafoam_group_unsubscribe", seafoam_group_unsubscribe},

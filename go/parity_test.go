@@ -276,8 +276,8 @@ func TestEveryCall(t *testing.T) {
 }
 
 func TestEveryCallOfAGroup(t *testing.T) {
-	sameCalls(t, &seafoam.Group{}, "group_calls", "All", "Name", "Next", "PostSubject", "PostTo",
-		"PublishSubject", "PublishTo", "Serve", "Settled")
+	sameCalls(t, &seafoam.Group{}, "group_calls", "All", "AskSubject", "Name", "Next", "PostSubject", "PostTo",
+		"PublishSubject", "PublishTo", "RequestEvent", "RequestSubjectEvent", "Serve", "Settled", "WithHeaders")
 }
 
 func TestEveryCallOfAJob(t *testing.T) { sameCalls(t, &seafoam.Job{}, "job_calls", "Name") }

@@ -45,7 +45,7 @@ func (g *Group) stream(ctx context.Context, node string, payload []byte, yield f
 	if ctx.Err() != nil {
 		return contextError(ctx, "stream")
 	}
-	raw, err := g.get(seafoamGroupStream, pass().text("node", node).bytes(payload).word(timeoutOf(ctx, forever)))
+	raw, err := g.open(ctx, member(node), payload, awaitParts, forever)
 	if err != nil {
 		return err
 	}
@@ -94,9 +94,18 @@ type Request struct {
 	Subject string
 	// Bytes is the payload.
 	Bytes []byte
+	// Headers are the headers, or nil if there are none.
+	Headers map[string]string
 
 	group *Group
 	id    uint64
+}
+
+// SetResponseHeaders sets the headers of the response. Errors and streams have none.
+//
+// Errors: ErrInvalidConfig for a header that is not accepted; ErrPayloadTooLarge.
+func (r *Request) SetResponseHeaders(headers map[string]string) error {
+	return r.group.callWith(seafoamFlatServeHeaders, pass().word(uintptr(r.id)).message(nil, headers))
 }
 
 // SendPart sends a part of the response to a caller of [Group.Stream]. It copies the part, and waits

@@ -39,6 +39,9 @@ type Handlers struct {
 	// values of that of Serve and the caller's deadline, and ends when the caller cancels the request. It can
 	// stream with [Request.SendPart]; a result that is not empty is then the last part.
 	AnyRequest func(ctx context.Context, request *Request) ([]byte, error)
+	// AnyEvent receives each event that has no other function, except requests and states. It can read the
+	// headers of a message, and the sender of a LaggedEvent. Its context has the values of that of Serve.
+	AnyEvent func(ctx context.Context, event Event) error
 }
 
 // Serve calls functions for what arrives, until the group or the cluster ends. The functions run one
@@ -114,12 +117,23 @@ func (s *server) handleAll(serving context.Context) (failure error) {
 		default:
 			if err := s.handle(event); err != nil && s.StopOnError {
 				// The work must stop before its keys move, so the loop continues until the group has ended.
-				failure, s = err, &server{s.group, s.requests, Handlers{Work: s.Work, State: s.State, Merge: s.Merge}}
+				failure, s = err, &server{s.group, s.requests, s.afterFailure()}
 				s.group.Leave()
 			}
 		}
 	}
 	return failure
+}
+
+// afterFailure returns the functions that still run after StopOnError.
+func (s *server) afterFailure() Handlers {
+	work := func(ctx context.Context, event Event) error {
+		if event.Kind() != KindWork || s.AnyEvent == nil {
+			return nil
+		}
+		return s.AnyEvent(ctx, event)
+	}
+	return Handlers{Work: s.Work, State: s.State, Merge: s.Merge, AnyEvent: work}
 }
 
 // handle calls the handler of an event, and passes its result or its failure to the dispatcher.
@@ -171,21 +185,23 @@ func (s *server) call(event Event, id uint64) (err error) {
 	var response []byte
 	switch event := event.(type) {
 	case *MessageEvent:
-		if s.Message != nil {
-			err = s.Message(event.Sender, event.Bytes)
+		if s.Message == nil {
+			return s.callAnyEvent(event)
 		}
+		err = s.Message(event.Sender, event.Bytes)
 	case *SubjectMessageEvent:
-		if s.SubjectMessage != nil {
-			err = s.SubjectMessage(event.Sender, event.Subject, event.Bytes)
+		if s.SubjectMessage == nil {
+			return s.callAnyEvent(event)
 		}
+		err = s.SubjectMessage(event.Sender, event.Subject, event.Bytes)
 	case *RequestEvent:
 		if s.Request == nil {
-			return s.callAny(&Request{event.Sender, "", event.Bytes, s.group, id})
+			return s.callAny(&Request{event.Sender, "", event.Bytes, event.Headers, s.group, id})
 		}
 		response, err = s.Request(event.Sender, event.Bytes)
 	case *SubjectRequestEvent:
 		if s.SubjectRequest == nil {
-			return s.callAny(&Request{event.Sender, event.Subject, event.Bytes, s.group, id})
+			return s.callAny(&Request{event.Sender, event.Subject, event.Bytes, event.Headers, s.group, id})
 		}
 		response, err = s.SubjectRequest(event.Sender, event.Subject, event.Bytes)
 	case *StateEvent:
@@ -196,20 +212,24 @@ func (s *server) call(event Event, id uint64) (err error) {
 			response = s.State()
 		}
 	case *WorkEvent:
-		if s.Work != nil {
+		if s.Work == nil {
+			err = s.callAnyEvent(event)
+		} else {
 			err = s.Work(event.Added, event.Removed)
 		}
 	case *MemberEvent:
-		if s.Member != nil {
-			err = s.Member(event.Node, event.Joined)
+		if s.Member == nil {
+			return s.callAnyEvent(event)
 		}
+		err = s.Member(event.Node, event.Joined)
 	case *PresenceEvent:
-		if s.Presence != nil {
-			err = s.Presence(event.PresenceEntry, event.Joined)
+		if s.Presence == nil {
+			return s.callAnyEvent(event)
 		}
+		err = s.Presence(event.PresenceEntry, event.Joined)
 	case *LaggedEvent:
 		if s.Lagged == nil {
-			return s.group.call(seafoamFlatServeLagged, uintptr(event.Missed))
+			return s.callAnyEvent(event)
 		}
 		err = s.Lagged(event.Missed)
 	}
@@ -217,6 +237,17 @@ func (s *server) call(event Event, id uint64) (err error) {
 		return err
 	}
 	return s.respond(id, response)
+}
+
+// callAnyEvent handles an event that has no function of its own.
+func (s *server) callAnyEvent(event Event) error {
+	if s.AnyEvent != nil {
+		return s.AnyEvent(s.requests.parent, event)
+	}
+	if lagged, ok := event.(*LaggedEvent); ok {
+		return s.group.call(seafoamFlatServeLagged, uintptr(lagged.Missed))
+	}
+	return nil
 }
 
 // callAny calls the handler AnyRequest, and reports its end unless it has failed.

@@ -98,7 +98,7 @@ type Stats struct {
 	BroadcastsRepaired uint64
 	// Messages to one member that this node sent. A counter.
 	MessagesSent uint64
-	// Messages from other members delivered to this application. A counter.
+	// Messages from other members that were queued for this application. A counter.
 	MessagesReceived uint64
 	// Copies of messages that had been delivered before. A counter.
 	MessagesDuplicate uint64
@@ -280,7 +280,7 @@ var statsRows = []statsRow{
 	{StatsRow{"broadcasts_refused", "Broadcasts rejected or not passed on because a queue was full.", true}, func(s *Stats) *uint64 { return &s.BroadcastsRefused }},
 	{StatsRow{"broadcasts_repaired", "Broadcasts sent again to members that had missed them.", true}, func(s *Stats) *uint64 { return &s.BroadcastsRepaired }},
 	{StatsRow{"messages_sent", "Messages to one member that this node sent.", true}, func(s *Stats) *uint64 { return &s.MessagesSent }},
-	{StatsRow{"messages_received", "Messages from other members delivered to this application.", true}, func(s *Stats) *uint64 { return &s.MessagesReceived }},
+	{StatsRow{"messages_received", "Messages from other members that were queued for this application.", true}, func(s *Stats) *uint64 { return &s.MessagesReceived }},
 	{StatsRow{"messages_duplicate", "Copies of messages that had been delivered before.", true}, func(s *Stats) *uint64 { return &s.MessagesDuplicate }},
 	{StatsRow{"messages_failed", "Messages that were not acknowledged in time.", true}, func(s *Stats) *uint64 { return &s.MessagesFailed }},
 	{StatsRow{"messages_waiting", "Messages of this node that are not acknowledged yet.", false}, func(s *Stats) *uint64 { return &s.MessagesWaiting }},

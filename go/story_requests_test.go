@@ -70,7 +70,7 @@ func (s *servedGroup) respond(ctx context.Context, request *seafoam.Request) (re
 		}
 		return nil, err
 	default:
-		return request.Bytes, nil
+		return request.Bytes, request.SetResponseHeaders(request.Headers)
 	}
 }
 
@@ -157,7 +157,7 @@ func (p *play) makeAboutRequests(ctx context.Context, step step) (wrong, err err
 	case "release":
 		close(p.served[step.On].released)
 	case "stream":
-		group := p.streams[step.On].events.(*seafoam.Group)
+		group := p.streams[step.On].events.(*seafoam.Group).WithHeaders(step.Headers)
 		p.parts[step.As] = playStream(group.Stream(p.outlast(ctx, step.As), step.Target, step.payload()), p.over)
 	case "parts":
 		return p.parts[step.On].read(step)

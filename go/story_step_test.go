@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"iter"
 	"slices"
 	"time"
 
@@ -71,10 +72,28 @@ func (s step) post(group *seafoam.Group) error {
 }
 
 func (s step) request(ctx context.Context, group *seafoam.Group) ([]byte, error) {
+	if s.Headers != nil {
+		call, to := group.RequestEvent, s.Target
+		if s.Subject != nil {
+			call, to = group.RequestSubjectEvent, *s.Subject
+		}
+		event, err := call(ctx, to, s.payload())
+		if err != nil {
+			return nil, err
+		}
+		return append(event.Bytes, endingOf(event)...), nil
+	}
 	if s.Subject != nil {
 		return group.RequestSubject(ctx, *s.Subject, s.payload())
 	}
 	return group.Request(ctx, s.Target, s.payload())
+}
+
+func (s step) ask(ctx context.Context, group *seafoam.Group) (iter.Seq[*seafoam.AnswerEvent], error) {
+	if s.Subject != nil {
+		return group.AskSubject(ctx, *s.Subject, s.payload())
+	}
+	return group.Ask(ctx, s.payload())
 }
 
 func (s step) makeWithSubject(ctx context.Context, group *seafoam.Group) (wrong, err error) {

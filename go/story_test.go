@@ -12,6 +12,7 @@ import (
 	"maps"
 	"os"
 	"path/filepath"
+	"reflect"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -35,7 +36,7 @@ type story struct {
 type step struct {
 	Do, Node, As, On, Line, Key, Value, Target, Address, Status, Call, Group string
 	Join, Kinds, Names, Says, Missing, Keys, Entries                         []string
-	Config, Tags                                                             map[string]string
+	Config, Tags, Headers                                                    map[string]string
 	To                                                                       *[]string
 	Members                                                                  *int
 	Reads                                                                    *bool
@@ -116,7 +117,7 @@ func lineOf(event seafoam.Event) string {
 	case *seafoam.MemberEvent:
 		return "member " + event.Node.Name + joinedOrGone[event.Joined]
 	case *seafoam.NodeEvent:
-		return "node " + event.Node.Name + " " + tagsOf(event.Node)
+		return "node " + event.Node.Name + " " + cmp.Or(pairsOf(event.Node.Tags), "-")
 	case *seafoam.ConflictEvent:
 		return "conflict " + event.Node.Name
 	case *seafoam.DatacenterEvent:
@@ -169,12 +170,23 @@ func namesOf(nodes []*seafoam.Node) []string {
 	return names
 }
 
-func tagsOf(node *seafoam.Node) string {
+func pairsOf(texts map[string]string) string {
 	var pairs []string
-	for _, name := range slices.Sorted(maps.Keys(node.Tags)) {
-		pairs = append(pairs, name+"="+node.Tags[name])
+	for _, name := range slices.Sorted(maps.Keys(texts)) {
+		pairs = append(pairs, name+"="+texts[name])
 	}
-	return cmp.Or(strings.Join(pairs, ","), "-")
+	return strings.Join(pairs, ",")
+}
+
+// endingOf returns the end of a line: the headers, or the sender in lagged.
+func endingOf(event seafoam.Event) string {
+	var ending string
+	if lagged, ok := event.(*seafoam.LaggedEvent); ok && lagged.Sender != nil {
+		ending = lagged.Sender.Name
+	} else if headers := reflect.ValueOf(event).Elem().FieldByName("Headers"); headers.IsValid() {
+		ending = pairsOf(headers.Interface().(map[string]string))
+	}
+	return strings.TrimRight(" "+ending, " ")
 }
 
 // subjectOf is whom a line is about: lagged sorts before all nodes, closed behind them.
@@ -240,7 +252,7 @@ func (s *stream) add(event seafoam.Event) {
 		s.asked = event.ID
 	}
 	if line := lineOf(event); line != "" {
-		s.lines = append(s.lines, strings.Split(line, "\n")...)
+		s.lines = append(s.lines, strings.Split(line+endingOf(event), "\n")...)
 	}
 }
 
@@ -462,6 +474,9 @@ func (p *play) make(step step) (wrong, err error) {
 
 // makeInGroup makes a call of a group, as make does.
 func (p *play) makeInGroup(ctx context.Context, group *seafoam.Group, step step) (wrong, err error) {
+	if step.Headers != nil {
+		group = group.WithHeaders(step.Headers)
+	}
 	delivery := ctx
 	if step.WithinMillis == 0 {
 		delivery = context.Background() // with a deadline, it would wait for programs that do not read
@@ -494,7 +509,7 @@ func (p *play) makeInGroup(ctx context.Context, group *seafoam.Group, step step)
 		}()
 	case "ask":
 		deadline, _ := ctx.Deadline() // the call outlasts the step
-		all, err := group.Ask(patient{context.Background(), deadline}, step.payload())
+		all, err := step.ask(patient{context.Background(), deadline}, group)
 		if err != nil {
 			return nil, err
 		}
@@ -515,6 +530,8 @@ func (p *play) makeInGroup(ctx context.Context, group *seafoam.Group, step step)
 		return step.groupOwners(group)
 	case "set_max_requests":
 		err = group.SetMaxRequests(uint32(*step.Members))
+	case "set_state_interval":
+		err = group.SetStateInterval(time.Duration(step.WithinMillis) * time.Millisecond)
 	case "set_weight":
 		err = group.SetWeight(*step.Weight)
 	case "share":

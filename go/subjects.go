@@ -1,6 +1,9 @@
 package seafoam
 
-import "context"
+import (
+	"context"
+	"iter"
+)
 
 func passSubject(subject string) *arguments { return pass().text("subject", subject) }
 
@@ -47,17 +50,14 @@ func (g *Group) Unsubscribe(subject string) error {
 // Errors: ErrInvalidConfig for an invalid subject, or one with a wildcard; those of
 // [Group.Publish].
 func (g *Group) PublishSubject(ctx context.Context, subject string, payload []byte) (*Receipt, error) {
-	return await(ctx, "publish", func(call uintptr) error {
-		message := passSubject(subject).bytes(payload)
-		return g.startSending(ctx, seafoamGroupPublishSubjectAsync, seafoamGroupPublishSubjectWithinAsync, message, call)
-	}, finishReceipt)
+	return g.publish(ctx, subscribers(subject), payload)
 }
 
 // PostSubject sends a message as [Group.PublishSubject] does, without waiting.
 //
 // Errors: the same as [Group.PublishSubject].
 func (g *Group) PostSubject(subject string, payload []byte) error {
-	return g.callWith(seafoamGroupPostSubject, passSubject(subject).bytes(payload))
+	return g.post(subscribers(subject), payload)
 }
 
 // RequestSubject sends a request to one other subscriber of a subject, and returns its response.
@@ -72,8 +72,24 @@ func (g *Group) PostSubject(subject string, payload []byte) error {
 // time; ErrInvalidConfig for an invalid subject, or one with a wildcard; ErrPayloadTooLarge,
 // ErrBusy, ErrClosed, the context's error.
 func (g *Group) RequestSubject(ctx context.Context, subject string, payload []byte) ([]byte, error) {
-	return await(ctx, "request", func(call uintptr) error {
-		request := passSubject(subject).bytes(payload)
-		return g.callWith(seafoamGroupRequestSubjectAsync, request.word(timeoutOf(ctx, forever), call))
-	}, finishHandle(seafoamCallFinishEvent, takePayload))
+	return request(ctx, g, subscribers(subject), payload, takePayload)
+}
+
+// RequestSubjectEvent sends a request as [Group.RequestSubject] does, and returns the whole
+// AnswerEvent with its member and headers.
+//
+// Errors: the same as [Group.RequestSubject].
+func (g *Group) RequestSubjectEvent(ctx context.Context, subject string, payload []byte) (*AnswerEvent, error) {
+	return request(ctx, g, subscribers(subject), payload, takeAnswer)
+}
+
+// AskSubject sends a request as [Group.Ask] does, but only to the other members that have
+// subscribed to a subject.
+//
+// It is not an error if the subject has no subscribers. A member whose subscriptions do not arrive
+// in time is asked too.
+//
+// Errors: ErrInvalidConfig for an invalid subject, or one with a wildcard; those of [Group.Ask].
+func (g *Group) AskSubject(ctx context.Context, subject string, payload []byte) (iter.Seq[*AnswerEvent], error) {
+	return g.ask(ctx, subscribers(subject), payload)
 }

@@ -763,6 +763,55 @@ enum {
 #define SEAFOAM_REMEMBER_FOREVER UINT64_MAX
 
 /**
+ * A target: all other members. It takes no name.
+ */
+#define SEAFOAM_TO_ALL 0
+
+/**
+ * A target: the one member with this name or address.
+ */
+#define SEAFOAM_TO_MEMBER 1
+
+/**
+ * A target: those of the names or addresses that belong to other members of the group.
+ */
+#define SEAFOAM_TO_MEMBERS 2
+
+/**
+ * A target: the subscribers of the one name, which is a subject.
+ */
+#define SEAFOAM_TO_SUBJECT 3
+
+/**
+ * The call waits for nothing, as `seafoam_group_post` does.
+ */
+#define SEAFOAM_AWAIT_NOTHING 0
+
+/**
+ * The call waits for the nodes of the members to confirm the message. For `SEAFOAM_TO_MEMBER`, it
+ * ends as `seafoam_group_send` does, in `seafoam_call_finish`. Otherwise it ends as
+ * `seafoam_group_publish` does, in `seafoam_call_finish_receipt`.
+ */
+#define SEAFOAM_AWAIT_RECEIPT 1
+
+/**
+ * The call waits for the response of the member or of one subscriber, as `seafoam_group_request`
+ * does. `seafoam_call_finish_event` gets it.
+ */
+#define SEAFOAM_AWAIT_ANSWER 2
+
+/**
+ * Each member of the target responds, as to `seafoam_group_ask`. `seafoam_call_finish_events` gets
+ * the responses.
+ */
+#define SEAFOAM_AWAIT_ANSWERS 3
+
+/**
+ * The member responds in parts, as to `seafoam_group_stream`. `seafoam_call_finish_events` gets them.
+ */
+#define SEAFOAM_AWAIT_PARTS 4
+
+/**
  * The `if_version` of a write without a condition.
  */
 #define SEAFOAM_ANY_VERSION UINT64_MAX
@@ -991,6 +1040,28 @@ typedef void (*seafoam_handler)(void *user_data,
                                 seafoam_outcome *outcome);
 
 /**
+ * What is sent in a group. Set `size`, and leave the fields that you do not need at 0:
+ *
+ * `seafoam_message message = {.size = sizeof message, .bytes = "hello", .length = 5};`
+ */
+typedef struct {
+  /**
+   * Size of this struct, to whose end later versions can add fields.
+   */
+  size_t size;
+  /**
+   * The payload.
+   */
+  const void *bytes;
+  size_t length;
+  /**
+   * The name and then the value of each header, so twice `header_count` strings.
+   */
+  const char *const *headers;
+  size_t header_count;
+} seafoam_message;
+
+/**
  * Function that receives log lines. It is called on a thread of the library, with one line at a
  * time. `line` is borrowed and valid during the call.
  */
@@ -1106,6 +1177,11 @@ typedef struct {
    * `\n`. Presence: value.
    */
   seafoam_flat_bytes bytes;
+  /**
+   * Message, request and answer in a group: each name and each value of the headers, followed by
+   * NUL.
+   */
+  seafoam_flat_bytes headers;
 } seafoam_flat_event;
 
 /**
@@ -2968,6 +3044,21 @@ seafoam_code seafoam_group_set_max_requests(const seafoam_group *group,
                                             seafoam_error **error);
 
 /**
+ * Changes how often this application exchanges its state with a random member.
+ *
+ * The default is one minute. Members also exchange their state when one joins or leaves, and after
+ * a partition.
+ *
+ * Threads: any.
+ *
+ * Errors: `SEAFOAM_INVALID_CONFIG` for an interval below 0.1 s or above 24 h; `SEAFOAM_CONFLICT`
+ * if this application shares no state in the group; `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
+ */
+seafoam_code seafoam_group_set_state_interval(const seafoam_group *group,
+                                              uint64_t interval_millis,
+                                              seafoam_error **error);
+
+/**
  * Divides keys of work among the members that list them.
  *
  * A `SEAFOAM_EVENT_WORK` event reports the keys that this application gains and loses. Each member
@@ -4003,8 +4094,41 @@ const char *seafoam_event_label(const seafoam_event *event);
 const uint8_t *seafoam_event_bytes(const seafoam_event *event, size_t *length);
 
 /**
- * Returns the node that sent a message or a request, with or without a subject. Returns NULL for
- * other kinds.
+ * Returns the value of the header with this name, or NULL if the event has none. Messages, requests and
+ * answers in a group can have headers.
+ *
+ * Ownership: borrowed, valid as long as `event`.
+ * Threads: any.
+ */
+const char *seafoam_event_header(const seafoam_event *event,
+                                 const char *name);
+
+/**
+ * Returns the number of headers of an event.
+ *
+ * Threads: any.
+ */
+size_t seafoam_event_headers_length(const seafoam_event *event);
+
+/**
+ * Returns the name of a header by its index, which starts at 0. Returns NULL after the last one.
+ *
+ * Ownership: borrowed, valid as long as `event`.
+ * Threads: any.
+ */
+const char *seafoam_event_header_name(const seafoam_event *event, size_t index);
+
+/**
+ * Returns the value of a header by its index, as `seafoam_event_header_name` returns its name.
+ *
+ * Ownership: borrowed, valid as long as `event`.
+ * Threads: any.
+ */
+const char *seafoam_event_header_value(const seafoam_event *event, size_t index);
+
+/**
+ * Returns the node that sent a message or a request, with or without a subject. In a lagged event of a
+ * group, it is the only member whose messages are missing, if that is known. Returns NULL otherwise.
  *
  * Ownership: borrowed, valid as long as `event`.
  * Threads: any.
@@ -4995,6 +5119,20 @@ seafoam_code seafoam_group_serve(const seafoam_group *group,
 void seafoam_outcome_respond(seafoam_outcome *outcome, const void *bytes, size_t length);
 
 /**
+ * Sets the headers of the response to a request. `headers` has the name and then the value of each of
+ * the `count` headers. Errors and streams have none.
+ *
+ * Ownership: the strings are copied.
+ * Threads: any, until the handler returns.
+ * Errors: `SEAFOAM_INVALID_CONFIG` for a header that is not accepted; `SEAFOAM_PAYLOAD_TOO_LARGE`;
+ * `SEAFOAM_CONFLICT` if the event is no request.
+ */
+seafoam_code seafoam_outcome_set_headers(seafoam_outcome *outcome,
+                                         const char *const *headers,
+                                         size_t count,
+                                         seafoam_error **error);
+
+/**
  * Sends the next part of the response to a caller of `seafoam_group_stream`. Blocks while that
  * caller has 1 MiB of unread parts.
  *
@@ -5050,6 +5188,56 @@ void seafoam_outcome_fail(seafoam_outcome *outcome, const char *reason);
 void seafoam_outcome_reject(seafoam_outcome *outcome,
                             int32_t code,
                             const char *reason);
+
+/**
+ * Sends a message or a request, which can have headers. The other functions that send in a group are
+ * shorter forms of this one, and describe the guarantees and the errors.
+ *
+ * `target` is one of `SEAFOAM_TO_...`, and takes the `count` strings in `names`. `awaited` is one of
+ * `SEAFOAM_AWAIT_...`, and determines which function finishes `*call`. With a negative
+ * `timeout_millis`, a request has no limit, and a message waits only briefly for a member that does
+ * not read.
+ *
+ * Ownership: the arguments are copied. With `SEAFOAM_AWAIT_NOTHING`, there is no call, and `call`
+ * can be NULL. Otherwise, free `*call` with `seafoam_call_free`.
+ * Threads: any. Does not wait.
+ * Errors: `SEAFOAM_INVALID_CONFIG` for a header, or a combination of arguments, that is not
+ * accepted; `SEAFOAM_PAYLOAD_TOO_LARGE`. Other errors can also arrive with the result.
+ */
+seafoam_code seafoam_group_submit(const seafoam_group *group,
+                                  const seafoam_message *message,
+                                  int32_t target,
+                                  const char *const *names,
+                                  size_t count,
+                                  int32_t awaited,
+                                  int64_t timeout_millis,
+                                  seafoam_call **call,
+                                  seafoam_error **error);
+
+/**
+ * Gets the responses or the parts of a call that `seafoam_group_submit` has started. It does not wait
+ * for them.
+ *
+ * Ownership: free `*events` with `seafoam_events_free`, which cancels the request. The call can be
+ * freed before.
+ * Threads: one at a time for each call.
+ * Errors: those of `seafoam_call_finish`.
+ */
+seafoam_code seafoam_call_finish_events(const seafoam_call *call,
+                                        seafoam_events **events,
+                                        seafoam_error **error);
+
+/**
+ * Replies as `seafoam_group_reply` does, with a message that can have headers.
+ *
+ * Ownership: the message is copied.
+ * Threads: any.
+ * Errors: `SEAFOAM_INVALID_CONFIG` for a header that is not accepted; those of `seafoam_group_reply`.
+ */
+seafoam_code seafoam_group_reply_message(const seafoam_group *group,
+                                         uint64_t id,
+                                         const seafoam_message *message,
+                                         seafoam_error **error);
 
 /**
  * Gets what the cluster has recorded about its tasks, sorted by name.

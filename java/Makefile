@@ -22,7 +22,7 @@ INPUTS := $(MAIN) src/main/java/seafoam $(shell find $(TOP)/tools/codegen -name 
 # $(call generate,DIRECTORY) writes the generated classes. Targets can run concurrently, so each has its own directory.
 generate = rm -rf $(1) && python3 -B $(TOP)/tools/generate.py --java $(1)
 TESTS := $(wildcard src/test/java/seafoam/*.java)
-WRITTEN = $(shell find src/main src/test bench tck spring/src spring/tests $(TOP)/testing/compat $(addprefix $(TOP)/examples/,java spring fenced/java) \
+WRITTEN = $(shell find src/main src/test bench tck spring/src spring/tests $(TOP)/testing/compat $(TOP)/testing/hosts $(addprefix $(TOP)/examples/,java spring fenced/java) \
   $(TOP)/tools/packaging/trial $(TOP)/testing/bench/wide $(TOP)/testing/agents -name '*.java' ! -name Manifest.java 2>/dev/null)
 TEST_PATH := $(OUT)/seafoam.jar:$(TOOLS)/junit-platform-console-standalone.jar:$(TOOLS)/gson.jar
 FORMAT = $(JAVA) $(QUICK) -jar $(TOOLS)/google-java-format-all-deps.jar

@@ -30,7 +30,7 @@ pub struct Subscribe {
     #[arg(long, value_name = "NUMBER")]
     count: Option<NonZeroU64>,
 
-    /// Print each message as one line of JSON
+    /// Print each message and its headers as one line of JSON
     #[arg(long)]
     json: bool,
 
@@ -60,9 +60,10 @@ impl Subscribe {
             if let GroupEvent::SubjectMessage { sender, subject, bytes } = event {
                 print_message(&sender.name, subject, bytes, as_json)?;
                 left -= 1;
-            } else if let GroupEvent::Lagged { missed } = event {
+            } else if let GroupEvent::Lagged { missed, sender } = event {
                 let number = if *missed == 0 { "unknown".to_owned() } else { missed.to_string() };
-                complain(&format!("missed messages: {number}"));
+                let of = sender.as_ref().map(|it| format!(" of {}", printable(&it.name)));
+                complain(&format!("missed messages{}: {number}", of.unwrap_or_default()));
             }
             Ok(left > 0)
         })
@@ -70,10 +71,18 @@ impl Subscribe {
     }
 }
 
-fn print_message(sender: &str, subject: &str, bytes: &[u8], as_json: bool) -> Outcome<()> {
+fn print_message(
+    sender: &str,
+    subject: &str,
+    bytes: &seafoam::Payload,
+    as_json: bool,
+) -> Outcome<()> {
     let (text, base64) = (str::from_utf8(bytes).ok(), Base64::encode_string(bytes));
     if as_json {
-        let line = json!({"name": sender, "subject": subject, "bytes": base64, "text": text});
+        let mut line = json!({"name": sender, "subject": subject, "bytes": base64, "text": text});
+        if !bytes.headers().is_empty() {
+            line["headers"] = bytes.headers().iter().collect();
+        }
         return print_as_json(&line);
     }
     let payload = printable_payload(text, &base64);

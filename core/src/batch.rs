@@ -26,7 +26,7 @@ pub const NO_NODE: u32 = u32::MAX;
 /// Length of the head.
 pub const HEAD_BYTES: usize = 48;
 /// Length of the record of an event.
-pub const EVENT_BYTES: usize = 40;
+pub const EVENT_BYTES: usize = 48;
 /// Length of the record of a node.
 pub const NODE_BYTES: usize = 104;
 
@@ -202,7 +202,7 @@ fn text_bytes(flat: &FlatEvent<'_>) -> usize {
         FlatText::Pair(first, second) => first.len() + 1 + second.len(),
         FlatText::Names(names) => names.iter().map(|name| name.len() + 1).sum(),
     };
-    flat.text.map_or(0, length) + flat.bytes.map_or(0, length)
+    flat.text.map_or(0, length) + flat.bytes.map_or(0, length) + flat.headers.len()
 }
 
 /// Returns the label of a broadcast, or no text if it consists of the origin's address and the
@@ -220,6 +220,7 @@ fn own_label<'label>(label: &'label Label, flat: &FlatEvent<'_>) -> &'label str 
 fn write_event(out: &mut Writer<'_>, at: usize, kind: u8, flat: &FlatEvent<'_>, node: u32) {
     let text = out.text(flat.text, flat);
     let bytes = out.text(flat.bytes, flat);
+    let headers = out.append(flat.headers.as_bytes());
     record!(
         out.record(at, EVENT_BYTES),
         u32::from(kind),
@@ -231,6 +232,8 @@ fn write_event(out: &mut Writer<'_>, at: usize, kind: u8, flat: &FlatEvent<'_>, 
         text.length,
         bytes.at,
         bytes.length,
+        headers.at,
+        headers.length,
     );
 }
 

@@ -87,11 +87,19 @@ fn event_kinds() -> Value {
     let kind = |kind: &AnyEventKind| {
         let row = EVENT_FIELDS.iter().find(|(other, _)| other == kind);
         let (_, shapes) = row.unwrap_or_else(|| panic!("EVENT_FIELDS has no row for {kind}"));
+        // Other languages have one type for each kind, which also has the fields that only groups fill.
+        let of_group: &[_] = match kind.word() {
+            "message" | "request" | "answer" | "subject_message" | "subject_request" => {
+                &[("headers", "map of text to text")]
+            }
+            "lagged" => &[("sender", "Node or none")],
+            _ => &[],
+        };
         json!({
             "name": kind.word(),
             "number": kind.number(),
             "doc": kind.doc(),
-            "fields": fields(shapes),
+            "fields": fields(&[*shapes, of_group].concat()),
         })
     };
     AnyEventKind::ALL.iter().map(kind).collect()
@@ -300,7 +308,7 @@ fn the_table_of_groups_lists_every_public_method() {
         include_str!("../src/messaging/group.rs").split_once("impl Group {").expect("groups");
     // Other languages have optional arguments instead of these.
     let within = ["publish_within", "send_within", "publish_to", "post_to", "settled"];
-    let beside = ["name", "events", "any_events", "sender", "publish_all"];
+    let beside = ["name", "events", "any_events", "sender", "publish_all", "with_headers"];
     let for_bindings = [
         "hash_members",
         "owner_reference",
@@ -310,8 +318,13 @@ fn the_table_of_groups_lists_every_public_method() {
         "stream_events",
         "queue_during_name_wait",
     ];
-    let of_subjects =
-        ["publish_subject", "post_subject", "request_subject_event", "presence_events"];
+    let of_subjects = [
+        "publish_subject",
+        "post_subject",
+        "request_subject_event",
+        "ask_subject",
+        "presence_events",
+    ];
     let (of_streams, _) =
         include_str!("../src/messaging/parts.rs").split_once("impl Parts {").expect("streams");
     let sources = [

@@ -55,6 +55,13 @@ groups:
         annotations:
           summary: "calls of the map {{ $labels.map }} of {{ $labels.job }} fail"
           description: "`seafoam status` and the log give the reason."
+      # The cause is `behind`, `busy` (no free handler) or `unread` (the group was joined, and never served).
+      - alert: SeafoamGroupBacklog
+        expr: max by (job, instance, group, cause) (seafoam_group_trouble) > 0
+        for: 2m
+        annotations:
+          summary: "{{ $labels.instance }} does not keep up with the group {{ $labels.group }}: {{ $labels.cause }}"
+          description: "`seafoam status` names the remedy, and seafoam_group_oldest_unread_seconds has the delay."
       - alert: SeafoamKeysWithoutWorker
         expr: max by (job, group) (seafoam_keys_idle) > 0
         for: 2m

@@ -15,8 +15,9 @@ build() {
   "${CC:-cc}" -std=c23 -g -O0 -fPIC -shared "$out/$1/stubs.c" -o "$out/$1/libstubs.so"
 }
 
+# The header lets the records of a batch grow at their ends, because readers step by their stated sizes.
 compare_types() {
-  abidiff --no-added-syms "$out/released/libstubs.so" "$out/$1/libstubs.so"
+  abidiff --suppressions growing_records.abignore --no-added-syms "$out/released/libstubs.so" "$out/$1/libstubs.so"
 }
 
 # Prints the constants that applications compile in. The version and the defaults only describe the library.

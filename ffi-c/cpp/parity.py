@@ -106,6 +106,9 @@ GROUP_EXTRA = {
     "post_to",
     "publish_subject",
     "post_subject",
+    "ask_subject",
+    "request_event",
+    "request_subject_event",
     "events",
     "raw",
 }

@@ -6,6 +6,7 @@
 #include <future>
 #include <iomanip>
 #include <map>
+#include <ranges>
 #include <sstream>
 #include <thread>
 
@@ -60,6 +61,18 @@ std::string digits_of(std::string_view bytes) {
     digits << std::setw(2) << int{static_cast<unsigned char>(byte)};
   }
   return bytes.empty() ? "-" : digits.str();
+}
+
+/// The end of a line: the headers, or the sender in `lagged`.
+std::string ending_of(const Event& event) {
+  std::string ending;
+  if (event.kind() == EventKind::lagged && event.sender()) {
+    ending = text_of(' ', event.sender()->name());
+  }
+  for (const auto& [name, value] : event.headers()) {
+    ending += text_of(ending.empty() ? ' ' : ',', name, '=', value);
+  }
+  return ending;
 }
 
 /// The event as the list writes it; none for kinds that it leaves out.
@@ -188,7 +201,7 @@ public:
       lines_.push_back(text_of("work ", key, " removed"));
     }
     if (const auto line = line_of(*event)) {
-      lines_.push_back(*line);
+      lines_.push_back(*line + ending_of(*event));
     }
     return true;
   }
@@ -458,6 +471,14 @@ private:
     return std::string_view(step.payload, step.payload_length);
   }
 
+  static seafoam::Message message_of(const step& step) {
+    seafoam::Headers headers;
+    for (const auto& pair : lines_of(step.headers) | std::views::chunk(2)) {
+      headers.emplace(pair[0], pair[1]);
+    }
+    return {payload_of(step), headers};
+  }
+
   /// Makes a call of a group, whose events are the stream.
   void make(const step& step, const Stream& stream) {
     const seafoam::Group& group = stream.group();
@@ -483,14 +504,14 @@ private:
       return presence(step, group);
     case DO_POST:
       if (step.subject != nullptr) {
-        return group.post_subject(step.subject, payload_of(step));
+        return group.post_subject(step.subject, message_of(step));
       }
-      return step.to == nullptr ? group.post(payload_of(step))
-                                : group.post_to(lines_of(step.to), payload_of(step));
+      return step.to == nullptr ? group.post(message_of(step))
+                                : group.post_to(lines_of(step.to), message_of(step));
     case DO_OWNER:
       return owner(step, group);
     case DO_SEND:
-      return group.send(step.text, payload_of(step));
+      return group.send(step.text, message_of(step));
     case DO_REQUEST:
     case DO_STREAM:
       return begin_request(step, group);
@@ -498,9 +519,12 @@ private:
       return static_cast<void>(servers_.try_emplace(step.stream, group, Millis(DEADLINE_MILLIS)));
     case DO_ASK:
       return static_cast<void>(streams_.insert_or_assign(
-          step.value, Stream(group.ask(payload_of(step), limit_of(step)))));
+          step.value,
+          Stream(step.subject == nullptr
+                     ? group.ask(message_of(step), limit_of(step))
+                     : group.ask_subject(step.subject, message_of(step), limit_of(step)))));
     case DO_REPLY:
-      return group.reply(stream.asked(), payload_of(step));
+      return group.reply(stream.asked(), message_of(step));
     case DO_REFUSE:
       return group.refuse(stream.asked(), payload_of(step));
     case DO_GROUP_OWNERS:
@@ -509,6 +533,8 @@ private:
           group.owners(step.text, static_cast<std::uint32_t>(step.number), step.flag == 1));
     case DO_SET_MAX_REQUESTS:
       return group.set_max_requests(static_cast<std::uint32_t>(step.number));
+    case DO_SET_STATE_INTERVAL:
+      return group.set_state_interval(limit_of(step));
     case DO_SET_WEIGHT:
       return group.set_weight(step.weight);
     case DO_SHARE:
@@ -691,7 +717,7 @@ private:
   }
 
   static seafoam::Receipt publish(const step& step, const seafoam::Group& group) {
-    const std::string_view bytes = payload_of(step);
+    const seafoam::Message bytes = message_of(step);
     if (step.subject != nullptr) {
       return step.within_millis < 0 ? group.publish_subject(step.subject, bytes)
                                     : group.publish_subject(step.subject, bytes, limit_of(step));
@@ -728,10 +754,17 @@ private:
     // `request` blocks, so a caller that may cancel uses `stream`.
     if (step.action == DO_STREAM ||
         std::any_of(&step, written_.steps + written_.step_count, cancels)) {
-      parts_.emplace(step.value, group.stream(step.text, payload_of(step), limit_of(step)));
+      parts_.emplace(step.value, group.stream(step.text, message_of(step), limit_of(step)));
       return;
     }
     requests_[step.value] = std::async(std::launch::async, [&step, &group] {
+      if (step.headers != nullptr) {
+        const Event event =
+            step.subject != nullptr
+                ? group.request_subject_event(step.subject, message_of(step), limit_of(step))
+                : group.request_event(step.text, message_of(step), limit_of(step));
+        return text_of(*event.bytes(), ending_of(event));
+      }
       return step.subject != nullptr
                  ? group.request_subject(step.subject, payload_of(step), limit_of(step))
                  : group.request(step.text, payload_of(step), limit_of(step));

@@ -53,6 +53,7 @@ private:
 
   std::string follow(const seafoam::Request& request) {
     const std::string_view script = request.bytes();
+    request.set_response_headers(request.headers());
     if (script == "wait") {
       request.wait_cancelled(deadline_);
     } else if (script == "hold") {

@@ -118,6 +118,12 @@ impl seafoam_event {
         self.views().text.get_or_init(|| c_string(field))
     }
 
+    /// Returns a name or a value of the headers, which alternate.
+    fn header_text(&self, index: usize) -> Option<&CStr> {
+        let all = self.group()?.headers().as_text();
+        CStr::from_bytes_with_nul(all.split_inclusive('\0').nth(index)?.as_bytes()).ok()
+    }
+
     /// Returns the keys if this is a work event.
     fn keys(&self) -> Option<&Keys> {
         let GroupEvent::Work { added, removed, .. } = self.group()? else { return None };
@@ -228,20 +234,53 @@ pub(crate) fn seafoam_event_bytes(
 ) -> Option<*const u8> {
     match event.read() {
         EventRef::Cluster(Event::Broadcast { bytes, .. } | Event::Message { bytes, .. })
-        | EventRef::Group(
+        | EventRef::Group(GroupEvent::State { bytes, .. }) => Some(lend_bytes(bytes, length)),
+        EventRef::Group(
             GroupEvent::Message { bytes, .. }
             | GroupEvent::Request { bytes, .. }
             | GroupEvent::SubjectMessage { bytes, .. }
             | GroupEvent::SubjectRequest { bytes, .. }
-            | GroupEvent::Answer { bytes, .. }
-            | GroupEvent::State { bytes, .. },
+            | GroupEvent::Answer { bytes, .. },
         ) => Some(lend_bytes(bytes, length)),
         EventRef::Cluster(_) | EventRef::Group(_) => None,
     }
 }
 
-/// Returns the node that sent a message or a request, with or without a subject. Returns NULL for
-/// other kinds.
+/// Returns the value of the header with this name, or NULL if the event has none. Messages, requests and
+/// answers in a group can have headers.
+///
+/// Ownership: borrowed, valid as long as `event`.
+/// Threads: any.
+pub(crate) fn seafoam_event_header<'a>(event: &'a seafoam_event, name: &str) -> Option<&'a CStr> {
+    let mut headers = event.group()?.headers().iter();
+    seafoam_event_header_value(event, headers.position(|(own, _)| own == name)?)
+}
+
+/// Returns the number of headers of an event.
+///
+/// Threads: any.
+pub(crate) fn seafoam_event_headers_length(event: &seafoam_event) -> usize {
+    event.group().map_or(0, |event| event.headers().iter().count())
+}
+
+/// Returns the name of a header by its index, which starts at 0. Returns NULL after the last one.
+///
+/// Ownership: borrowed, valid as long as `event`.
+/// Threads: any.
+pub(crate) fn seafoam_event_header_name(event: &seafoam_event, index: usize) -> Option<&CStr> {
+    event.header_text(index.checked_mul(2)?)
+}
+
+/// Returns the value of a header by its index, as `seafoam_event_header_name` returns its name.
+///
+/// Ownership: borrowed, valid as long as `event`.
+/// Threads: any.
+pub(crate) fn seafoam_event_header_value(event: &seafoam_event, index: usize) -> Option<&CStr> {
+    event.header_text(index.checked_mul(2)? + 1)
+}
+
+/// Returns the node that sent a message or a request, with or without a subject. In a lagged event of a
+/// group, it is the only member whose messages are missing, if that is known. Returns NULL otherwise.
 ///
 /// Ownership: borrowed, valid as long as `event`.
 /// Threads: any.
@@ -254,6 +293,7 @@ pub(crate) fn seafoam_event_sender(event: &seafoam_event) -> Option<&seafoam_nod
             | GroupEvent::SubjectMessage { sender, .. }
             | GroupEvent::SubjectRequest { sender, .. },
         ) => Some(sender),
+        EventRef::Group(GroupEvent::Lagged { sender, .. }) => sender.as_ref(),
         EventRef::Cluster(_) | EventRef::Group(_) => None,
     })
 }
@@ -382,7 +422,7 @@ pub(crate) fn seafoam_event_lost(event: &seafoam_event) -> bool {
 pub(crate) fn seafoam_event_missed(event: &seafoam_event) -> u64 {
     match event.read() {
         EventRef::Cluster(Event::Lagged { missed })
-        | EventRef::Group(GroupEvent::Lagged { missed }) => *missed,
+        | EventRef::Group(GroupEvent::Lagged { missed, .. }) => *missed,
         EventRef::Cluster(_) | EventRef::Group(_) => 0,
     }
 }

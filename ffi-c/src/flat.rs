@@ -86,6 +86,9 @@ pub struct seafoam_flat_event {
     /// Broadcast and message: payload. Validity: names of the missing voters, separated by
     /// `\n`. Presence: value.
     pub bytes: seafoam_flat_bytes,
+    /// Message, request and answer in a group: each name and each value of the headers, followed by
+    /// NUL.
+    pub headers: seafoam_flat_bytes,
 }
 
 /// Snapshot of a node in a flat batch. Events of the batch with the same snapshot share it.

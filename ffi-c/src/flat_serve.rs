@@ -8,6 +8,7 @@ use seafoam_core::{Group, Result};
 
 use crate::abi::Out;
 use crate::events::seafoam_events;
+use crate::submit::seafoam_message;
 
 /// Begins to serve, with limits for the requests in progress, or the default ones if both are 0.
 pub(crate) fn seafoam_flat_serve_begin(
@@ -28,6 +29,18 @@ pub(crate) fn seafoam_flat_serve_begin(
 /// Completes an event.
 pub(crate) fn seafoam_flat_serve_respond(group: &Group, id: u64, bytes: &[u8]) -> Result<()> {
     group.dispatcher().respond(id, bytes)
+}
+
+/// Sets the headers of the response to a request to those of a message.
+pub(crate) unsafe fn seafoam_flat_serve_headers(
+    group: &Group,
+    id: u64,
+    message: &seafoam_message,
+) -> Result<()> {
+    // SAFETY: the caller passes the pointers that the header describes.
+    let (_, headers) = unsafe { message.read() }?;
+    group.dispatcher().set_response_headers(id, headers);
+    Ok(())
 }
 
 /// Sends a part of a response, and gets whether the next one can follow immediately.

@@ -512,6 +512,19 @@ pub(crate) fn seafoam_group_set_max_requests(group: &Group, count: u32) -> Resul
     group.set_max_requests(count)
 }
 
+/// Changes how often this application exchanges its state with a random member.
+///
+/// The default is one minute. Members also exchange their state when one joins or leaves, and after
+/// a partition.
+///
+/// Threads: any.
+///
+/// Errors: `SEAFOAM_INVALID_CONFIG` for an interval below 0.1 s or above 24 h; `SEAFOAM_CONFLICT`
+/// if this application shares no state in the group; `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
+pub(crate) fn seafoam_group_set_state_interval(group: &Group, interval_millis: u64) -> Result<()> {
+    group.set_state_interval(Duration::from_millis(interval_millis))
+}
+
 /// Divides keys of work among the members that list them.
 ///
 /// A `SEAFOAM_EVENT_WORK` event reports the keys that this application gains and loses. Each member

@@ -5,6 +5,7 @@ use std::fmt::Write as _;
 use std::mem::{offset_of, size_of};
 
 use crate::flat::{seafoam_flat_batch, seafoam_flat_bytes, seafoam_flat_event, seafoam_flat_node};
+use crate::submit::seafoam_message;
 
 const BEGIN: &str = "\
 /* SPDX-License-Identifier: Apache-2.0 */
@@ -42,7 +43,8 @@ fn generated() -> String {
             version, events, events_at, event_size, nodes, nodes_at, node_size, length, bytes,
             node_bytes,
         }
-        seafoam_flat_event { kind, node, number, status, previous, text, bytes }
+        seafoam_flat_event { kind, node, number, status, previous, text, bytes, headers }
+        seafoam_message { size, bytes, length, headers, header_count }
         seafoam_flat_node {
             generation, age_millis, timestamp_millis, ping_millis, name, address, status_source,
             tags, incarnation, status, rank, port, emit_counter, datacenter, is_lighthouse,

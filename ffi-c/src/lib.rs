@@ -60,6 +60,7 @@ mod job;
 mod lock;
 mod run;
 mod serve;
+mod submit;
 mod task_records;
 mod tenure;
 

@@ -10,6 +10,7 @@ use seafoam_core::{Error, EventType, Group, GroupEvent, Result};
 use crate::abi::{NonConst, SharedData, UserData, lock, read_bytes};
 use crate::callback::no_function;
 use crate::event::seafoam_event;
+use crate::submit::read_headers;
 
 /// The result of one call of a `seafoam_handler`.
 pub struct seafoam_outcome {
@@ -87,6 +88,24 @@ pub(crate) unsafe fn seafoam_outcome_respond(
     let response = unsafe { read_bytes(bytes, length, "bytes") };
     *lock(&outcome.handled) =
         response.map(|bytes| Some(bytes.to_vec())).map_err(|error| Failure::new(error.to_string()));
+}
+
+/// Sets the headers of the response to a request. `headers` has the name and then the value of each of
+/// the `count` headers. Errors and streams have none.
+///
+/// Ownership: the strings are copied.
+/// Threads: any, until the handler returns.
+/// Errors: `SEAFOAM_INVALID_CONFIG` for a header that is not accepted; `SEAFOAM_PAYLOAD_TOO_LARGE`;
+/// `SEAFOAM_CONFLICT` if the event is no request.
+pub(crate) unsafe fn seafoam_outcome_set_headers(
+    outcome: &NonConst<seafoam_outcome>,
+    headers: *const *const c_char,
+    count: usize,
+) -> Result<()> {
+    let id = outcome.request.ok_or_else(|| Error::conflict("the event is no request"))?;
+    // SAFETY: the caller passes the pointers that the header describes.
+    outcome.dispatcher().set_response_headers(id, unsafe { read_headers(headers, count) }?);
+    Ok(())
 }
 
 /// Sends the next part of the response to a caller of `seafoam_group_stream`. Blocks while that

@@ -178,6 +178,19 @@ static inline char* line_of(const seafoam_event* event) {
   return strdup(line);
 }
 
+/* Appends the end of a line: the headers, or the sender in `lagged`. */
+static inline void add_ending(char* line, size_t size, const seafoam_event* event) {
+  const seafoam_node* sender = seafoam_event_sender(event);
+  if (seafoam_event_kind(event) == SEAFOAM_EVENT_LAGGED && sender != NULL) {
+    snprintf(line + strlen(line), size - strlen(line), " %s", seafoam_node_name(sender));
+  }
+  for (size_t i = 0; seafoam_event_header_name(event, i) != NULL; i++) {
+    const char* name = seafoam_event_header_name(event, i);
+    snprintf(line + strlen(line), size - strlen(line), "%c%s=%s", i == 0 ? ' ' : ',', name,
+             seafoam_event_header(event, name));
+  }
+}
+
 /* Adds the line of an event, or one for each key of work. */
 static inline void add_event(struct lines* lines, const seafoam_event* event) {
   char line[1100];
@@ -191,7 +204,13 @@ static inline void add_event(struct lines* lines, const seafoam_event* event) {
   }
   char* other = line_of(event);
   if (other != NULL) {
-    add_line(lines, other);
+    const size_t size = strlen(other) + 256;
+    char* whole = realloc(other, size);
+    if (whole == NULL) {
+      abort();
+    }
+    add_ending(whole, size, event);
+    add_line(lines, whole);
   }
 }
 

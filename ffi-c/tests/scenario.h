@@ -54,6 +54,7 @@ enum action {
   DO_REFUSE,
   DO_GROUP_OWNERS,
   DO_SET_MAX_REQUESTS,
+  DO_SET_STATE_INTERVAL,
   DO_SET_WEIGHT,
   DO_SHARE,
   DO_SHARE_EXCLUSIVELY,
@@ -109,6 +110,7 @@ struct step {
   const char* const* missing;
   const char* const* to;
   const char* subject;
+  const char* const* headers;     /* each name, and then its value */
   const struct setting* settings; /* all that a start sets, in order, or tags; ends with NULL */
   const char* payload; /* `filled` if the step says how long it is; ends with a zero otherwise */
   size_t payload_length;

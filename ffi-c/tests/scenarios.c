@@ -417,6 +417,49 @@ static void begin_request(struct run* run, const struct step* step, const seafoa
   }
 }
 
+/* Makes a step with headers, or `ask` with a subject. Neither has a shorter form. */
+static seafoam_code submit(struct run* run, const struct step* step, const struct stream* stream,
+                           seafoam_error** error) {
+  const seafoam_message message = {sizeof message, step->payload, step->payload_length,
+                                   step->headers, length_of(step->headers) / 2};
+  if (step->action == DO_REPLY) {
+    return seafoam_group_reply_message(stream->group, stream->asked, &message, error);
+  }
+  const char* name = step->subject != NULL ? step->subject : step->text;
+  const int32_t target = step->subject != NULL ? SEAFOAM_TO_SUBJECT
+                         : step->text != NULL  ? SEAFOAM_TO_MEMBER
+                         : step->to != NULL    ? SEAFOAM_TO_MEMBERS
+                                               : SEAFOAM_TO_ALL;
+  const int32_t awaited = step->action == DO_POST      ? SEAFOAM_AWAIT_NOTHING
+                          : step->action == DO_REQUEST ? SEAFOAM_AWAIT_ANSWER
+                          : step->action == DO_ASK     ? SEAFOAM_AWAIT_ANSWERS
+                          : step->action == DO_STREAM  ? SEAFOAM_AWAIT_PARTS
+                                                       : SEAFOAM_AWAIT_RECEIPT;
+  seafoam_call* call = NULL;
+  seafoam_code code = seafoam_group_submit(
+      stream->group, &message, target, name == NULL ? step->to : &name,
+      name == NULL ? length_of(step->to) : 1, awaited, limit_of(step), &call, error);
+  if (code != SEAFOAM_OK || step->action == DO_POST) {
+    return code;
+  }
+  seafoam_receipt* receipt = NULL;
+  if (step->action == DO_REQUEST) {
+    find_request(run, step->value)->call = call;
+    return code;
+  } else if (step->action == DO_ASK) {
+    code = seafoam_call_finish_events(call, &find_stream(run, step->value)->events, error);
+  } else if (step->action == DO_STREAM) {
+    code = seafoam_call_finish_events(call, &find_request(run, step->value)->parts, error);
+  } else if (step->action == DO_SEND) {
+    code = seafoam_call_finish(call, error);
+  } else if ((code = seafoam_call_finish_receipt(call, &receipt, error)) == SEAFOAM_OK) {
+    check_missing(run, step, receipt);
+  }
+  seafoam_receipt_free(receipt);
+  seafoam_call_free(call);
+  return code;
+}
+
 /* Cancels the request if it is still open. */
 static void end_request(struct request* request) {
   seafoam_call_free(request->call);
@@ -441,9 +484,13 @@ static seafoam_code answer(struct run* run, const struct step* step, seafoam_err
   seafoam_code code = seafoam_call_finish_event(request->call, &event, error);
   size_t length = 0;
   const uint8_t* bytes = seafoam_event_bytes(event, &length);
-  if (code == SEAFOAM_OK &&
-      (length != step->payload_length || memcmp(bytes, step->payload, length) != 0)) {
-    FAIL(run, "the answer is \"%.*s\"", (int)length, (const char*)bytes);
+  if (code == SEAFOAM_OK) {
+    char text[256];
+    snprintf(text, sizeof text, "%.*s", (int)length, (const char*)bytes);
+    add_ending(text, sizeof text, event);
+    if (strcmp(text, step->payload) != 0) {
+      FAIL(run, "the answer is \"%s\"", text);
+    }
   }
   seafoam_event_free(event);
   return code;
@@ -871,6 +918,9 @@ static seafoam_code make_in_group(struct run* run, const struct step* step, seaf
   const struct stream* stream = find_stream(run, step->stream);
   const seafoam_group* group = stream->group;
   size_t count = length_of(step->texts);
+  if (step->headers != NULL || (step->action == DO_ASK && step->subject != NULL)) {
+    return submit(run, step, stream, error);
+  }
   switch (step->action) {
   case DO_READY:
     return step->number < 0
@@ -920,6 +970,8 @@ static seafoam_code make_in_group(struct run* run, const struct step* step, seaf
     return group_owners(run, step, group, error);
   case DO_SET_MAX_REQUESTS:
     return seafoam_group_set_max_requests(group, (uint32_t)step->number, error);
+  case DO_SET_STATE_INTERVAL:
+    return seafoam_group_set_state_interval(group, (uint64_t)step->within_millis, error);
   case DO_SET_WEIGHT:
     return seafoam_group_set_weight(group, step->weight, error);
   case DO_SHARE:

@@ -88,6 +88,7 @@ class Tables:
             self.texts(step.get("missing")),
             self.texts(step.get("to")),
             quoted(step.get("subject")),
+            self.texts([text for pair in step.get("headers", {}).items() for text in pair] or None),
             settings,
             "filled" if "fill" in step else quoted(data),
             str(step.get("fill", len(data or b""))),

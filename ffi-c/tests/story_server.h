@@ -83,6 +83,13 @@ static void handle_request(void* data, const seafoam_event* event, seafoam_outco
   if (seafoam_event_kind(event) != SEAFOAM_EVENT_REQUEST) {
     return;
   }
+  const char* headers[8];
+  size_t count = 0;
+  for (; count < 4 && count < seafoam_event_headers_length(event); count++) {
+    headers[2 * count] = seafoam_event_header_name(event, count);
+    headers[2 * count + 1] = seafoam_event_header_value(event, count);
+  }
+  seafoam_outcome_set_headers(outcome, headers, count, NULL);
   struct server* server = data;
   size_t length = 0;
   const uint8_t* payload = seafoam_event_bytes(event, &length);

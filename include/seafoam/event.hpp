@@ -74,7 +74,17 @@ public:
   View bytes() const& noexcept { return sized(seafoam_event_bytes); }
   Copy bytes() const&& { return Copy(bytes()); }
 
-  /// Returns the node that sent a message or a request.
+  /// Returns the headers of a message, request or answer in a group. Other events have none.
+  Headers headers() const {
+    Headers all;
+    while (const char* name = seafoam_event_header_name(raw(), all.size())) {
+      all.emplace(name, seafoam_event_header_value(raw(), all.size()));
+    }
+    return all;
+  }
+
+  /// Returns the node that sent a message or a request. In a lagged event of a group, it is the
+  /// only member whose messages are missing, if that is known.
   std::optional<Node> sender() const { return node_of(seafoam_event_sender(raw())); }
 
   /// Returns the subject of a `subject_message`, `subject_request` or `presence` event.

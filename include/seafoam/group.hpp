@@ -127,22 +127,19 @@ public:
   /// Throws `timeout` if the call waits for that until its timeout, or for 30 s if it has none;
   /// `payload_too_large`; `busy` if the send queue for a member is full (64 MiB). Nothing was sent
   /// in these cases.
-  Receipt publish(Payload bytes) const {
-    return receipt(seafoam_group_publish, payload(bytes), bytes.size());
-  }
+  Receipt publish(const Message& bytes) const { return receipt(to_all(), bytes, no_timeout); }
 
   /// Sends a message to all other members, and waits up to `timeout` for every member, even if its
   /// program does not read.
-  Receipt publish(Payload bytes, Millis timeout) const {
-    return receipt(seafoam_group_publish_within, payload(bytes), bytes.size(),
-                   detail::millis(timeout));
+  Receipt publish(const Message& bytes, Millis timeout) const {
+    return receipt(to_all(), bytes, limited(timeout));
   }
 
   /// Sends a message as `publish` does, without waiting.
   ///
   /// Throws the same as `publish`.
-  void post(Payload bytes) const {
-    detail::must(seafoam_group_post, raw(), payload(bytes), bytes.size());
+  void post(const Message& bytes) const {
+    submit(to_all(), bytes, SEAFOAM_AWAIT_NOTHING, no_timeout);
   }
 
   /// Sends a message as `publish` does, but only to some members.
@@ -151,27 +148,22 @@ public:
   /// belong to a member of the group. With an empty list, it sends nothing.
   ///
   /// Throws the same as `publish`.
-  Receipt publish_to(const std::vector<std::string>& members, Payload bytes) const {
-    const detail::TextArray names("members", members);
-    return receipt(seafoam_group_publish_to, names.data(), names.size(), payload(bytes),
-                   bytes.size());
+  Receipt publish_to(const std::vector<std::string>& members, const Message& bytes) const {
+    return receipt(to_members(members), bytes, no_timeout);
   }
 
   /// Sends a message to the members with these names, and waits up to `timeout` for each, even if
   /// its program does not read.
-  Receipt publish_to(const std::vector<std::string>& members, Payload bytes, Millis timeout) const {
-    const detail::TextArray names("members", members);
-    return receipt(seafoam_group_publish_to_within, names.data(), names.size(), payload(bytes),
-                   bytes.size(), detail::millis(timeout));
+  Receipt publish_to(const std::vector<std::string>& members, const Message& bytes,
+                     Millis timeout) const {
+    return receipt(to_members(members), bytes, limited(timeout));
   }
 
   /// Sends a message as `publish_to` does, without waiting.
   ///
   /// Throws the same as `publish`.
-  void post_to(const std::vector<std::string>& members, Payload bytes) const {
-    const detail::TextArray names("members", members);
-    detail::must(seafoam_group_post_to, raw(), names.data(), names.size(), payload(bytes),
-                 bytes.size());
+  void post_to(const std::vector<std::string>& members, const Message& bytes) const {
+    submit(to_members(members), bytes, SEAFOAM_AWAIT_NOTHING, no_timeout);
   }
 
   /// Sends up to 64 MiB to one member, in order.
@@ -186,15 +178,16 @@ public:
   /// died or left; `timeout` if this node cannot reach the member for 10 s (the message can still
   /// arrive later); `not_available` if the member has joined the group only to send;
   /// `payload_too_large`; `busy` if the send queue for the member is full (64 MiB).
-  void send(const NodeArgument& node, Payload bytes) const {
-    detail::must(seafoam_group_send, raw(), node.c_str(), payload(bytes), bytes.size());
+  void send(const NodeArgument& node, const Message& bytes) const {
+    const Call call = submit(to_member(node), bytes, SEAFOAM_AWAIT_RECEIPT, no_timeout);
+    detail::must(seafoam_call_finish, call.get());
   }
 
   /// Sends a message to one member, and waits up to `timeout` for its program to have room. Throws
   /// `timeout` if there is none: the member can still get the message.
-  void send(const NodeArgument& node, Payload bytes, Millis timeout) const {
-    detail::must(seafoam_group_send_within, raw(), node.c_str(), payload(bytes), bytes.size(),
-                 detail::millis(timeout));
+  void send(const NodeArgument& node, const Message& bytes, Millis timeout) const {
+    const Call call = submit(to_member(node), bytes, SEAFOAM_AWAIT_RECEIPT, limited(timeout));
+    detail::must(seafoam_call_finish, call.get());
   }
 
   /// Sends a request to one member and returns its response.
@@ -208,8 +201,17 @@ public:
   /// `not_available` if the member's application rejected the request; `busy` if 16,384 requests to
   /// the member are still unanswered, or if the member is at the limit of `set_max_requests`; those
   /// of `send`.
-  std::string request(const NodeArgument& node, Payload bytes, Millis timeout) const {
-    return response(seafoam_group_request, node.c_str(), bytes, timeout);
+  std::string request(const NodeArgument& node, const Message& bytes, Millis timeout) const {
+    return *request_event(node, bytes, timeout).bytes();
+  }
+
+  /// Sends a request as `request` does, and returns the whole `answer` event with its headers.
+  ///
+  /// The argument `node` is a name, an address or a `Node`.
+  ///
+  /// Throws the same as `request`.
+  Event request_event(const NodeArgument& node, const Message& bytes, Millis timeout) const {
+    return answer(to_member(node), bytes, timeout);
   }
 
   /// Sends a request to one member, and yields the parts of its response.
@@ -226,10 +228,8 @@ public:
   /// Note: The handler sends the parts with `Request::send_part`.
   ///
   /// Throws the same as `request`.
-  [[nodiscard]] Parts stream(const NodeArgument& node, Payload bytes, Millis timeout) const {
-    return Parts(Events(detail::obtain<Events::Owned>(seafoam_group_stream, raw(), node.c_str(),
-                                                      payload(bytes), bytes.size(),
-                                                      detail::millis(timeout))));
+  [[nodiscard]] Parts stream(const NodeArgument& node, const Message& bytes, Millis timeout) const {
+    return Parts(answers(to_member(node), bytes, SEAFOAM_AWAIT_PARTS, timeout));
   }
 
   /// Sends a request to all other members, and yields their responses.
@@ -242,9 +242,8 @@ public:
   /// Note: The answers end with a `closed` event.
   ///
   /// Throws `timeout` if this node has not found its cluster in time; `payload_too_large`, `busy`.
-  [[nodiscard]] Events ask(Payload bytes, Millis timeout) const {
-    return Events(detail::obtain<Events::Owned>(seafoam_group_ask, raw(), payload(bytes),
-                                                bytes.size(), detail::millis(timeout)));
+  [[nodiscard]] Events ask(const Message& bytes, Millis timeout) const {
+    return answers(to_all(), bytes, SEAFOAM_AWAIT_ANSWERS, timeout);
   }
 
   /// Replies to a request or to an exchange of state.
@@ -258,8 +257,10 @@ public:
   /// the removed keys.
   ///
   /// Throws `payload_too_large`; `busy` if 64 MiB of responses are queued for that member.
-  void reply(std::uint64_t id, Payload bytes) const {
-    detail::must(seafoam_group_reply, raw(), id, payload(bytes), bytes.size());
+  void reply(std::uint64_t id, const Message& bytes) const {
+    bytes.lend([&](const seafoam_message* message) {
+      detail::must(seafoam_group_reply_message, raw(), id, message);
+    });
   }
 
   /// Rejects a request, an exchange of state, or work.
@@ -318,25 +319,21 @@ public:
   /// list members whose subscriptions this node did not know yet.
   ///
   /// Throws `invalid_config` for an invalid subject, or one with a wildcard; those of `publish`.
-  Receipt publish_subject(std::string_view subject, Payload bytes) const {
-    const detail::Text text("subject", subject);
-    return receipt(seafoam_group_publish_subject, text.c_str(), payload(bytes), bytes.size());
+  Receipt publish_subject(std::string_view subject, const Message& bytes) const {
+    return receipt(to_subject(subject), bytes, no_timeout);
   }
 
   /// Sends a message to the subscribers of a subject, and waits up to `timeout` for each, even if
   /// its application does not read.
-  Receipt publish_subject(std::string_view subject, Payload bytes, Millis timeout) const {
-    const detail::Text text("subject", subject);
-    return receipt(seafoam_group_publish_subject_within, text.c_str(), payload(bytes), bytes.size(),
-                   detail::millis(timeout));
+  Receipt publish_subject(std::string_view subject, const Message& bytes, Millis timeout) const {
+    return receipt(to_subject(subject), bytes, limited(timeout));
   }
 
   /// Sends a message as `publish_subject` does, without waiting.
   ///
   /// Throws the same as `publish_subject`.
-  void post_subject(std::string_view subject, Payload bytes) const {
-    const detail::Text text("subject", subject);
-    detail::must(seafoam_group_post_subject, raw(), text.c_str(), payload(bytes), bytes.size());
+  void post_subject(std::string_view subject, const Message& bytes) const {
+    submit(to_subject(subject), bytes, SEAFOAM_AWAIT_NOTHING, no_timeout);
   }
 
   /// Sends a request to one other subscriber of a subject, and returns its response.
@@ -348,9 +345,30 @@ public:
   /// subscriber rejected the request; `timeout` if the subscriber has died or did not respond in
   /// time; `invalid_config` for an invalid subject, or one with a wildcard; `payload_too_large`,
   /// `busy`.
-  std::string request_subject(std::string_view subject, Payload bytes, Millis timeout) const {
-    const detail::Text text("subject", subject);
-    return response(seafoam_group_request_subject, text.c_str(), bytes, timeout);
+  std::string request_subject(std::string_view subject, const Message& bytes,
+                              Millis timeout) const {
+    return *request_subject_event(subject, bytes, timeout).bytes();
+  }
+
+  /// Sends a request as `request_subject` does, and returns the whole `answer` event with its
+  /// member and headers.
+  ///
+  /// Throws the same as `request_subject`.
+  Event request_subject_event(std::string_view subject, const Message& bytes,
+                              Millis timeout) const {
+    return answer(to_subject(subject), bytes, timeout);
+  }
+
+  /// Sends a request as `ask` does, but only to the other members that have subscribed to a
+  /// subject.
+  ///
+  /// It is not an error if the subject has no subscribers. A member whose subscriptions do not
+  /// arrive in time is asked too.
+  ///
+  /// Throws `invalid_config` for an invalid subject, or one with a wildcard; those of `ask`.
+  [[nodiscard]] Events ask_subject(std::string_view subject, const Message& bytes,
+                                   Millis timeout) const {
+    return answers(to_subject(subject), bytes, SEAFOAM_AWAIT_ANSWERS, timeout);
   }
 
   /// Adds a presence entry of this node under a subject, or replaces its value.
@@ -452,6 +470,18 @@ public:
     detail::must(seafoam_group_set_max_requests, raw(), count);
   }
 
+  /// Changes how often this application exchanges its state with a random member.
+  ///
+  /// The default is one minute. Members also exchange their state when one joins or leaves, and
+  /// after a partition.
+  ///
+  /// Throws `invalid_config` for an interval below 0.1 s or above 24 h; `conflict` if this
+  /// application shares no state in the group.
+  void set_state_interval(Millis interval) const {
+    detail::must(seafoam_group_set_state_interval, raw(),
+                 static_cast<std::uint64_t>(limited(interval)));
+  }
+
   /// Divides keys of work among the members that list them.
   ///
   /// A `work` event reports the keys that this application gains and loses. Each member gets a
@@ -546,17 +576,52 @@ private:
     return Group(std::move(group), Events(Events::Owned(events)));
   }
 
-  template <class Publish, class... Arguments>
-  Receipt receipt(Publish call, Arguments... arguments) const {
-    return detail::receipt_of(
-        detail::obtain<detail::OwnedReceipt>(call, raw(), arguments...).get());
+  using Call = detail::Handle<seafoam_call, seafoam_call_free>;
+
+  struct Target {
+    std::int32_t kind;
+    detail::TextArray names;
+  };
+  static Target to_all() { return {SEAFOAM_TO_ALL, {"", {}}}; }
+  static Target to_member(const NodeArgument& node) {
+    return {SEAFOAM_TO_MEMBER, {"node", {node.c_str()}}};
+  }
+  static Target to_members(const std::vector<std::string>& members) {
+    return {SEAFOAM_TO_MEMBERS, {"members", members}};
+  }
+  static Target to_subject(std::string_view subject) {
+    return {SEAFOAM_TO_SUBJECT, {"subject", {std::string(subject)}}};
   }
 
-  template <class Send>
-  std::string response(Send call, const char* to, std::string_view bytes, Millis timeout) const {
-    const Event answer(detail::obtain<detail::OwnedEvent>(call, raw(), to, payload(bytes),
-                                                          bytes.size(), detail::millis(timeout)));
-    return std::string(answer.bytes().value_or(""));
+  /// Without a timeout, a message waits only briefly for a member, so `forever` needs a number.
+  static constexpr std::int64_t no_timeout = -1;
+  static std::int64_t limited(Millis timeout) noexcept {
+    return timeout == forever ? limits::wait_millis : detail::millis(timeout);
+  }
+
+  Call submit(const Target& to, const Message& bytes, std::int32_t awaited,
+              std::int64_t timeout) const {
+    return bytes.lend([&](const seafoam_message* message) {
+      return detail::obtain<Call>(seafoam_group_submit, raw(), message, to.kind, to.names.data(),
+                                  to.names.size(), awaited, timeout);
+    });
+  }
+
+  Receipt receipt(const Target& to, const Message& bytes, std::int64_t timeout) const {
+    const Call call = submit(to, bytes, SEAFOAM_AWAIT_RECEIPT, timeout);
+    return detail::receipt_of(
+        detail::obtain<detail::OwnedReceipt>(seafoam_call_finish_receipt, call.get()).get());
+  }
+
+  Event answer(const Target& to, const Message& bytes, Millis timeout) const {
+    const Call call = submit(to, bytes, SEAFOAM_AWAIT_ANSWER, limited(timeout));
+    return Event(detail::obtain<detail::OwnedEvent>(seafoam_call_finish_event, call.get()));
+  }
+
+  Events answers(const Target& to, const Message& bytes, std::int32_t awaited,
+                 Millis timeout) const {
+    const Call call = submit(to, bytes, awaited, limited(timeout));
+    return Events(detail::obtain<Events::Owned>(seafoam_call_finish_events, call.get()));
   }
 
   template <class Get>

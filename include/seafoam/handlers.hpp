@@ -23,6 +23,16 @@ public:
   std::optional<std::string_view> subject() const { return event_.subject(); }
   /// Returns the payload.
   std::string_view bytes() const { return *event_.bytes(); }
+  /// Returns the headers.
+  Headers headers() const { return event_.headers(); }
+
+  /// Sets the headers of the response. Errors and streams have none.
+  ///
+  /// Throws `invalid_config` for a header that is not accepted; `payload_too_large`.
+  void set_response_headers(const Headers& headers) const {
+    detail::must(seafoam_outcome_set_headers, outcome_, detail::texts_of(headers).data(),
+                 headers.size());
+  }
 
   /// Returns the time until the caller's timeout, or `nullopt` if it has none. It is zero once the
   /// caller has given up. Pass it on as the timeout of further calls.
@@ -86,6 +96,9 @@ struct Handlers {
   /// Returns the response to each request that has no other handler, with or without a subject. It
   /// can stream the response and notice a cancellation, and must be thread-safe.
   std::function<std::string(const Request& request)> any_request{};
+  /// Gets each event that has no other handler, except requests and states. It can read the headers
+  /// of a message, and the sender of a lagged event.
+  std::function<void(const Event& event)> any_event{};
 };
 
 namespace detail {
@@ -102,9 +115,9 @@ inline std::optional<std::string> handle(const Handlers& handlers, const Event& 
     handlers.subject_message(*event.sender(), *event.subject(), *event.bytes());
   } else if (kind == EventKind::subject_request && handlers.subject_request) {
     return handlers.subject_request(*event.sender(), *event.subject(), *event.bytes());
-  } else if ((kind == EventKind::request || kind == EventKind::subject_request) &&
-             handlers.any_request) {
-    return handlers.any_request(Request(event, outcome));
+  } else if (kind == EventKind::request || kind == EventKind::subject_request) {
+    return handlers.any_request ? std::optional(handlers.any_request(Request(event, outcome)))
+                                : std::nullopt;
   } else if (kind == EventKind::presence && handlers.presence) {
     const PresenceEntry entry{*event.node(), std::string(*event.subject()),
                               std::string(*event.key()), std::string(*event.value())};
@@ -120,6 +133,8 @@ inline std::optional<std::string> handle(const Handlers& handlers, const Event& 
     handlers.member(*event.node(), *event.joined());
   } else if (kind == EventKind::lagged && handlers.lagged) {
     handlers.lagged(*event.missed());
+  } else if (handlers.any_event) {
+    handlers.any_event(event);
   } else {
     return std::nullopt;
   }

@@ -56,12 +56,15 @@ struct MessageEvent {
   Node sender;
   /// See `Event::bytes`.
   std::string bytes;
+  /// See `Event::headers`.
+  Headers headers;
 
 private:
   friend class Event;
   explicit MessageEvent(const Event& event)
       : sender(event.sender().value()),
-        bytes(event.bytes().value()) {}
+        bytes(event.bytes().value()),
+        headers(event.headers()) {}
 };
 
 /// A leader was elected, or the leader was lost.
@@ -168,11 +171,14 @@ struct LaggedEvent {
   static constexpr EventKind kind = EventKind::lagged;
   /// See `Event::missed`.
   std::uint64_t missed;
+  /// See `Event::sender`.
+  std::optional<Node> sender;
 
 private:
   friend class Event;
   explicit LaggedEvent(const Event& event)
-      : missed(event.missed().value()) {}
+      : missed(event.missed().value()),
+        sender(event.sender()) {}
 };
 
 /// The cluster was closed. No event follows.
@@ -211,13 +217,16 @@ struct RequestEvent {
   std::uint64_t id;
   /// See `Event::bytes`.
   std::string bytes;
+  /// See `Event::headers`.
+  Headers headers;
 
 private:
   friend class Event;
   explicit RequestEvent(const Event& event)
       : sender(event.sender().value()),
         id(event.id().value_or(0)),
-        bytes(event.bytes().value()) {}
+        bytes(event.bytes().value()),
+        headers(event.headers()) {}
 };
 
 /// A member of a group responded to a request, or cannot.
@@ -229,13 +238,16 @@ struct AnswerEvent {
   std::string bytes;
   /// See `Event::error`.
   std::optional<Error> error;
+  /// See `Event::headers`.
+  Headers headers;
 
 private:
   friend class Event;
   explicit AnswerEvent(const Event& event)
       : node(event.node().value()),
         bytes(event.bytes().value()),
-        error(event.error()) {}
+        error(event.error()),
+        headers(event.headers()) {}
 };
 
 /// A group exchanges the state of its members.
@@ -286,13 +298,16 @@ struct SubjectMessageEvent {
   std::string subject;
   /// See `Event::bytes`.
   std::string bytes;
+  /// See `Event::headers`.
+  Headers headers;
 
 private:
   friend class Event;
   explicit SubjectMessageEvent(const Event& event)
       : sender(event.sender().value()),
         subject(event.subject().value()),
-        bytes(event.bytes().value()) {}
+        bytes(event.bytes().value()),
+        headers(event.headers()) {}
 };
 
 /// Another member of a group sent a request to a subject.
@@ -306,6 +321,8 @@ struct SubjectRequestEvent {
   std::string subject;
   /// See `Event::bytes`.
   std::string bytes;
+  /// See `Event::headers`.
+  Headers headers;
 
 private:
   friend class Event;
@@ -313,7 +330,8 @@ private:
       : sender(event.sender().value()),
         id(event.id().value_or(0)),
         subject(event.subject().value()),
-        bytes(event.bytes().value()) {}
+        bytes(event.bytes().value()),
+        headers(event.headers()) {}
 };
 
 /// A watched presence entry was added, changed or removed.

@@ -23,6 +23,8 @@ using Millis = std::chrono::milliseconds;
 inline constexpr Millis forever = Millis::max();
 /// Tags of a member: pairs of names and values.
 using Tags = std::map<std::string, std::string>;
+/// Names and values that travel beside a payload in a group, such as the context of a trace.
+using Headers = std::map<std::string, std::string>;
 
 /// A set of event kinds. The empty set selects all kinds.
 class EventKinds {
@@ -165,6 +167,15 @@ private:
   std::vector<Text> texts_; // reserved at once: a text that moved would leave its pointer behind
   std::vector<const char*> pointers_;
 };
+
+/// Returns the name and then the value of each header.
+inline TextArray texts_of(const Headers& headers) {
+  std::vector<std::string> texts;
+  for (const auto& [name, value] : headers) {
+    texts.insert(texts.end(), {name, value});
+  }
+  return {"headers", texts};
+}
 
 /// Accepts only a `bool`, and no type that converts to `bool`, such as the string "false".
 class Flag {

@@ -87,6 +87,15 @@ function map(name, value) {
   return { ...value }
 }
 
+/** Returns the name and then the value of each header, or undefined without any. */
+function headers(value) {
+  if (value === undefined) return undefined
+  // The entries of a `Map` or of `Headers` are no properties, so they would be lost.
+  const isIterable = typeof value === 'object' && typeof value?.[Symbol.iterator] === 'function'
+  const pairs = isIterable && !Array.isArray(value) ? Object.fromEntries(value) : value
+  return Object.entries(map('headers', pairs)).flat()
+}
+
 /** Returns an object of options. Rejects keys that are not in `keys`. */
 function options(value, keys) {
   if (value === undefined) return {}
@@ -126,6 +135,7 @@ module.exports = {
   signal,
   word,
   map,
+  headers,
   options,
   optionalNumber,
   onlySignal,

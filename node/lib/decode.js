@@ -19,6 +19,7 @@ const {
   BYTES_AT,
   BYTES_LENGTH,
   EVENT_BYTES,
+  EVENT_HEADERS,
   EVENT_KIND,
   EVENT_NODE,
   EVENT_NUMBER,
@@ -62,6 +63,8 @@ const RANGES_END = NODE_TAGS + SIZE_OF_BYTES
 
 /** The metadata of nodes that have none. */
 const NO_META = Buffer.alloc(0)
+
+const NO_HEADERS = Object.freeze({})
 
 /** A buffer with one or more batches, and what they share. */
 class Block {
@@ -149,6 +152,16 @@ class Batch {
     return this.block.buffer.toString('utf8', this.start + from, this.start + to)
   }
 
+  /** Returns the headers of the event whose record is at this offset. NUL follows each name and each value. */
+  headers(at) {
+    if (this.u32(at + EVENT_HEADERS + BYTES_LENGTH) === 0) return NO_HEADERS
+    const texts = this.text(at + EVENT_HEADERS).split('\0')
+    const pairs = Array.from({ length: texts.length >> 1 }, (_, index) =>
+      texts.slice(2 * index, 2 * index + 2),
+    )
+    return Object.freeze(Object.fromEntries(pairs))
+  }
+
   /** Returns the node whose index is at this offset, or null if there is none. */
   node(at) {
     const index = this.u32(at)
@@ -187,7 +200,12 @@ class Batch {
     // Frequent kinds have their own code, which is faster than `readEvent`.
     if (kind === BROADCAST) return readBroadcast(this, at)
     if (kind === MESSAGE)
-      return { type: 'message', sender: this.node(at + EVENT_NODE), bytes: this.bytes(at + EVENT_BYTES) }
+      return {
+        type: 'message',
+        sender: this.node(at + EVENT_NODE),
+        bytes: this.bytes(at + EVENT_BYTES),
+        headers: this.headers(at),
+      }
     if (kind === SUBJECT_MESSAGE) {
       const subject = this.text(at + EVENT_TEXT)
       return {
@@ -195,6 +213,7 @@ class Batch {
         sender: this.node(at + EVENT_NODE),
         subject,
         bytes: this.bytes(at + EVENT_BYTES),
+        headers: this.headers(at),
       }
     }
     if (kind === REQUEST)
@@ -203,10 +222,12 @@ class Batch {
         sender: this.node(at + EVENT_NODE),
         id: this.u64(at + EVENT_NUMBER),
         bytes: this.bytes(at + EVENT_BYTES),
+        headers: this.headers(at),
       }
     if (kind === ANSWER) {
       const node = this.node(at + EVENT_NODE)
-      return withError({ type: 'answer', node, bytes: this.bytes(at + EVENT_BYTES), error: null }, this, at)
+      const bytes = this.bytes(at + EVENT_BYTES)
+      return withError({ type: 'answer', node, bytes, error: null, headers: this.headers(at) }, this, at)
     }
     if (kind === PRESENCE) return readPresence(this, at)
     return eventKinds[kind] && readEvent(this, at, eventKinds[kind])
@@ -275,6 +296,9 @@ function readEvent(batch, at, { word: type, fields }) {
         break
       case 'bytes':
         event[name] = batch.bytes(at + EVENT_BYTES)
+        break
+      case 'map of text to text':
+        event[name] = batch.headers(at)
         break
       case 'list of text':
         event[name] = batch.u32(names + BYTES_LENGTH) === 0 ? [] : batch.text(names).split('\n')

@@ -13,6 +13,11 @@ const { Server, entryOf } = require('./serve.js')
 const READY_MILLIS = 30_000
 const ANSWER_MILLIS = 5_000
 
+const SEND_OPTIONS = ['timeoutMillis', 'signal', 'headers']
+const ASK_OPTIONS = ['subject', ...SEND_OPTIONS]
+const PUBLISH_OPTIONS = ['to', ...ASK_OPTIONS]
+const POST_OPTIONS = ['to', 'subject', 'headers']
+
 const HANDLERS = [
   'message',
   'request',
@@ -78,8 +83,7 @@ class Group {
     try {
       const bytes = args.bytes('payload', payload)
       if (options === undefined) return this.#outbox.publish(bytes, this.publish)
-      const { to, subject, ...others } = args.options(options, ['to', 'subject', 'timeoutMillis', 'signal'])
-      const given = { to: receivers(to, subject), ...waitOptions(others) }
+      const given = sendOptions(options, PUBLISH_OPTIONS)
       return this.#outbox.publishNow(bytes, this.publish, given)
     } catch (error) {
       return Promise.reject(error)
@@ -88,52 +92,70 @@ class Group {
 
   post(payload, options) {
     const bytes = args.bytes('payload', payload)
-    const { to, subject } = args.options(options, ['to', 'subject'])
-    const target = receivers(to, subject)
+    const { to, headers } = sendOptions(options, POST_OPTIONS)
     this.#outbox.pass()
-    run(this.post, () => this.#native.post(bytes, target))
+    run(this.post, () => this.#native.post(bytes, to, headers))
   }
 
   async send(node, payload, options) {
     const name = args.nodeName(node)
     const bytes = args.bytes('payload', payload)
-    const { timeout, signal } = waitOptions(options)
+    const { timeout, signal, headers } = sendOptions(options, SEND_OPTIONS)
     this.#outbox.pass()
-    await this.#complete(this.send, () => this.#native.send(name, bytes, timeout), signal)
+    await this.#complete(this.send, () => this.#native.send(name, bytes, timeout, headers), signal)
   }
 
   async request(node, payload, options) {
-    const name = args.nodeName(node)
+    return this.#request(this.request, args.nodeName(node), false, payload, options)
+  }
+
+  async requestSubject(subject, payload, options) {
+    return this.#request(this.requestSubject, args.text('subject', subject), true, payload, options)
+  }
+
+  #request(from, name, isSubject, payload, options) {
     const bytes = args.bytes('payload', payload)
-    const { timeout, signal } = args.wait(options, ANSWER_MILLIS)
-    const call = () => this.#native.request(name, bytes, timeout)
+    const { timeout = ANSWER_MILLIS, signal, headers } = sendOptions(options, SEND_OPTIONS)
     this.#outbox.pass()
-    return this.#complete(this.request, call, signal)
+    return this.#complete(from, () => this.#native.request(name, isSubject, bytes, timeout, headers), signal)
+  }
+
+  async requestEvent(node, payload, options) {
+    return this.#requestEvent(this.requestEvent, args.nodeName(node), false, payload, options)
+  }
+
+  async requestSubjectEvent(subject, payload, options) {
+    return this.#requestEvent(this.requestSubjectEvent, args.text('subject', subject), true, payload, options)
+  }
+
+  async #requestEvent(from, name, isSubject, payload, options) {
+    const bytes = args.bytes('payload', payload)
+    const { timeout = ANSWER_MILLIS, signal, headers } = sendOptions(options, SEND_OPTIONS)
+    const call = () => this.#native.requestEvent(name, isSubject, bytes, timeout, headers)
+    const [answer] = await Array.fromAsync(answers(this.#open(from, call, signal)))
+    if (answer.failure) throw answer.failure
+    return answer
   }
 
   stream(node, payload, options) {
     const name = args.nodeName(node)
     const bytes = args.bytes('payload', payload)
-    const { timeout, signal } = args.wait(options, Infinity)
-    this.#outbox.pass()
-    const events = run(this.stream, () => this.#native.stream(name, bytes, timeout))
-    return new Parts(new EventStream(keeping(this, events), signal))
+    const { timeout = Infinity, signal, headers } = sendOptions(options, SEND_OPTIONS)
+    return new Parts(
+      this.#open(this.stream, () => this.#native.stream(name, bytes, timeout, headers), signal),
+    )
   }
 
   ask(payload, options) {
     const bytes = args.bytes('payload', payload)
-    const { timeout, signal } = args.wait(options, ANSWER_MILLIS)
-    this.#outbox.pass()
-    const events = run(this.ask, () => this.#native.ask(bytes, timeout))
-    return answers(new EventStream(keeping(this, events), signal))
+    const { to, timeout = ANSWER_MILLIS, signal, headers } = sendOptions(options, ASK_OPTIONS)
+    return answers(this.#open(this.ask, () => this.#native.ask(to, bytes, timeout, headers), signal))
   }
 
-  async requestSubject(subject, payload, options) {
-    const bytes = args.bytes('payload', payload)
-    const { timeout = ANSWER_MILLIS, signal } = waitOptions(options)
-    const call = () => this.#native.requestSubject(args.text('subject', subject), bytes, timeout)
+  /** Sends a request whose responses arrive as events. */
+  #open(from, call, signal) {
     this.#outbox.pass()
-    return this.#complete(this.requestSubject, call, signal)
+    return new EventStream(keeping(this, run(from, call)), signal)
   }
 
   async subscribe(subject, options) {
@@ -176,9 +198,10 @@ class Group {
     run(this.unwatchPresence, () => this.#native.unwatchPresence(args.text('subject', subject)))
   }
 
-  reply(id, payload) {
+  reply(id, payload, options) {
     const bytes = args.bytes('payload', payload)
-    run(this.reply, () => this.#native.reply(args.number('id', id), bytes))
+    const { headers } = sendOptions(options, ['headers'])
+    run(this.reply, () => this.#native.reply(args.number('id', id), bytes, headers))
   }
 
   refuse(id, reason) {
@@ -204,6 +227,11 @@ class Group {
 
   setMaxRequests(count) {
     run(this.setMaxRequests, () => this.#native.setMaxRequests(args.number('count', count)))
+  }
+
+  setStateInterval(intervalMillis) {
+    const millis = args.number('intervalMillis', intervalMillis)
+    run(this.setStateInterval, () => this.#native.setStateInterval(millis))
   }
 
   share(keys, weight) {
@@ -310,10 +338,15 @@ function receivers(to, subject) {
   return subject
 }
 
-/** Returns the options of a call that waits for members only if it has a timeout. */
-function waitOptions(options) {
-  const { timeoutMillis, signal } = args.options(options, ['timeoutMillis', 'signal'])
-  return { timeout: args.optionalNumber('timeoutMillis', timeoutMillis), signal: args.signal(signal) }
+/** Checks the options of a call that sends. `keys` lists those that it takes. */
+function sendOptions(options, keys) {
+  const { to, subject, timeoutMillis, signal, headers } = args.options(options, keys)
+  return {
+    to: receivers(to, subject),
+    timeout: args.optionalNumber('timeoutMillis', timeoutMillis ?? undefined),
+    signal: args.signal(signal),
+    headers: args.headers(headers),
+  }
 }
 
 /** Yields the answers of a request, and throws if some are missing. */

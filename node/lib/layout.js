@@ -2,11 +2,20 @@
 
 'use strict'
 
-// The layout of a flat batch, which include/seafoam.h documents.
+// The layout of a flat batch and other numbers, which include/seafoam.h documents.
 // `NODE_PORT` is the offset of `port` in `seafoam_flat_node`, in bytes.
 
 exports.FLAT_VERSION = 1
 exports.FLAT_ANY_EVENT_BYTES = 131072
+exports.TO_ALL = 0
+exports.TO_MEMBER = 1
+exports.TO_MEMBERS = 2
+exports.TO_SUBJECT = 3
+exports.AWAIT_NOTHING = 0
+exports.AWAIT_RECEIPT = 1
+exports.AWAIT_ANSWER = 2
+exports.AWAIT_ANSWERS = 3
+exports.AWAIT_PARTS = 4
 exports.BYTES_AT = 0
 exports.BYTES_LENGTH = 4
 exports.SIZE_OF_BYTES = 8
@@ -28,7 +37,8 @@ exports.EVENT_STATUS = 16
 exports.EVENT_PREVIOUS = 20
 exports.EVENT_TEXT = 24
 exports.EVENT_BYTES = 32
-exports.SIZE_OF_EVENT = 40
+exports.EVENT_HEADERS = 40
+exports.SIZE_OF_EVENT = 48
 exports.NODE_GENERATION = 0
 exports.NODE_AGE_MILLIS = 8
 exports.NODE_TIMESTAMP_MILLIS = 16

@@ -43,9 +43,9 @@ class Outbox {
   }
 
   /** Publishes a message by itself, after the collected ones. `to` is a subject or a list of names. */
-  async publishNow(bytes, from, { to, timeout, signal } = {}) {
+  async publishNow(bytes, from, { to, timeout, signal, headers } = {}) {
     this.pass()
-    const call = () => this.#native.publish(bytes, to, timeout)
+    const call = () => this.#native.publish(bytes, to, timeout, headers)
     return receiptOf(await this.#send(call, callSite(from), signal), 0)
   }
 

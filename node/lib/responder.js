@@ -18,9 +18,15 @@ class RequestContext {
   #native
   #id
 
-  constructor(native, id) {
+  constructor(native, { id, headers }) {
     this.#native = native
     this.#id = id
+    this.headers = headers
+  }
+
+  setResponseHeaders(headers) {
+    const texts = args.headers(headers)
+    run(this.setResponseHeaders, () => this.#native.setResponseHeaders(this.#id, texts))
   }
 
   get remainingMillis() {
@@ -99,7 +105,7 @@ class Responder {
     if (handler === undefined) return this.#native.reject(id)
     // The request can have waited in a batch, behind a handler that blocked the event loop.
     if (this.#native.isCancelled(id)) return this.#native.decline(id)
-    const context = new RequestContext(this.#native, id)
+    const context = new RequestContext(this.#native, event)
     try {
       const response =
         subject === undefined ? handler(sender, bytes, context) : handler(sender, subject, bytes, context)

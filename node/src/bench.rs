@@ -188,8 +188,8 @@ fn group_samples(node: &Arc<Node>) -> Vec<GroupEvent> {
     let node = || Arc::clone(node);
     vec![
         GroupEvent::Member { node: node(), joined: true },
-        GroupEvent::Request { sender: node(), id: 5, bytes: Arc::from(&b"?"[..]) },
-        GroupEvent::Answer { node: node(), bytes: Arc::from(&b"!"[..]), error: None },
+        GroupEvent::Request { sender: node(), id: 5, bytes: (*b"?").into() },
+        GroupEvent::Answer { node: node(), bytes: (*b"!").into(), error: None },
         GroupEvent::State {
             node: Some(node()),
             id: 6,

@@ -159,7 +159,7 @@ testWithNode('every call of the keyring, here and in the declarations', async (o
 
 testWithNode('every call of a group, here and in the declarations', async (one) => {
   const group = one.group('parity')
-  const ofLanguage = ['constructor', 'serve']
+  const ofLanguage = ['constructor', 'serve', 'requestEvent', 'requestSubjectEvent']
   const calls = namesOf(manifest.group_calls)
   const made = Object.getOwnPropertyNames(Object.getPrototypeOf(group))
   assert.deepEqual(sorted(made.filter((name) => !ofLanguage.includes(name))), sorted(calls))

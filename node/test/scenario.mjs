@@ -31,6 +31,13 @@ const infoLine = ({ name, entries, bytes, maxBytes, copies, hasCopy, resets, pro
 const codeOf = (error) => error.split(':')[0]
 const namesOf = (nodes) => nodes.map(({ name }) => name)
 
+/** The end of a line: the headers, or the sender in `lagged`. */
+function endingOf({ type, sender, headers = {} }) {
+  const pairs = Object.entries(headers).map((pair) => pair.join('='))
+  const ending = type === 'lagged' ? sender?.name : pairs.sort().join(',')
+  return ending ? ` ${ending}` : ''
+}
+
 /** An event as the list writes it, or null for kinds that it leaves out. Work has a line for each key. */
 function lineOf(event) {
   switch (event.type) {
@@ -141,7 +148,7 @@ class Stream {
     this.#ended = answer.done
     if (answer.done) return false
     this.asked = answer.value.id ?? this.asked
-    const line = lineOf(answer.value)
+    const line = lineOf(answer.value)?.concat(endingOf(answer.value)) ?? null
     if (line !== null) this.lines.push(...line.split('\n'))
     return true
   }
@@ -266,7 +273,7 @@ export class Run {
       ready: () => (group ?? node).ready(step.members, step.valid ? { ...limit, valid: true } : limit),
       healthy: () => assert.deepEqual(namesOf(node.healthyNodes()), step.names),
       broadcast: () => node.broadcast(payload(step)),
-      send: () => (group ?? node).send(step.target, payload(step)),
+      send: () => (group ?? node).send(step.target, payload(step), step.headers && { headers: step.headers }),
       join_group: () => {
         const { shares_state: sharesState, reads, weight } = step
         const joined = node.group(step.group, { sharesState, reads, weight })
@@ -276,9 +283,10 @@ export class Run {
       owner: () => assert.equal(group.owner(step.key)?.name, step.target),
       answer: async () => assert.equal(String(await this.#requests.get(step.on)), step.text),
       ask: () => {
-        this.#streams.set(step.as, new Stream(withEnd(group.ask(payload(step), limit))))
+        const options = { ...limit, subject: step.subject, headers: step.headers }
+        this.#streams.set(step.as, new Stream(withEnd(group.ask(payload(step), options))))
       },
-      reply: () => group.reply(this.#streams.get(step.on).asked, payload(step)),
+      reply: () => group.reply(this.#streams.get(step.on).asked, payload(step), { headers: step.headers }),
       refuse: () => group.refuse(this.#streams.get(step.on).asked, step.text),
       group_owners: () => {
         const owners = group.owners(step.key, step.members, { nearestFirst: step.nearest_first })
@@ -286,6 +294,7 @@ export class Run {
         assert.deepEqual(names, step.names)
       },
       set_max_requests: () => group.setMaxRequests(step.members),
+      set_state_interval: () => group.setStateInterval(step.within_millis),
       set_weight: () => group.setWeight(step.weight),
       share: () => group.share(step.keys),
       share_exclusively: () => group.shareExclusively(step.keys),
@@ -392,15 +401,17 @@ export class Run {
   }
 
   #sendingSteps(group, step) {
-    const { to, subject, within_millis: timeoutMillis } = step
+    const { to, subject, headers, within_millis: timeoutMillis } = step
     return {
       publish: async () => {
         const options =
-          (to ?? subject ?? timeoutMillis) === undefined ? undefined : { to, subject, timeoutMillis }
+          (to ?? subject ?? timeoutMillis ?? headers) === undefined
+            ? undefined
+            : { to, subject, timeoutMillis, headers }
         const { missing } = await group.publish(payload(step), options)
         assert.deepEqual(namesOf(missing), step.missing ?? [])
       },
-      post: () => group.post(payload(step), { to, subject }),
+      post: () => group.post(payload(step), { to, subject, headers }),
       subscribe_subject: () => group.subscribe(subject),
       unsubscribe_subject: () => group.unsubscribe(subject),
       announce: () => group.announce(subject, step.key, payload(step)),
@@ -413,20 +424,23 @@ export class Run {
   }
 
   #requestSteps(group, step, limit) {
-    const { subject } = step
+    const { subject, headers } = step
     const handler = this.#handlers.get(step.on)
     return {
       request: () => {
-        const call = subject === undefined ? 'request' : 'requestSubject'
+        const call = `request${subject ? 'Subject' : ''}${headers ? 'Event' : ''}`
         const controller = new AbortController()
-        const options = { ...limit, signal: controller.signal }
-        const answer = group[call](subject ?? step.target, payload(step), options)
+        const options = { ...limit, headers, signal: controller.signal }
+        const response = group[call](subject ?? step.target, payload(step), options)
+        const answer = headers ? response.then((event) => event.bytes + endingOf(event)) : response
         answer.catch(() => {}) // the step `answer` reports it
         this.#requests.set(step.as, answer)
         this.#cancellers.set(step.as, () => controller.abort())
       },
       stream: () => {
-        const parts = new Promise((resolve) => resolve(group.stream(step.target, payload(step), limit)))
+        const parts = new Promise((resolve) =>
+          resolve(group.stream(step.target, payload(step), { ...limit, headers })),
+        )
         parts.catch(() => {}) // the step `parts` reports it
         this.#parts.set(step.as, parts)
         this.#cancellers.set(step.as, async () => (await parts).return())

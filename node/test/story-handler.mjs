@@ -21,7 +21,9 @@ export class StoryHandler {
     return this.#states.get(payload) ?? 'none'
   }
 
-  async #handle(bytes, { signal, remainingMillis }) {
+  async #handle(bytes, context) {
+    const { signal, remainingMillis } = context
+    context.setResponseHeaders(context.headers)
     const payload = bytes.toString()
     const end = () => this.#states.set(payload, signal.aborted ? 'stopped' : 'ended')
     this.#states.set(payload, 'begun')

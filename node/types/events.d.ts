@@ -52,6 +52,8 @@ export interface MessageEvent {
    * time, copy it with `Buffer.from(bytes)`, so that it does not keep the batch in memory.
    */
   readonly bytes: Buffer
+  /** The headers. Only messages in a group have any. */
+  readonly headers: Readonly<Record<string, string>>
 }
 
 /** A leader was elected, or the leader was lost. */
@@ -132,6 +134,8 @@ export interface LaggedEvent {
   readonly type: 'lagged'
   /** Number of missing events, or 0 if it is unknown because the node was cut off. */
   readonly missed: number
+  /** In a group, the only member whose messages are missing. Null if that is not known. */
+  readonly sender: Node | null
 }
 
 /** A member joined a group of this program, or left it or died. */
@@ -154,6 +158,8 @@ export interface RequestEvent {
   readonly id: number
   /** The payload, as a view into the memory of a whole batch of events. */
   readonly bytes: Buffer
+  /** The headers. */
+  readonly headers: Readonly<Record<string, string>>
 }
 
 /** A member of a group answered a request, or cannot. */
@@ -166,6 +172,8 @@ export interface AnswerEvent {
   readonly bytes: Buffer
   /** Reason if there is no answer, as `code: message`. Otherwise null. */
   readonly error: string | null
+  /** The headers. */
+  readonly headers: Readonly<Record<string, string>>
   /** The same reason as an error, if there is one. */
   readonly failure?: SeafoamError
 }
@@ -216,6 +224,8 @@ export interface SubjectMessageEvent {
   readonly subject: string
   /** The payload. */
   readonly bytes: Buffer
+  /** The headers. */
+  readonly headers: Readonly<Record<string, string>>
 }
 
 /** Another member sent a request to a subject, and this subscriber was chosen to respond. */
@@ -230,6 +240,8 @@ export interface SubjectRequestEvent {
   readonly subject: string
   /** The payload. */
   readonly bytes: Buffer
+  /** The headers. */
+  readonly headers: Readonly<Record<string, string>>
 }
 
 /** A watched presence entry has appeared, changed or vanished. */

@@ -56,6 +56,18 @@ export interface GroupWaitOptions extends WaitOptions {
   timeoutMillis?: number | undefined
 }
 
+/** Names and values that travel beside a payload, such as the context of a trace. */
+export type HeadersArgument = Readonly<Record<string, string>> | Map<string, string>
+
+/** Options of all calls that send. */
+export interface HeaderOptions {
+  /** The headers, which have at most 16 KiB together. A member of 0.7.0 gets only the payload. */
+  headers?: HeadersArgument | undefined
+}
+
+/** Options of calls that send, and wait for other members. */
+export type SendOptions = GroupWaitOptions & HeaderOptions
+
 /** Options of `Group.serve`. */
 export interface ServeOptions extends WaitOptions {
   /** Whether the exception of a function other than `request` ends `serve`. Default: false. */
@@ -83,6 +95,10 @@ export interface RequestContext {
   readonly signal: AbortSignal
   /** The time until the caller's timeout: 0 once it has given up, and `Infinity` if it has none. */
   readonly remainingMillis: number
+  /** The headers of the request. */
+  readonly headers: Readonly<Record<string, string>>
+  /** Sets the headers of the response. Errors and streams have none. */
+  setResponseHeaders(headers: HeadersArgument): void
 }
 
 /** What a request handler returns: a payload, or the parts of a response to `stream`, such as a generator. */
@@ -103,13 +119,15 @@ export interface Parts extends AsyncIterableIterator<Buffer> {
 /** Functions that `Group.serve` calls. They can be asynchronous. */
 export interface GroupHandlers {
   /** Receives a message. */
-  message?: ((sender: Node, bytes: Buffer) => unknown) | undefined
+  message?: ((sender: Node, bytes: Buffer, event: MessageEvent) => unknown) | undefined
   /** Returns the response to a request. An exception becomes the error of the member that asked. */
   request?:
     | ((sender: Node, bytes: Buffer, context: RequestContext) => HandlerResponse | Promise<HandlerResponse>)
     | undefined
   /** Receives a message to a subject. */
-  subjectMessage?: ((sender: Node, subject: string, bytes: Buffer) => unknown) | undefined
+  subjectMessage?:
+    | ((sender: Node, subject: string, bytes: Buffer, event: SubjectMessageEvent) => unknown)
+    | undefined
   /** Returns the response to a request to a subject. Otherwise like `request`. */
   subjectRequest?:
     | ((
@@ -133,7 +151,7 @@ export interface GroupHandlers {
    * Receives the number of messages that this program missed, because it did not read for too long or was cut
    * off. 0: an unknown number. Without this function, `serve` logs a warning.
    */
-  lagged?: ((missed: number) => unknown) | undefined
+  lagged?: ((missed: number, event: LaggedEvent) => unknown) | undefined
 }
 
 /**
@@ -223,10 +241,21 @@ export interface Group {
    */
   setMaxRequests(count: number): void
   /**
+   * Changes how often this application exchanges its state with a random member.
+   *
+   * The default is one minute. Members also exchange their state when one joins or leaves, and
+   * after a partition.
+   *
+   * @throws {SeafoamError} `invalid_config` for an interval below 0.1 s or above 24 h; `conflict`
+   * if this application shares no state in the group.
+   */
+  setStateInterval(intervalMillis: number): void
+  /**
    * Sends up to 64 MiB to all other members, in order, and returns a receipt.
    *
    * With `to`, only the listed members get the message; this node and nodes outside of the group
-   * are skipped. With `subject`, only the subscribers of that subject get the message.
+   * are skipped. With `subject`, only the subscribers of that subject get the message. `headers`
+   * travel beside the payload.
    *
    * The call applies backpressure: it completes when each member has queued the message for its
    * application, or has died or left. The call waits only 0.1 s for a member whose application is
@@ -243,7 +272,7 @@ export interface Group {
    * it has none; `payload_too_large`; `busy` if the send queue for a member is full (64 MiB).
    * Nothing was sent in these cases.
    */
-  publish(payload: string | Uint8Array, options?: GroupWaitOptions & RecipientOptions): Promise<Receipt>
+  publish(payload: string | Uint8Array, options?: SendOptions & RecipientOptions): Promise<Receipt>
   /**
    * Sends a message as `publish` does, without waiting.
    *
@@ -252,7 +281,7 @@ export interface Group {
    *
    * @throws {SeafoamError} the same as `publish`.
    */
-  post(payload: string | Uint8Array, options?: RecipientOptions): void
+  post(payload: string | Uint8Array, options?: RecipientOptions & HeaderOptions): void
   /**
    * Sends up to 64 MiB to one member, in order.
    *
@@ -270,7 +299,7 @@ export interface Group {
    * joined the group only to send; `payload_too_large`; `busy` if the send queue for the member is
    * full (64 MiB).
    */
-  send(node: NodeArgument, payload: string | Uint8Array, options?: GroupWaitOptions): Promise<void>
+  send(node: NodeArgument, payload: string | Uint8Array, options?: SendOptions): Promise<void>
   /**
    * Sends a request to one member and returns its response.
    *
@@ -284,7 +313,15 @@ export interface Group {
    * 16,384 requests to the member are still unanswered, or if the member is at the limit of
    * `setMaxRequests`; those of `send`.
    */
-  request(node: NodeArgument, payload: string | Uint8Array, options?: GroupWaitOptions): Promise<Buffer>
+  request(node: NodeArgument, payload: string | Uint8Array, options?: SendOptions): Promise<Buffer>
+  /**
+   * Sends a request as `request` does, and returns the whole `answer` event with its headers.
+   *
+   * The argument `node` is a name, an address or a `Node`.
+   *
+   * @throws {SeafoamError} the same as `request`.
+   */
+  requestEvent(node: NodeArgument, payload: string | Uint8Array, options?: SendOptions): Promise<AnswerEvent>
   /**
    * Sends a request to one member, and yields the parts of its response.
    *
@@ -301,9 +338,11 @@ export interface Group {
    *
    * @throws {SeafoamError} the same as `request`.
    */
-  stream(node: NodeArgument, payload: string | Uint8Array, options?: GroupWaitOptions): Parts
+  stream(node: NodeArgument, payload: string | Uint8Array, options?: SendOptions): Parts
   /**
    * Sends a request to all other members, and yields their responses.
+   *
+   * With `subject`, only the subscribers of that subject get the request.
    *
    * The call yields one `answer` event for each member. That event contains an error if the member
    * dies, leaves, rejects the request, or does not respond in time.
@@ -315,7 +354,10 @@ export interface Group {
    * @throws {SeafoamError} `timeout` if this node has not found its cluster in time;
    * `payload_too_large`, `busy`.
    */
-  ask(payload: string | Uint8Array, options?: GroupWaitOptions): AsyncGenerator<AnswerEvent, void, undefined>
+  ask(
+    payload: string | Uint8Array,
+    options?: SendOptions & Pick<RecipientOptions, 'subject'>,
+  ): AsyncGenerator<AnswerEvent, void, undefined>
   /**
    * Subscribes to the messages and requests that other members send to a subject.
    *
@@ -355,7 +397,18 @@ export interface Group {
    * in time; `invalid_config` for an invalid subject, or one with a wildcard; `payload_too_large`,
    * `busy`.
    */
-  requestSubject(subject: string, payload: string | Uint8Array, options?: GroupWaitOptions): Promise<Buffer>
+  requestSubject(subject: string, payload: string | Uint8Array, options?: SendOptions): Promise<Buffer>
+  /**
+   * Sends a request as `requestSubject` does, and returns the whole `answer` event with its member
+   * and headers.
+   *
+   * @throws {SeafoamError} the same as `requestSubject`.
+   */
+  requestSubjectEvent(
+    subject: string,
+    payload: string | Uint8Array,
+    options?: SendOptions,
+  ): Promise<AnswerEvent>
   /**
    * Adds a presence entry of this node under a subject, or replaces its value.
    *
@@ -415,7 +468,7 @@ export interface Group {
    * @throws {SeafoamError} `payload_too_large`; `busy` if 64 MiB of responses are queued for that
    * member.
    */
-  reply(id: number, payload: string | Uint8Array): void
+  reply(id: number, payload: string | Uint8Array, options?: HeaderOptions): void
   /**
    * Rejects a request, an exchange of state, or work.
    *

@@ -97,7 +97,7 @@ export interface Stats {
   readonly broadcastsRepaired: number
   /** Messages to one member that this node sent. A counter. */
   readonly messagesSent: number
-  /** Messages from other members delivered to this application. A counter. */
+  /** Messages from other members that were queued for this application. A counter. */
   readonly messagesReceived: number
   /** Copies of messages that had been delivered before. A counter. */
   readonly messagesDuplicate: number

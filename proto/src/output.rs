@@ -272,6 +272,12 @@ pub enum Notice {
         /// Id of the request's event.
         id: u64,
     },
+    /// Events of a group were unread a second ago. A driver that wants a backlog to be noticed calls
+    /// [`review_group`](crate::unstable::review_group). No further notice follows until it has.
+    GroupReview {
+        /// Id of the group.
+        group: u64,
+    },
     /// A stream for which [`crate::Engine::reply_parts`] has returned 0 has credit again.
     StreamRoom {
         /// Id of the group.

@@ -103,6 +103,8 @@ pub(crate) enum MessagingTimer {
     GroupState(GroupId),
     /// Reports that the application may have missed messages of a group.
     GroupLagged(GroupId),
+    /// Checks whether the application keeps up with a group.
+    GroupReview(GroupId),
     /// Ends the wait for the return of a dead sender.
     GroupAbsence(GroupId),
     /// Continues the calls about the subjects of a group that wait for members, and the work on its tables.

@@ -9,6 +9,8 @@ pub(crate) type Payload<'py> = Bound<'py, PyAny>;
 pub(crate) type TagValue<'py> = Bound<'py, PyAny>;
 /// A mapping of names to the values of tags.
 pub(crate) type TagsArgument<'py> = Bound<'py, pyo3::types::PyMapping>;
+/// A `dict` of the names of headers to their values.
+pub(crate) type HeadersArgument<'py> = Bound<'py, PyAny>;
 /// A `Node`, or its name or address.
 pub(crate) type NodeArgument<'py> = Bound<'py, PyAny>;
 /// One node argument, or an iterable of them.

@@ -1,14 +1,16 @@
 //! The Python classes of events, one for each kind.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use pyo3::exceptions::PyRuntimeError;
 use pyo3::prelude::*;
 use seafoam::{
-    AnyEvent, AnyEventKind, Event, EventKind, GroupEvent, LinkDirection, NodeStatus, ValidityBasis,
+    AnyEvent, AnyEventKind, Event, GroupEvent, LinkDirection, NodeStatus, ValidityBasis,
     ValidityState,
 };
 
+use crate::headers::to_dict;
 use crate::held::Held;
 use crate::node::{Node, texts};
 use crate::record::record;
@@ -50,7 +52,7 @@ macro_rules! event {
 }
 
 /// Declares one class for each kind of event, and the functions that depend on all of them. The
-/// second block has the kinds that only groups have.
+/// second block has the kinds that only groups have, or that have more fields there.
 macro_rules! events {
     ({$(
         $(#[$meta:meta])*
@@ -74,26 +76,21 @@ macro_rules! events {
         /// Creates the Python object of an event of the cluster. The payload is copied only when the
         /// program reads it.
         pub(crate) fn of_cluster(py: Python<'_>, event: Arc<Event>) -> PyResult<EventObject> {
-            let kind = event.kind();
-            let event = Held::new(event);
-            Ok(match kind {
-                $(EventKind::$kind => Py::new(py, $class(event))?.into_any(),)*
-            })
+            let as_in_group = match &*event {
+                $(Event::$kind { .. } => return Ok(Py::new(py, $class(Held::new(event)))?.into_any()),)*
+                Event::Message { sender, bytes } => {
+                    GroupEvent::Message { sender: Arc::clone(sender), bytes: Arc::clone(bytes).into() }
+                }
+                Event::Lagged { missed } => GroupEvent::Lagged { missed: *missed, sender: None },
+            };
+            of_group(py, Arc::new(as_in_group))
         }
 
         /// Creates the Python object of an event of a group.
         pub(crate) fn of_group(py: Python<'_>, event: Arc<GroupEvent>) -> PyResult<EventObject> {
             match &*event {
-                // These have the same classes as the events of the cluster.
-                GroupEvent::Message { sender, bytes } => {
-                    let (sender, bytes) = (Arc::clone(sender), Arc::clone(bytes));
-                    of_cluster(py, Arc::new(Event::Message { sender, bytes }))
-                }
                 GroupEvent::Closed { error } => {
                     of_cluster(py, Arc::new(Event::Closed { error: error.clone() }))
-                }
-                GroupEvent::Lagged { missed } => {
-                    of_cluster(py, Arc::new(Event::Lagged { missed: *missed }))
                 }
                 $(GroupEvent::$group_kind { .. } => {
                     Ok(Py::new(py, $group_class(event))?.into_any())
@@ -152,14 +149,6 @@ events! {{
         index: u32 = *index;
         /// Label of the broadcast, `ip:port:index`, as `broadcast` returned it to the sender.
         label: &str = label;
-        /// The payload. Each access copies it.
-        bytes: &[u8] = bytes;
-    }
-
-    /// Another member sent a message to this node.
-    MessageEvent: Message { sender, bytes } => {
-        /// The node that sent the message.
-        sender: Node = Node::of(sender);
         /// The payload. Each access copies it.
         bytes: &[u8] = bytes;
     }
@@ -225,13 +214,6 @@ events! {{
         lost: bool = *lost;
     }
 
-    /// Events are missing: the reader was too slow, or this node was cut off.
-    LaggedEvent: Lagged { missed } => {
-        /// Number of lost events since the last one that was read, or 0 if it is unknown because the
-        /// node was cut off and has missed broadcasts.
-        missed: u64 = *missed;
-    }
-
     /// The cluster was closed. No event follows.
     ClosedEvent: Closed { error } => {
         /// Reason (`code: message`) if the cluster closed by itself, or None.
@@ -245,6 +227,25 @@ events! {{
         }
     }
 } {
+    /// Another member sent a message to this node.
+    MessageEvent: Message { sender, bytes } => {
+        /// The node that sent the message.
+        sender: Node = Node::of(sender);
+        /// The payload. Each access copies it.
+        bytes: &[u8] = bytes;
+        /// The headers, which only a message in a group can have.
+        headers: BTreeMap<&str, &str> = to_dict(bytes.headers());
+    }
+
+    /// Events are missing: the reader was too slow, or this node was cut off.
+    LaggedEvent: Lagged { missed, sender } => {
+        /// Number of lost events since the last one that was read, or 0 if it is unknown because the
+        /// node was cut off and has missed broadcasts.
+        missed: u64 = *missed;
+        /// In a group, the only member whose messages are missing. None if that is not known.
+        sender: Option<Node> = sender.as_ref().map(Node::of);
+    }
+
     /// A member joined or left a group.
     MemberEvent: Member { node, joined } => {
         /// The member of the group.
@@ -261,6 +262,8 @@ events! {{
         id: u64 = *id;
         /// The payload. Each access copies it.
         bytes: &[u8] = bytes;
+        /// The headers.
+        headers: BTreeMap<&str, &str> = to_dict(bytes.headers());
     }
 
     /// A member of a group answered a request, or cannot.
@@ -271,6 +274,8 @@ events! {{
         bytes: &[u8] = bytes;
         /// Reason (`code: message`) if there is no answer, or None.
         error: Option<String> = error.as_ref().map(ToString::to_string);
+        /// The headers.
+        headers: BTreeMap<&str, &str> = to_dict(bytes.headers());
     } + {
         /// The same reason as an exception, or None.
         #[getter]
@@ -310,6 +315,8 @@ events! {{
         subject: &str = subject;
         /// The payload. Each access copies it.
         bytes: &[u8] = bytes;
+        /// The headers.
+        headers: BTreeMap<&str, &str> = to_dict(bytes.headers());
     }
 
     /// Another member sent a request to a subject, and this subscriber was chosen to respond.
@@ -322,6 +329,8 @@ events! {{
         subject: &str = subject;
         /// The payload. Each access copies it.
         bytes: &[u8] = bytes;
+        /// The headers.
+        headers: BTreeMap<&str, &str> = to_dict(bytes.headers());
     }
 
     /// A watched presence entry has appeared, changed or vanished.

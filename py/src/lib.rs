@@ -21,6 +21,7 @@ mod error;
 mod event;
 mod green;
 mod group;
+mod headers;
 mod held;
 mod job;
 mod keyring;

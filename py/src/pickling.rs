@@ -265,9 +265,6 @@ fn event(class: &str, fields: &Fields<'_, '_>) -> PyResult<AnyEvent> {
             label: fields.label("label")?,
             bytes: fields.bytes("bytes")?,
         },
-        "MessageEvent" => {
-            Event::Message { sender: fields.node("sender")?, bytes: fields.bytes("bytes")? }
-        }
         "LeaderEvent" => Event::Leader {
             leader: fields.optional("leader", Fields::node)?,
             term: fields.get("term")?,
@@ -286,26 +283,37 @@ fn event(class: &str, fields: &Fields<'_, '_>) -> PyResult<AnyEvent> {
         "DatacenterEvent" => {
             Event::Datacenter { number: fields.get("number")?, lost: fields.get("lost")? }
         }
-        "LaggedEvent" => Event::Lagged { missed: fields.get("missed")? },
         "ClosedEvent" => Event::Closed { error: fields.optional("error", Fields::error)? },
         _ => return Ok(Arc::new(group_event(class, fields)?).into()),
     };
     Ok(Arc::new(event).into())
 }
 
+fn payload(fields: &Fields<'_, '_>) -> PyResult<seafoam::Payload> {
+    let headers = crate::headers::headers_of(Some(&fields.item("headers")?))?;
+    Ok(seafoam::Payload::new(fields.bytes("bytes")?, headers))
+}
+
 fn group_event(class: &str, fields: &Fields<'_, '_>) -> PyResult<GroupEvent> {
     Ok(match class {
+        "MessageEvent" => {
+            GroupEvent::Message { sender: fields.node("sender")?, bytes: payload(fields)? }
+        }
+        "LaggedEvent" => GroupEvent::Lagged {
+            missed: fields.get("missed")?,
+            sender: fields.optional("sender", Fields::node)?,
+        },
         "MemberEvent" => {
             GroupEvent::Member { node: fields.node("node")?, joined: fields.get("joined")? }
         }
         "RequestEvent" => GroupEvent::Request {
             sender: fields.node("sender")?,
             id: fields.get("id")?,
-            bytes: fields.bytes("bytes")?,
+            bytes: payload(fields)?,
         },
         "AnswerEvent" => GroupEvent::Answer {
             node: fields.node("node")?,
-            bytes: fields.bytes("bytes")?,
+            bytes: payload(fields)?,
             error: fields.optional("error", Fields::error)?,
         },
         "StateEvent" => GroupEvent::State {
@@ -322,13 +330,13 @@ fn group_event(class: &str, fields: &Fields<'_, '_>) -> PyResult<GroupEvent> {
         "SubjectMessageEvent" => GroupEvent::SubjectMessage {
             sender: fields.node("sender")?,
             subject: fields.text("subject")?,
-            bytes: fields.bytes("bytes")?,
+            bytes: payload(fields)?,
         },
         "SubjectRequestEvent" => GroupEvent::SubjectRequest {
             sender: fields.node("sender")?,
             id: fields.get("id")?,
             subject: fields.text("subject")?,
-            bytes: fields.bytes("bytes")?,
+            bytes: payload(fields)?,
         },
         "PresenceEvent" => presence(fields, fields.get("joined")?)?,
         _ => return Err(unknown("class", class)),

@@ -88,6 +88,14 @@ def info_line(info: seafoam.MapInfo) -> str:
     return f"{info.name} {sizes} {info.has_copy} {info.resets} {info.problem is not None}".lower()
 
 
+def ending_of(event: seafoam.Event) -> str:
+    """Return the end of a line: the headers, or the sender in `lagged`."""
+    if isinstance(event, seafoam.LaggedEvent):
+        return f" {event.sender.name}" if event.sender else ""
+    pairs = sorted(getattr(event, "headers", {}).items())
+    return " " * bool(pairs) + ",".join(f"{name}={value}" for name, value in pairs)
+
+
 def line_of(event: seafoam.Event) -> str | None:
     """Return the event as the list writes it, or None for kinds that it leaves out.
 
@@ -172,6 +180,10 @@ def seconds_of(step: Step) -> float:
 def filled(length: int) -> bytes:
     """Return a payload for all runs: it takes long to make one of 64 MiB."""
     return b"x" * length
+
+
+def headers_of(step: Step) -> dict[str, Any]:
+    return {"headers": step["headers"]} if "headers" in step else {}
 
 
 def payload_of(step: Step) -> str | bytes:
@@ -273,7 +285,7 @@ class Blocking(Driver):
 
     def begin_cancellable(self, group: blocking.Group, *given: Any) -> Callable[[], object]:
         # Only Ctrl-C cancels a blocking request, and only on the main thread. It makes this call.
-        return group._native.request(*given).give_up
+        return group._native.request(given[0], None, *given[1:], None).give_up
 
     def next_part(self, parts: blocking.Parts) -> bytes | None:
         return next(parts, None)
@@ -387,6 +399,7 @@ class Stream:
             return False
         self.asked = getattr(event, "id", self.asked)
         line = line_of(event)
+        line = line and line + ending_of(event)
         if line is not None:
             self.lines += line.split("\n")
         return True
@@ -420,7 +433,7 @@ class Answers(Stream):
         if self.lines:
             return False
         answers = self._events.result(max(seconds, DEADLINE))
-        self.lines = [*filter(None, map(line_of, answers)), "closed"]
+        self.lines = [*(f"{line_of(it)}{ending_of(it)}" for it in answers), "closed"]
         return True
 
 
@@ -629,16 +642,19 @@ class Run:
 
     def do_request(self, step: Step) -> None:
         group = self.groups[step["on"]]
-        call = group.request_subject if "subject" in step else group.request
+        call = getattr(
+            group, "request" + "_subject" * ("subject" in step) + "_event" * ("headers" in step)
+        )
         given = (step.get("subject", step.get("target")), payload_of(step), seconds_of(step))
         if {"do": "cancel", "on": step["as"]} in self.scenario["steps"]:
             self.cancellers[step["as"]] = self.driver.begin_cancellable(group, *given)
         else:
-            self.requests[step["as"]] = self.driver.begin(call, *given)
+            self.requests[step["as"]] = self.driver.begin(call, *given, **headers_of(step))
 
     def do_stream(self, step: Step) -> None:
         given = (step["target"], payload_of(step), seconds_of(step))
-        begun = self.parts[step["as"]] = self.driver.begin(self.groups[step["on"]].stream, *given)
+        call = self.groups[step["on"]].stream
+        begun = self.parts[step["as"]] = self.driver.begin(call, *given, **headers_of(step))
         begun.exception(DEADLINE)  # the step `parts` reports it
         self.cancellers[step["as"]] = lambda: self.driver.close_parts(begun.result())
 
@@ -670,15 +686,22 @@ class Run:
 
     def do_answer(self, step: Step) -> None:
         answer = self.requests[step["on"]].result(2 * DEADLINE)
-        assert answer.decode() == step["text"]
+        is_event = isinstance(answer, seafoam.AnswerEvent)
+        text = answer.bytes.decode() + ending_of(answer) if is_event else answer.decode()
+        assert text == step["text"]
 
     def do_ask(self, step: Step) -> None:
         given = (payload_of(step), seconds_of(step))
-        answers = self.driver.begin(self.groups[step["on"]].ask, *given)
+        answers = self.driver.begin(
+            self.groups[step["on"]].ask, *given, subject=step.get("subject"), **headers_of(step)
+        )
         self.streams[step["as"]] = Answers(self.driver, answers)
 
     def do_reply(self, step: Step) -> None:
         self.made(step, "reply", self.streams[step["on"]].asked, payload_of(step))
+
+    def do_set_state_interval(self, step: Step) -> None:
+        self.made(step, "set_state_interval", seconds_of(step))
 
     def do_refuse(self, step: Step) -> None:
         self.made(step, "refuse", self.streams[step["on"]].asked, step["text"])
@@ -844,4 +867,4 @@ class Run:
     def made(self, step: Step, name: str, *given: Any, **named: Any) -> Any:
         """Make a call of the step's group or cluster."""
         on = self.groups[step["on"]] if "on" in step else self.clusters[step["node"]]
-        return self.driver.call(getattr(on, name), *given, **named)
+        return self.driver.call(getattr(on, name), *given, **named, **headers_of(step))

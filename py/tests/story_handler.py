@@ -23,6 +23,7 @@ def plain_response(request: Request) -> bytes:
         raise SeafoamError.application(-404, "no such order")
     if request.bytes == b"time":
         return b"hour" if 3000 < (request.remaining() or 0) <= 3600 else b"other"
+    request.set_response_headers(request.headers)
     return request.bytes
 
 

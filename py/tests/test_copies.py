@@ -57,6 +57,7 @@ def samples() -> dict[str, dict[str, object]]:
     entry = {"key": "k", "value": b"\xff", "version": 3, "ttl": 31_536_000.000001}
     failure = {"address": "a:1", "reason": list(seafoam.JoinReason)[-1], "message": "m"}
     hints, payload = list(seafoam.Hint), {"bytes": b"\x00\xff"}
+    message = {**payload, "headers": {"a": "1"}}
     presence = {"node": node, "subject": "s", "key": "k", "value": b"v"}
     validity = {
         "state": list(seafoam.ValidityState)[-1],
@@ -84,27 +85,27 @@ def samples() -> dict[str, dict[str, object]]:
             **{"own_hint": hints[-1], "helpers_failed": ["f"], "helpers_silent": ["h"]},
             "stuck_groups": ["g"],
         },
-        "AnswerEvent": {"node": node, **payload, "error": "timeout: a: b"},
+        "AnswerEvent": {"node": node, **message, "error": "timeout: a: b"},
         "BroadcastEvent": {"origin": node, "index": 2, "label": "a:1:2", **payload},
         "ClosedEvent": {"error": "conflict: the name is taken"},
         "ConflictEvent": {"node": node, "other_address": "a:1"},
         "DatacenterEvent": {"number": 3, "lost": True},
-        "LaggedEvent": {"missed": 4},
+        "LaggedEvent": {"missed": 4, "sender": node},
         "LeaderEvent": {"leader": node, "term": 1, "scope": 2},
         "LinkEvent": {"node": node, "direction": seafoam.LinkDirection.OUTBOUND},
         "MemberEvent": {"node": node, "joined": True},
         "MergedEvent": {"members": 5},
-        "MessageEvent": {"sender": node, **payload},
+        "MessageEvent": {"sender": node, **message},
         "NodeEvent": {"node": node},
         "PresenceEvent": {**presence, "joined": False},
-        "RequestEvent": {"sender": node, "id": 6, **payload},
+        "RequestEvent": {"sender": node, "id": 6, **message},
         "StateEvent": {"node": None, "id": 7, "wanted": True, **payload},
         "StatusEvent": {
             **{"node": node, "status": seafoam.NodeStatus.DEAD},
             **{"previous": seafoam.NodeStatus.ALIVE, "source": "s"},
         },
-        "SubjectMessageEvent": {"sender": node, "subject": "s", **payload},
-        "SubjectRequestEvent": {"sender": node, "id": 8, "subject": "s", **payload},
+        "SubjectMessageEvent": {"sender": node, "subject": "s", **message},
+        "SubjectRequestEvent": {"sender": node, "id": 8, "subject": "s", **message},
         "ValidityEvent": validity,
         "WorkEvent": {"id": 9, "added": ["a"], "removed": ["b"]},
     }

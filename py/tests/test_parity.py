@@ -177,6 +177,7 @@ def test_calls_that_wait_are_coroutines(row: dict[str, Any]) -> None:
 @pytest.mark.parametrize("cls", [seafoam.Group, blocking.Group])
 def test_every_call_of_a_group(cls: type[Any]) -> None:
     own = {"events", "serve"}  # a loop over the events, and one that calls functions for them
+    own |= {"request_event", "request_subject_event"}  # in C, each request returns the event
     calls = {row["name"]: row for row in MANIFEST["group_calls"]}
     made = {name for name in dir(cls) if not name.startswith("_")}
     assert made - own - FORMS == set(calls)

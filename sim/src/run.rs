@@ -33,6 +33,8 @@ struct Taken {
     read: Vec<(u64, usize)>,
     /// The ids of the events that remove or add work.
     stopped: Vec<u64>,
+    /// The groups whose backlog is due for a review.
+    reviews: Vec<u64>,
 }
 
 impl World {
@@ -392,7 +394,17 @@ impl World {
         taken.transmits.iter().for_each(|transmit| self.trace.transmit(transmit));
         self.take_reports(node, &mut taken);
         self.take_notices(node, &mut taken);
-        let Taken { transmits, tunneled, watches, told, leases, told_terms, read, stopped } = taken;
+        let Taken {
+            transmits,
+            tunneled,
+            watches,
+            told,
+            leases,
+            told_terms,
+            read,
+            stopped,
+            reviews,
+        } = taken;
         self.note_configuration(node);
         self.overhear(node, &transmits);
         self.note_leases(node, &leases);
@@ -400,7 +412,7 @@ impl World {
         told.into_iter().for_each(|what| self.tell(node, what));
         transmits.into_iter().for_each(|transmit| self.send(node, transmit));
         if self.reads_at_once {
-            self.act_for_program(node, &read, &stopped);
+            self.act_for_program(node, &read, &stopped, &reviews);
         }
         self.settle_claims(node);
         tunneled.into_iter().for_each(|(to, packet)| self.send_tunneled(node, to, packet));
@@ -441,8 +453,8 @@ impl World {
                     self.seen.push(Seen { at: self.now, by: node, event });
                 }
                 Notice::Group { group, event } => {
-                    if let Some(payload) = event.payload() {
-                        taken.read.push((group, payload.len() + limits::GROUP_ITEM_BYTES));
+                    if event.payload().is_some() {
+                        taken.read.push((group, event.size() + limits::GROUP_ITEM_BYTES));
                     }
                     if let GroupEvent::Work { id, .. } = event {
                         taken.stopped.push(id);
@@ -452,6 +464,7 @@ impl World {
                 Notice::Lease(lease) => taken.leases.push(lease),
                 Notice::Left => self.hosts[node].left = true,
                 Notice::GroupSize { .. } => {}
+                Notice::GroupReview { group } => taken.reviews.push(group),
                 Notice::GroupProbe { group } => taken.read.push((group, 0)),
                 Notice::FunctionGivenUp { job, term, .. } => {
                     self.given_up.push((node, job.map_or(HoldKey::Lead, HoldKey::Job), term));
@@ -501,7 +514,13 @@ impl World {
     }
 
     /// Programs read the messages of their groups at once, and stop to work on keys that they lose.
-    fn act_for_program(&mut self, node: usize, read: &[(u64, usize)], stopped: &[u64]) {
+    fn act_for_program(
+        &mut self,
+        node: usize,
+        read: &[(u64, usize)],
+        stopped: &[u64],
+        reviews: &[u64],
+    ) {
         let Some(host) = self.hosts.get_mut(node) else { return };
         let now = host.clock.at(self.now);
         let Some(engine) = &mut host.engine else { return };
@@ -510,6 +529,9 @@ impl World {
             if *cost > 0 {
                 engine.group_read(*group, *cost);
             }
+        }
+        for group in reviews {
+            seafoam_proto::unstable::review_group(engine, now, *group, false);
         }
         for id in stopped {
             let answered = engine.reply(now, *id, Ok(std::sync::Arc::default()));

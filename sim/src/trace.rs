@@ -203,6 +203,7 @@ impl Trace {
                 event.iter().for_each(|event| self.group_event(event));
             }
             Notice::RequestCancelled { id, .. } => self.text(format_args!("cancelled {id}")),
+            Notice::GroupReview { .. } => self.text(format_args!("group review")),
             Notice::StreamRoom { id, .. } => self.text(format_args!("stream room {id}")),
             Notice::Lease(lease) => self.text(format_args!("lease {lease:?}")),
             Notice::Resigned { ticket, done } => {

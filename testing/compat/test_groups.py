@@ -8,6 +8,7 @@ from pathlib import Path
 
 from harness.holds import Period, violations
 from members import KEYS, Fleet, Line, Member, complaints
+from releases import CURRENT_PACKAGES
 
 JOBS = [f"job{number}" for number in range(24)]
 # Repetitions of a text in a payload of 1 MB and more. The length of the text is odd, so exchanged
@@ -82,6 +83,20 @@ def received(fleet: Fleet, name: str, since: int) -> list[str]:
     """Return the messages that a member received, in order."""
     lines = fleet.history[since:]
     return [line.words[1] for line in lines if (line.member, line.kind) == (name, "received")]
+
+
+def test_a_released_member_gets_payloads_without_their_headers(
+    program: Path, released: Path, current: Path, tmp_path: Path, keys: str
+) -> None:
+    assert current.exists()  # the fixture builds the package
+    with Fleet(program, tmp_path, keys=keys) as fleet:
+        fleet.seed_with("ab")
+        old = join(fleet, "a", released)
+        new = fleet.start_python("b", "headers.py", CURRENT_PACKAGES)
+        assert new.ask("talk", "a") == "one all"
+        assert received(fleet, "a", 0) == ["first*1", f"large*{LARGE}", "last*1"]
+        assert old.ask("request", "b echo") == "echo*1"
+        assert complaints(fleet.history) == []
 
 
 def test_streams_and_cancellations_work_between_the_versions(

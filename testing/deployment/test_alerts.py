@@ -37,6 +37,7 @@ FAULTS = {
     "VoterListsDiffer": ("voter_list_differs", "1x15"),
     "TableNearlyFull": ("table_fill_ratio", "0.8x15"),
     "MapUnavailable": ("map_available", "0x15"),
+    "GroupBacklog": ("group_trouble", "1x15"),
     "KeysWithoutWorker": ("keys_idle", "1x15"),
     "JobWithoutWorker": ("job_idle", "1x15"),
     "JobFailing": ("job_failing", "1x15"),

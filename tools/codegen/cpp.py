@@ -35,6 +35,7 @@ FIELDS = {
     "text": "std::string",
     "bytes": "std::string",
     "list of text": "std::vector<std::string>",
+    "map of text to text": "Headers",
 }
 
 
@@ -144,7 +145,7 @@ def typed_event(row: Row) -> str:
         members += comment(f"See `Event::{field}`.", "  ")
         members += f"  {held if shape == required else f'std::optional<{held}>'} {field};\n"
         # `Event::id` has no value for 0.
-        taken = ".value_or(0)" if field == "id" else ".value()" * (shape == required)
+        taken = {"id": ".value_or(0)", "headers": ""}.get(field, ".value()" * (shape == required))
         values.append(f"{field}(event.{field}(){taken})")
     initializers = ",\n        ".join(values)
     return (

@@ -59,6 +59,8 @@ _BY_ARGUMENT = {
     "Group.post_to": "`post` with `to`",
     "Group.publish_subject": "`publish` with `subject`",
     "Group.post_subject": "`post` with `subject`",
+    "Group.ask_subject": "`ask` with `subject`",
+    "Group.with_headers": "the argument `headers`",
 }
 _RUSTDOC = Style("///", "# Errors\n")
 _C = Style("///", "Errors: ")
@@ -88,6 +90,10 @@ C = Language(
         "Cluster.job": "the functions `seafoam_cluster_job_*`",
         "Cluster.keyring": "the functions `seafoam_cluster_keyring_*`",
         "Map.watch": "`seafoam_map_changes` in a loop",
+        "Group.with_headers": "`seafoam_group_submit`",
+        "Group.ask_subject": "`seafoam_group_submit`",
+        "Group.request_event": "`seafoam_group_request`",
+        "Group.request_subject_event": "`seafoam_group_request_subject`",
     },
 )
 CPP = Language(
@@ -96,7 +102,7 @@ CPP = Language(
         Place(_CLASSES, "include/seafoam/*.hpp", r"class {owner} .*\npublic:", _METHOD, _CPP),
         Place("Process", "include/seafoam/process.hpp", "", r"inline \S+ ", _CPP),
     ),
-    instead=_SETTLED | _CHANGES | _WEIGHT,
+    instead=_SETTLED | _CHANGES | _WEIGHT | {"Group.with_headers": "a `Message` with headers"},
 )
 GO = Language(
     spellings.Go,

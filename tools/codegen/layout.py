@@ -8,11 +8,11 @@ from codegen.java import source
 from codegen.text import NOTICE, camel, pascal
 from codegen.tree import HEADER, JAVA_CLASSES, SourceError, Sources
 
-_ABOUT = f"The layout of a flat batch, which {HEADER} documents."
+_ABOUT = f"The layout of a flat batch and other numbers, which {HEADER} documents."
 _NAMES = "`NODE_PORT` is the offset of `port` in `seafoam_flat_node`, in bytes."
 _COMMENT = re.compile(r"/\*.*?\*/", re.DOTALL)
 # The value of SEAFOAM_FLAT_NO_NODE is no `int` in Java. The decoders check the range of an index.
-_CONSTANT = re.compile(r"^#define SEAFOAM_(FLAT_(?!NO_NODE)\w+) (\d+)$", re.MULTILINE)
+_CONSTANT = re.compile(r"^#define SEAFOAM_((?:FLAT|TO|AWAIT)_(?!NO_NODE)\w+) (\d+)$", re.MULTILINE)
 _STRUCT = re.compile(r"typedef struct \{([^{}]*)\} seafoam_flat_(\w+);")
 _FIELD = re.compile(r"(\w+) (\w+)(?:\[(\d+)\])?")
 

@@ -133,7 +133,7 @@ class Spelling:
         for name, shape in call.arguments.items():
             if shape == "node argument":
                 sentences.append(f"The argument {{{name}}} is {self.node_argument}.")
-            elif shape == "duration":
+            elif (name, shape) == ("timeout", "duration"):
                 sentences.append(self.timeout())
         if call.returns == "f64" and not self.has_durations:
             sentences.append("The result is in milliseconds.")

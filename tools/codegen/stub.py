@@ -59,6 +59,7 @@ _TYPES = {
     "Payload": "Payload",
     "Kinds": "Kinds",
     "TagValue": "str | int",
+    "HeadersArgument": "dict[str, str]",
     "TagsArgument": "Mapping[str, str | int]",
     "NodeArgument": "Node | str",
     "NodeArguments": "Iterable[Node | str] | Node",

@@ -287,7 +287,9 @@ _LINT = (
     _types("testing/compat", "--exclude", "/(test_|conftest)"),
     _types("testing/bench/delivery"),
     replace(_types("testing/calls", "--exclude", "/tests/"), env={"MYPYPATH": "testing/calls"}),
-    replace(_types("testing/hosts", "--exclude", "/test_"), env={"MYPYPATH": "testing/hosts"}),
+    replace(
+        _types("testing/hosts", "--exclude", "/(test_|tracing/)"), env={"MYPYPATH": "testing/hosts"}
+    ),
     replace(
         _types("testing/pods", "--exclude", "/test_"),
         env={"MYPYPATH": "testing/pods"},
@@ -778,12 +780,12 @@ _RELEASE = (
         "hosts",
         *_on_linux(
             Step(
-                "uwsgi, gevent, anyio, bun and deno",
+                "uwsgi, gevent, anyio, bun, deno and opentelemetry",
                 "users",
                 "pytest -n 4 testing/hosts",
                 pytest,
-                (*_PYTHON, *_NODE, "examples/*", "testing/hosts/*"),
-                _BINDINGS,
+                (*_EXAMPLES, "testing/hosts/*"),
+                _WITH_JAR,
             )
         ),
     ),
@@ -914,7 +916,18 @@ _NIGHTLY = (
     *_part("failures", replace(_deployment("failures"), env={"PYTEST_ADDOPTS": "-n 5"})),
     *_part("calls", replace(_slow("careless calls"), env={"FIRST_SEED": "{seed}"})),
     *_part("pods-week", _pods("a week in real pods", LONG="1")),
-    *_part("endings", _slow("each ending of work")),
+    *_part(
+        "endings",
+        _slow("each ending of work"),
+        Step(
+            "each ending of a call",
+            "network",
+            "pytest testing/scenarios/calls",
+            pytest,
+            _AGENTS,
+            _WITH_JAR,
+        ),
+    ),
     *_part(
         "valgrind",
         _c("c under valgrind", _make("ffi-c/tests", "-j2 valgrind"), _VALGRIND),

@@ -116,6 +116,14 @@ impl Broadcast {
     }
 }
 
+/// The headers of a message in a group.
+#[derive(Args, Debug)]
+struct Headers {
+    /// Add a header; can be repeated
+    #[arg(long, value_name = "NAME=VALUE")]
+    header: Vec<String>,
+}
+
 /// Options of `seafoam publish`.
 #[derive(Args, Debug)]
 pub struct Publish {
@@ -128,6 +136,9 @@ pub struct Publish {
     /// Send only to the subscribers of this subject, such as room.42
     #[arg(long)]
     subject: Option<String>,
+
+    #[command(flatten)]
+    headers: Headers,
 
     /// Print the node's response as one line of JSON
     #[arg(long)]
@@ -143,6 +154,7 @@ impl Publish {
         let client = self.target.client().await?;
         let request = Request::post(format!("/groups/{}/publish", encoded(&self.group)))
             .query("subject", self.subject)
+            .query("header", self.headers.header)
             .body(self.payload.read()?);
         let receipt = client.show(request, self.json, print_receipt).await?;
         note_sender(&client).await;
@@ -158,6 +170,13 @@ pub struct Ask {
 
     #[command(flatten)]
     payload: Payload,
+
+    /// Ask only the subscribers of this subject, such as room.42
+    #[arg(long)]
+    subject: Option<String>,
+
+    #[command(flatten)]
+    headers: Headers,
 
     /// Time for the members to respond
     #[arg(long, value_name = "SECONDS", default_value = "5", value_parser = seconds)]
@@ -175,11 +194,15 @@ impl Ask {
     pub async fn run(self) -> Outcome {
         let client = self.target.client().await?;
         let request = Request::post(format!("/groups/{}/ask", encoded(&self.group)))
+            .query("subject", self.subject.as_ref())
+            .query("header", self.headers.header)
             .timeout(self.timeout)
             .body(self.payload.read()?);
         let for_people = |replies: &Vec<Reply>| {
-            Table::of(&["MEMBER", "ANSWER"], replies.iter().map(row))
-                .print_or("the group has no other members")
+            Table::of(&["MEMBER", "ANSWER"], replies.iter().map(row)).print_or(match self.subject {
+                Some(_) => "the subject has no other subscribers",
+                None => "the group has no other members",
+            })
         };
         let replies = client.show(request, self.json, for_people).await?;
         note_sender(&client).await;
@@ -209,11 +232,14 @@ pub struct SubjectRequest {
     #[command(flatten)]
     payload: Payload,
 
+    #[command(flatten)]
+    headers: Headers,
+
     /// Time for the subscriber to respond
     #[arg(long, value_name = "SECONDS", default_value = "5", value_parser = seconds)]
     timeout: Duration,
 
-    /// Print the exact response and the name of its member, as one line of JSON
+    /// Print the exact response, its headers and the name of its member, as one line of JSON
     #[arg(long)]
     json: bool,
 
@@ -226,6 +252,7 @@ impl SubjectRequest {
         let client = self.target.client().await?;
         let request = Request::post(format!("/groups/{}/request", encoded(&self.group)))
             .query("subject", [self.subject])
+            .query("header", self.headers.header)
             .timeout(self.timeout)
             .body(self.payload.read()?);
         let for_people = |Reply { text, bytes, .. }: &Reply| {

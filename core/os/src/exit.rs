@@ -78,6 +78,11 @@ impl Drop for ExitWatch {
     }
 }
 
+/// Returns whether the exit handler has begun to wait for an [`ExitWatch`].
+pub fn is_exiting() -> bool {
+    SOCKET.load(Ordering::Acquire) == IN_USE
+}
+
 /// The value of [`SOCKET`] once the handler has taken it.
 const IN_USE: c_int = -2;
 

@@ -36,7 +36,7 @@ mod unix;
 pub mod will;
 
 #[cfg(unix)]
-pub use exit::ExitWatch;
+pub use exit::{ExitWatch, is_exiting};
 #[doc(hidden)]
 pub use files::read_into;
 pub use named::{NamedSocket, PeerProcess, TEST_LOCK_DIR, user_id};

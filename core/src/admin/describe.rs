@@ -95,9 +95,20 @@ fn error(error: &Error) -> model::RefusalText {
     model::RefusalText { code: error.code().to_string(), message: error.message().to_owned() }
 }
 
-pub(super) fn reply(name: &str, bytes: &[u8], failure: Option<&Error>) -> model::Reply {
-    let (bytes, text) = payload(bytes);
-    model::Reply { name: name.to_owned(), bytes, text, error: failure.map(error) }
+pub(super) fn reply(
+    name: &str,
+    response: &crate::Payload,
+    failure: Option<&Error>,
+) -> model::Reply {
+    let (bytes, text) = payload(response);
+    let headers = response.headers().iter().map(|(name, value)| (name.into(), value.into()));
+    model::Reply {
+        name: name.to_owned(),
+        bytes,
+        text,
+        headers: headers.collect(),
+        error: failure.map(error),
+    }
 }
 
 pub(super) fn presence_entry(entry: &PresenceEntry) -> model::PresenceEntry {

@@ -28,7 +28,7 @@ pub(super) enum Names {
 
 impl Names {
     /// Returns the value of a label for a name. The empty name, which stands for the leader's function, stays empty.
-    fn label(&self, name: &str) -> String {
+    pub(super) fn label(&self, name: &str) -> String {
         match self {
             Self::Pseudonyms(key) if !name.is_empty() => {
                 let digest = key.derive(&format!("seafoam label 1 {name}"));
@@ -60,6 +60,7 @@ pub(super) fn render(cluster: &Cluster, records: &Records, names: &Names) -> Res
     put(&mut text, "info", "gauge", about, &format!("{{{labels}}} 1"));
     put_unlabelled(&mut text, cluster)?;
     put_latency(&mut text, &cluster.stats()?);
+    super::group_metrics::put(&mut text, cluster, names)?;
     put_work(&mut text, cluster, names)?;
     put_failures(&mut text, &failures::report(cluster)?, names);
     put_maps(&mut text, &cluster.maps()?, names);
@@ -284,7 +285,7 @@ fn put(text: &mut String, name: &str, kind: &str, about: &str, value: &str) {
 }
 
 /// Appends a metric. Each sample is the rest of a line after the name: labels and value.
-fn put_all(
+pub(super) fn put_all(
     text: &mut String,
     (name, kind, about): (&str, &str, &str),
     samples: impl IntoIterator<Item = impl Display>,

@@ -10,6 +10,7 @@ mod connection;
 mod describe;
 mod events;
 mod failures;
+mod group_metrics;
 mod groups;
 mod guard;
 pub(crate) mod health;

@@ -294,6 +294,8 @@ pub struct Reply {
     /// The payload as text, if it is UTF-8.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub text: Option<String>,
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub headers: BTreeMap<String, String>,
     pub error: Option<RefusalText>,
 }
 

@@ -154,7 +154,13 @@ const ENDPOINT_RECORDS: &[(&str, Fields)] = &[
     ("Receipt", &[("label", "text"), ("confirmed", "list of text"), ("missing", "list of text")]),
     (
         "Reply",
-        &[("name", "text"), ("bytes", "bytes"), ("text", "text"), ("error", "Error or none")],
+        &[
+            ("name", "text"),
+            ("bytes", "bytes"),
+            ("text", "text"),
+            ("headers", "map of text to text"),
+            ("error", "Error or none"),
+        ],
     ),
     ("Presence", &[("count", "u64"), ("entries", "list of PresenceEntry")]),
     (

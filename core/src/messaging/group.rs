@@ -20,7 +20,7 @@ use crate::shared::Shared;
 use crate::shared::calls::{Call, Reply};
 use crate::shared::pending::Pending;
 use crate::shared::waiters::Wanted;
-use crate::{GroupEvent, Node, Receipt, Result};
+use crate::{GroupEvent, Headers, Node, Receipt, Result};
 
 /// This application's membership in a group: processes that run the same service, for example.
 ///
@@ -87,6 +87,7 @@ pub struct Group {
     pub(crate) id: u64,
     name: Arc<str>,
     pub(crate) events: Arc<Events<GroupEvent>>,
+    headers: Headers,
 }
 
 /// Ends the membership when the last clone of a [`Group`] is dropped.
@@ -211,7 +212,14 @@ impl Cluster {
         let (serving, is_collected) = Default::default();
         let membership =
             Arc::new(Membership { shared: Arc::clone(shared), id, serving, hangs, is_collected });
-        Ok(Group { membership, shared: Arc::clone(shared), id, name: name.into(), events })
+        Ok(Group {
+            membership,
+            shared: Arc::clone(shared),
+            id,
+            name: name.into(),
+            events,
+            headers: Headers::NONE,
+        })
     }
 }
 
@@ -297,7 +305,18 @@ impl Group {
     #[doc(hidden)]
     #[must_use]
     pub fn sender(&self) -> Sender<'_> {
-        Sender { shared: &self.shared, group: self.id }
+        Sender { shared: &self.shared, group: self.id, headers: &self.headers }
+    }
+
+    /// Returns another handle of this membership, which adds headers to all that it sends.
+    ///
+    /// The headers replace those of this handle. A name has 1 to 255 of the characters that HTTP
+    /// allows, and a value is any text without NUL. Together they have at most 16 KiB.
+    #[must_use]
+    pub fn with_headers(&self, headers: Headers) -> Self {
+        let mut clone = self.clone();
+        clone.headers = headers;
+        clone
     }
 
     /// Sends up to 64 MiB to all other members, in order, and returns a receipt.
@@ -385,7 +404,7 @@ impl Group {
     /// `payload_too_large`; `busy` if the send queue for the member is full (64 MiB); `closed`,
     /// `forked`.
     pub fn send(&self, node: &str, bytes: &[u8]) -> Pending<()> {
-        self.send_with(node, bytes, None)
+        self.sender().send(node, bytes, None)
     }
 
     /// Sends a message as [`send`](Self::send) does, but waits up to `timeout` for the member's application
@@ -395,12 +414,7 @@ impl Group {
     /// `timeout` also if the application has no room in time: it can still get the message. Those of
     /// `send`.
     pub fn send_within(&self, node: &str, bytes: &[u8], timeout: Duration) -> Pending<()> {
-        self.send_with(node, bytes, Some(timeout))
-    }
-
-    fn send_with(&self, node: &str, bytes: &[u8], timeout: Option<Duration>) -> Pending<()> {
-        let message = GroupMessage::new(Target::Member(node.into()), bytes, Response::None);
-        self.sender().call(Call::send(node), message, timeout)
+        self.sender().send(node, bytes, Some(timeout))
     }
 
     /// Sends a request to one member and returns its response.
@@ -416,18 +430,23 @@ impl Group {
     /// to the member are still unanswered, or if the member is at the limit of
     /// [`set_max_requests`](Self::set_max_requests); those of [`send`](Self::send).
     pub fn request(&self, node: &str, bytes: &[u8], timeout: Duration) -> Pending<Arc<[u8]>> {
-        self.sender().request(Call::Request, Target::Member(node.into()), bytes, timeout)
+        self.sender().request(Target::Member(node.into()), bytes, timeout)
     }
 
-    /// Sends a request as [`request`](Self::request) does, and returns the whole event of the response.
-    #[doc(hidden)]
+    /// Sends a request as [`request`](Self::request) does, and returns the whole
+    /// [`Answer`](crate::GroupEvent::Answer) event with its headers.
+    ///
+    /// The argument `node` is a name or an address.
+    ///
+    /// # Errors
+    /// The same as [`request`](Self::request).
     pub fn request_event(
         &self,
         node: &str,
         bytes: &[u8],
         timeout: Duration,
     ) -> Pending<GroupEvent> {
-        self.sender().request(Call::RequestEvent, Target::Member(node.into()), bytes, timeout)
+        self.sender().request_event(Target::Member(node.into()), bytes, timeout)
     }
 
     /// Sends a request to all other members, and yields their responses.
@@ -442,7 +461,7 @@ impl Group {
     /// `timeout` if this node has not found its cluster in time; `payload_too_large`, `busy`,
     /// `closed`, `forked`.
     pub fn ask(&self, bytes: &[u8], timeout: Duration) -> Result<Events<GroupEvent>> {
-        self.sender().answers(Target::All, bytes, Response::Whole, timeout)
+        self.sender().answers(Target::All, bytes, Response::Each, timeout)
     }
 
     /// Limits the number of requests that this application has open in the group.
@@ -456,6 +475,18 @@ impl Group {
     /// `closed`, `forked`.
     pub fn set_max_requests(&self, count: u32) -> Result<()> {
         self.shared.with_engine(|engine, now| engine.set_max_requests(now, self.id, count))
+    }
+
+    /// Changes how often this application exchanges its state with a random member.
+    ///
+    /// The default is one minute. Members also exchange their state when one joins or leaves, and
+    /// after a partition.
+    ///
+    /// # Errors
+    /// `invalid_config` for an interval below 0.1 s or above 24 h; `conflict` if this application
+    /// shares no state in the group; `closed`, `forked`.
+    pub fn set_state_interval(&self, interval: Duration) -> Result<()> {
+        self.shared.with_engine(|engine, now| engine.set_state_interval(now, self.id, interval))
     }
 
     /// Replies to a request or to an exchange of state.
@@ -473,8 +504,7 @@ impl Group {
     /// `payload_too_large`; `busy` if 64 MiB of responses are queued for that member; `closed`,
     /// `forked`.
     pub fn reply(&self, id: u64, bytes: &[u8]) -> Result<()> {
-        let answer = bytes.into();
-        self.shared.with_kept_engine(|engine, now| engine.reply(now, id, Ok(answer)))?
+        self.sender().reply(id, bytes)
     }
 
     /// Rejects a request, an exchange of state, or work.

@@ -109,7 +109,7 @@ impl Parts {
         }
         let event = self.batch.pop();
         if let Some(GroupEvent::Answer { bytes, .. }) = event.as_deref() {
-            return Poll::Ready(Ok(Some(Arc::clone(bytes))));
+            return Poll::Ready(Ok(Some(bytes.to_shared())));
         }
         if let Some(GroupEvent::Closed { error }) = event.as_deref() {
             self.end = Some(error.as_deref().map_or(Ok(()), |error| Err(Error::clone(error))));

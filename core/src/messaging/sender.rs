@@ -13,22 +13,29 @@ use crate::shared::Shared;
 use crate::shared::calls::{Call, Reply};
 use crate::shared::outgoing::Outgoing;
 use crate::shared::pending::{Pending, Promise};
-use crate::{GroupEvent, Receipt, Result};
+use crate::{GroupEvent, Headers, Payload, Receipt, Result};
 
 /// Sends in a group that this node has joined. Its methods differ in the form of their result.
 #[derive(Clone, Copy)]
 pub struct Sender<'a> {
     pub(crate) shared: &'a Arc<Shared>,
     pub(crate) group: u64,
+    pub(crate) headers: &'a Headers,
 }
 
-impl Sender<'_> {
+impl<'a> Sender<'a> {
+    /// Returns a sender whose messages, requests and replies have these headers.
+    #[must_use]
+    pub const fn with_headers(self, headers: &'a Headers) -> Self {
+        Self { headers, ..self }
+    }
+
     /// Sends a message without a report of the outcome.
     ///
     /// # Errors
     /// Those of [`Group::post`](crate::Group::post).
     pub fn post(self, target: Target<'_>, bytes: &[u8]) -> Result<()> {
-        self.submit(GroupMessage::new(target, bytes, Response::None), None, None)
+        self.submit(self.message(target, bytes, Response::None), None, None)
     }
 
     /// Sends a message, and waits for its receipt.
@@ -38,22 +45,56 @@ impl Sender<'_> {
         bytes: &[u8],
         timeout: Option<Duration>,
     ) -> Pending<Receipt> {
-        let can_join_burst = matches!(target, Target::All) && timeout.is_none();
+        let can_join_burst =
+            matches!(target, Target::All) && timeout.is_none() && self.headers.is_empty();
         if can_join_burst && let Some(receipt) = self.shared.publish_short(self.group, bytes) {
             return receipt;
         }
-        self.call(Call::Receipt, GroupMessage::new(target, bytes, Response::None), timeout)
+        self.call(Call::Receipt, self.message(target, bytes, Response::None), timeout)
     }
 
-    /// Sends a request that one member responds to.
-    pub(crate) fn request<T>(
+    /// Sends a message to one member. Without its confirmation, the call fails.
+    pub fn send(self, node: &str, bytes: &[u8], timeout: Option<Duration>) -> Pending<()> {
+        let message = self.message(Target::Member(node.into()), bytes, Response::None);
+        self.call(Call::send(node), message, timeout)
+    }
+
+    /// Sends a request to one member or subscriber, and waits for the payload of its response.
+    pub fn request(
         self,
-        kind: fn(Promise<T>) -> Call,
         target: Target<'_>,
         bytes: &[u8],
         timeout: Duration,
-    ) -> Pending<T> {
-        self.call(kind, GroupMessage::new(target, bytes, Response::Whole), Some(timeout))
+    ) -> Pending<Arc<[u8]>> {
+        self.call(Call::Request, self.message(target, bytes, Response::Whole), Some(timeout))
+    }
+
+    /// Sends such a request, and waits for the whole event of its response.
+    pub fn request_event(
+        self,
+        target: Target<'_>,
+        bytes: &[u8],
+        timeout: Duration,
+    ) -> Pending<GroupEvent> {
+        self.call(Call::RequestEvent, self.message(target, bytes, Response::Whole), Some(timeout))
+    }
+
+    /// Replies to the event with this id.
+    ///
+    /// # Errors
+    /// Those of [`Group::reply`](crate::Group::reply).
+    pub fn reply(self, id: u64, bytes: &[u8]) -> Result<()> {
+        let response = Payload::new(bytes, self.headers.clone());
+        self.shared.with_kept_engine(|engine, now| engine.respond(now, id, response))?
+    }
+
+    fn message<'b>(
+        self,
+        target: Target<'b>,
+        bytes: &'b [u8],
+        response: Response,
+    ) -> Result<GroupMessage<'b>> {
+        GroupMessage::with_headers(target, self.headers, bytes, response)
     }
 
     /// Sends a message or a request that has one result.
@@ -71,18 +112,21 @@ impl Sender<'_> {
 
     /// Sends a request whose responses or parts arrive as `Answer` events. Only a `Closed` without an error means
     /// that they are complete.
-    pub(crate) fn answers(
+    ///
+    /// # Errors
+    /// Those of [`Group::ask`](crate::Group::ask) and [`Group::stream`](crate::Group::stream).
+    pub fn answers(
         self,
         target: Target<'_>,
         bytes: &[u8],
         response: Response,
         timeout: Duration,
     ) -> Result<Events<GroupEvent>> {
-        let (shared, message) = (self.shared, GroupMessage::new(target, bytes, response));
+        let (shared, message) = (self.shared, self.message(target, bytes, response));
         shared.check()?;
         let (ticket, queue) = match response {
             Response::Parts => add_stream(shared),
-            Response::Whole | Response::None => shared.calls.add_queue(),
+            Response::Whole | Response::Each | Response::None => shared.calls.add_queue(),
         };
         self.submit(message, Some(ticket), Some(timeout))
             .inspect_err(|error| shared.calls.complete(ticket, Reply::Failed(error.clone())))?;

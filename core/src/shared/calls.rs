@@ -132,7 +132,9 @@ impl Call {
                 Self::Request(promise),
                 Reply::Answer { event: Some(GroupEvent::Answer { bytes, error, .. }), .. },
             ) => {
-                promise.deliver(error.map_or(Ok(bytes), |error| Err(Error::clone(&error))));
+                promise.deliver(
+                    error.map_or_else(|| Ok(bytes.into()), |error| Err(Error::clone(&error))),
+                );
             }
             (Self::RequestEvent(promise), Reply::Answer { event: Some(event), .. }) => {
                 if let GroupEvent::Answer { error: Some(error), .. } = &event {

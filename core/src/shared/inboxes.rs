@@ -2,9 +2,9 @@
 
 use std::sync::{Arc, Weak};
 
-use seafoam_proto::SortedMap;
+use seafoam_proto::{Engine, SortedMap};
 
-use crate::events::queue::{Batch, EventType, Queue, Scheduler};
+use crate::events::queue::{Batch, EventType, HandlerLoad, Queue, Scheduler};
 use crate::sync::Mutex;
 use crate::{Error, GroupEvent, limits};
 
@@ -79,6 +79,15 @@ impl Inboxes {
         let queued = inner.remove_request(id);
         let scheduled = inner.scheduler.as_ref().and_then(|scheduler| scheduler.on_cancel(id));
         queued.or(scheduled).map(|request| request.payload_bytes() + limits::GROUP_ITEM_BYTES)
+    }
+
+    /// Reports all reads of a group to the engine, which otherwise learns of them in large steps. Returns the load of
+    /// the group's handlers.
+    pub(crate) fn synchronise(&self, engine: &mut Engine, group: u64) -> HandlerLoad {
+        let Some(queue) = self.queue(group) else { return HandlerLoad::default() };
+        let mut inner = queue.inner.lock();
+        engine.group_dropped(group, inner.take_freed());
+        inner.scheduler.as_ref().map(|scheduler| scheduler.load()).unwrap_or_default()
     }
 
     /// Sets the number of other members of a group.

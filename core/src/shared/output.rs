@@ -174,7 +174,7 @@ impl Shared {
         output
     }
 
-    /// Passes what happens to a received request on to its queue and its handler.
+    /// Passes what happens to a received request on to its queue and its handler, and reports their load when asked.
     fn follow_request(&self, engine: &mut Engine, now: Time, notice: &Notice) {
         if let Notice::Group { group, ref event } = *notice
             && let Some(id) = event.request_id()
@@ -184,6 +184,9 @@ impl Shared {
             if engine.needs_own_thread(group, id) {
                 self.inboxes.scheduler(group).inspect(|scheduler| scheduler.set_aside(id));
             }
+        } else if let Notice::GroupReview { group } = *notice {
+            let load = self.inboxes.synchronise(engine, group);
+            seafoam_proto::unstable::review_group(engine, now, group, load.is_full);
         } else if let Notice::StreamRoom { group, id } = *notice {
             self.inboxes.scheduler(group).inspect(|scheduler| scheduler.on_room(id));
         } else if let Notice::RequestCancelled { group, id } = *notice
@@ -247,7 +250,9 @@ impl Shared {
             Notice::GroupAnswer { ticket, event, is_last } => {
                 output.reply(ticket, Reply::Answer { event, is_last });
             }
-            Notice::RequestCancelled { .. } | Notice::StreamRoom { .. } => {} // see `follow_request`
+            Notice::RequestCancelled { .. }
+            | Notice::StreamRoom { .. }
+            | Notice::GroupReview { .. } => {} // see `follow_request`
             Notice::Lease(_) => output.changed = true,
             Notice::Left => output.left = true,
             Notice::Lighthouses { lighthouses } => output.voters = Some(lighthouses),

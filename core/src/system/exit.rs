@@ -30,7 +30,7 @@ static PAUSED_UNTIL: AtomicU64 = AtomicU64::new(0);
 /// a handler or task that began now could use what they have freed.
 pub(crate) fn pause_application() {
     let until = FIRST_PAUSE.get_or_init(Instant::now).elapsed() + PAUSE;
-    PAUSED_UNTIL.store(until.as_millis() as u64, Ordering::Release);
+    PAUSED_UNTIL.fetch_max(until.as_millis() as u64, Ordering::AcqRel);
 }
 
 /// Ends a call that has waited with this timeout, and releases its lock during a pause. A call that does not wait
@@ -40,6 +40,11 @@ pub(crate) fn outlast_pause<'a, T>(
     timeout: Duration,
     mutex: &'a Mutex<T>,
 ) -> MutexGuard<'a, T> {
+    // The engine's thread may not have run since the exit began to wait for it.
+    #[cfg(unix)]
+    if seafoam_os::is_exiting() && FIRST_PAUSE.get().is_none() {
+        pause_application();
+    }
     let Some(first) = FIRST_PAUSE.get().filter(|_| !timeout.is_zero()) else { return guard };
     drop(guard);
     let until = || Duration::from_millis(PAUSED_UNTIL.load(Ordering::Acquire));

@@ -47,7 +47,7 @@ fn next_message(group: &Group) -> Arc<[u8]> {
     wait_for(group.events(), "message", |event| {
         if let GroupEvent::Message { bytes, .. } | GroupEvent::SubjectMessage { bytes, .. } = event
         {
-            found = Some(Arc::clone(bytes));
+            found = Some(bytes.to_shared());
         }
         found.is_some()
     });

@@ -7,8 +7,8 @@ use std::thread::JoinHandle;
 use std::time::Duration;
 
 use seafoam::{
-    AsyncHandlerResult, AsyncHandlers, Cluster, Group, GroupEvent, HandlerResult, Handlers, Parts,
-    Pending, Request, Result,
+    AsyncHandlerResult, AsyncHandlers, Cluster, Group, GroupEvent, HandlerResult, Handlers,
+    Headers, Parts, Pending, Request, Result,
 };
 use serde_json::Value;
 use tokio::runtime::{Builder, Runtime};
@@ -122,7 +122,10 @@ fn plain_response(
     match request.bytes() {
         b"reject" => Err(seafoam::Error::application(-404, "no such order").into()),
         b"time" if (3001..=3600).contains(&seconds) => Ok(b"hour".to_vec()),
-        other => Ok(other.to_vec()),
+        other => {
+            request.set_response_headers(request.headers().clone());
+            Ok(other.to_vec())
+        }
     }
 }
 
@@ -137,7 +140,7 @@ struct Play<'a> {
     clusters: BTreeMap<&'a str, Cluster>,
     groups: BTreeMap<&'a str, Group>,
     servers: BTreeMap<&'a str, (Arc<Server>, JoinHandle<Result<()>>)>,
-    requests: BTreeMap<&'a str, Pending<Arc<[u8]>>>,
+    requests: BTreeMap<&'a str, Pending<GroupEvent>>,
     streams: BTreeMap<&'a str, Parts>,
 }
 
@@ -201,9 +204,19 @@ impl<'a> Play<'a> {
                 step["value"] == *states.get(payload).unwrap_or(&"none")
             }),
             "request" => {
-                self.requests.insert(name, self.groups[on].request(target, payload, timeout));
+                let pairs = step["headers"].as_object().into_iter().flatten();
+                let headers = Headers::new(pairs.map(|(name, value)| (name, text(value))))?;
+                let group = self.groups[on].with_headers(headers);
+                self.requests.insert(name, group.request_event(target, payload, timeout));
             }
-            "answer" => assert_eq!(*self.requests.remove(on).unwrap().wait()?, *payload),
+            "answer" => {
+                let event = self.requests.remove(on).unwrap().wait()?;
+                let GroupEvent::Answer { bytes, .. } = &event else { panic!("{event:?}") };
+                let pairs: Vec<_> =
+                    bytes.headers().iter().map(|(name, value)| format!("{name}={value}")).collect();
+                let line = format!("{} {}", String::from_utf8_lossy(bytes), pairs.join(","));
+                assert_eq!(line.trim_end(), text(&step["text"]));
+            }
             "stream" => {
                 self.streams.insert(name, self.groups[on].stream(target, payload, timeout)?);
             }

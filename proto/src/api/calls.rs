@@ -228,6 +228,8 @@ pub const GROUP_CALLS: &[Call] = calls! {
         "Sends a message as `publish` does, without waiting.";
     set_max_requests(count: "u32") -> "nothing", now,
         "Limits the number of requests that this application has open in the group.";
+    set_state_interval(interval: "duration") -> "nothing", now,
+        "Changes how often this application exchanges its state with a random member.";
     request(node: "node argument", bytes: "bytes or text", timeout: "duration") -> "bytes", waits,
         "Sends a request to one member and returns its response.";
     stream(node: "node argument", bytes: "bytes or text", timeout: "duration") -> "parts", now,

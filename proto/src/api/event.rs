@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use super::error::Error;
 use super::field::{Field, FlatEvent, FlatText, listed};
+use super::headers::{Headers, Payload};
 use super::label::Label;
 use super::node::{Node, NodeStatus};
 use super::validity::Validity;
@@ -242,11 +243,11 @@ events! {
     #[non_exhaustive]
     GroupEvent shares {
         /// Another member sent a message to the group or to this member.
-        Message { sender: Arc<Node>, bytes: Arc<[u8]> };
+        Message { sender: Arc<Node>, bytes: Payload };
 
         /// This application missed `missed` messages of the group, because it did not read for too long
-        /// or was cut off. 0: an unknown number.
-        Lagged { missed: u64 };
+        /// or was cut off. 0: an unknown number. With a `sender`, only messages of that member are missing.
+        Lagged { missed: u64, sender: Option<Arc<Node>> };
 
         /// The application left the group, or the cluster is closed. No event follows. `error` is the
         /// reason if the application did neither.
@@ -258,11 +259,11 @@ events! {
 
         /// Another member sent a request. Reply to it with its `id`.
         Request = 14, "request", "Another member of a group sent a request."
-            { sender: Arc<Node>, id: u64, bytes: Arc<[u8]> };
+            { sender: Arc<Node>, id: u64, bytes: Payload };
 
         /// The response of `node` to a request of this application. With an `error`, there is none.
         Answer = 15, "answer", "A member of a group responded to a request, or cannot."
-            { node: Arc<Node>, bytes: Arc<[u8]>, error: Option<Arc<Error>> };
+            { node: Arc<Node>, bytes: Payload, error: Option<Arc<Error>> };
 
         /// Merge `bytes`, the state of `node`, and reply with the `id`: with the state of this
         /// application if it is `wanted`, and otherwise with nothing. Without a `node` there is nothing
@@ -277,16 +278,40 @@ events! {
 
         /// Another member sent a message to a subject to which this application has subscribed.
         SubjectMessage = 18, "subject_message", "Another member of a group sent a message to a subject."
-            { sender: Arc<Node>, subject: Arc<str>, bytes: Arc<[u8]> };
+            { sender: Arc<Node>, subject: Arc<str>, bytes: Payload };
 
         /// Another member sent a request to such a subject. Reply to it with its `id`.
         SubjectRequest = 19, "subject_request", "Another member of a group sent a request to a subject."
-            { sender: Arc<Node>, id: u64, subject: Arc<str>, bytes: Arc<[u8]> };
+            { sender: Arc<Node>, id: u64, subject: Arc<str>, bytes: Payload };
 
         /// A watched presence entry of `node` is new or has a new value (`joined`), or it is gone and `value`
         /// is its last one.
         Presence = 20, "presence", "A watched presence entry was added, changed or removed."
             { node: Arc<Node>, subject: Arc<str>, key: Arc<str>, value: Arc<[u8]>, joined: bool };
+    }
+}
+
+impl GroupEvent {
+    /// Returns the headers of a message, a request or an answer. Other kinds have none.
+    #[must_use]
+    pub const fn headers(&self) -> &Headers {
+        static NONE: Headers = Headers::NONE;
+        let (Self::Message { bytes, .. }
+        | Self::Request { bytes, .. }
+        | Self::Answer { bytes, .. }
+        | Self::SubjectMessage { bytes, .. }
+        | Self::SubjectRequest { bytes, .. }) = self
+        else {
+            return &NONE;
+        };
+        bytes.headers()
+    }
+
+    /// Returns the length of the payload and the headers. The engine and the queues must count the same.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn size(&self) -> usize {
+        self.payload().map_or(0, <[u8]>::len) + self.headers().as_text().len()
     }
 }
 

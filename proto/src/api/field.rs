@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use super::error::Error;
 use super::event::LinkDirection;
+use super::headers::Payload;
 use super::label::Label;
 use super::node::{Node, NodeStatus};
 use super::validity::{VALIDITY_FIELDS, Validity};
@@ -26,6 +27,8 @@ pub struct FlatEvent<'event> {
     pub text: Option<FlatText<'event>>,
     /// A payload, or a second list of names.
     pub bytes: Option<FlatText<'event>>,
+    /// The headers of the payload: each name and each value, followed by NUL.
+    pub headers: &'event str,
 }
 
 /// The value of the field `text` or `bytes` of a [`FlatEvent`].
@@ -105,6 +108,15 @@ fields! {
     Arc<str>, "text", |text, flat| flat.text(text);
     Label, "text", |label, flat| put(&mut flat.text, FlatText::Label(label));
     Arc<[u8]>, "bytes", |bytes, flat| put(&mut flat.bytes, FlatText::Bytes(bytes));
+}
+
+impl Field for Payload {
+    const SHAPE: &'static str = "bytes";
+
+    fn flatten<'event>(&'event self, flat: &mut FlatEvent<'event>) {
+        put(&mut flat.bytes, FlatText::Bytes(self));
+        flat.headers = self.headers().as_text();
+    }
 }
 
 impl Field for Arc<[Arc<str>]> {

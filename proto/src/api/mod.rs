@@ -18,6 +18,7 @@ pub mod event;
 #[doc(hidden)]
 pub mod field;
 pub(crate) mod fill;
+pub mod headers;
 pub mod joined;
 pub mod keys;
 pub mod label;

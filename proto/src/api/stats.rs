@@ -82,7 +82,7 @@ stats! {
     broadcasts_refused: counter, "Broadcasts rejected or not passed on because a queue was full.";
     broadcasts_repaired: counter, "Broadcasts sent again to members that had missed them.";
     messages_sent: counter, "Messages to one member that this node sent.";
-    messages_received: counter, "Messages from other members delivered to this application.";
+    messages_received: counter, "Messages from other members that were queued for this application.";
     messages_duplicate: counter, "Copies of messages that had been delivered before.";
     messages_failed: counter, "Messages that were not acknowledged in time.";
     messages_waiting: gauge, "Messages of this node that are not acknowledged yet.";

@@ -51,7 +51,7 @@ pub(crate) enum MembershipEvent<'a> {
     /// Only relays reach this member.
     LinkBroken(MemberId),
     /// A member whose link was failing is no longer alive.
-    ExitBehindBrokenLink,
+    ExitBehindBrokenLink(MemberId),
     /// This node was cut off or paused for longer than members keep broadcasts.
     Absent,
     /// A process may have departed unseen, at this time or earlier.

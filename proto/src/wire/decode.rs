@@ -182,9 +182,11 @@ fn decode_message(kind: u8, mut fields: Reader<'_>) -> Result<Message, DecodeErr
             epoch: fields.u64()?,
             acknowledged: fields.u64()?,
         },
-        kind::GROUP_OPENED => {
-            Message::GroupOpened { from: fields.u32()?, delivered: fields.u64()? }
-        }
+        kind::GROUP_OPENED => Message::GroupOpened {
+            from: fields.u32()?,
+            delivered: fields.u64()?,
+            release: fields.u8().unwrap_or(UNSTATED),
+        },
         kind::WORK_ASK => Message::WorkAsk {
             from: fields.u32()?,
             to: fields.u32()?,

@@ -217,9 +217,10 @@ fn put_fields(out: &mut impl Sink, message: &Message) -> u8 {
             out.put_u64(acknowledged);
             message_kind::GROUP_OPEN
         }
-        Message::GroupOpened { from, delivered } => {
+        Message::GroupOpened { from, delivered, release } => {
             out.put_u32(from);
             out.put_u64(delivered);
+            out.put(&[release]);
             message_kind::GROUP_OPENED
         }
         Message::WorkAsk { from, to, sent, version, weight } => {

@@ -322,6 +322,8 @@ pub enum Message {
         from: u32,
         /// Number of the last message that the sender of this response has received.
         delivered: u64,
+        /// The minor version of the sender, or 0 up to 0.7.0.
+        release: u8,
     },
     /// Repeats frames of a group connection. A piece follows: the length of the group's name, the
     /// name, and the frames.

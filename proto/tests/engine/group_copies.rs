@@ -331,7 +331,7 @@ fn random_copies_deliver_each_number_once_and_fill_no_memory() {
             assert_eq!(event.payload(), Some(&next.to_le_bytes()[..]), "in order and once");
             next += 1;
             if let GroupEvent::Request { id, bytes, .. } = event {
-                bench.engine.reply(bench.now, id, Ok(bytes)).unwrap();
+                bench.engine.reply(bench.now, id, Ok(bytes.into())).unwrap();
             }
         }
         bench.engine.group_read(group, 8 + limits::GROUP_ITEM_BYTES);

@@ -197,7 +197,7 @@ fn a_node_reports_that_its_program_has_no_room() {
     let mut notices = std::iter::from_fn(|| bench.next_notice());
     assert!(notices.any(|notice| matches!(
         notice,
-        Notice::Group { event: GroupEvent::Lagged { missed: 9 }, .. }
+        Notice::Group { event: GroupEvent::Lagged { missed: 9, sender: Some(_) }, .. }
     )));
     let flow =
         bench.engine.handle_group_frame(bench.now, token, frame(GroupFrameKind::Missed, 6, b"9"));

@@ -53,7 +53,7 @@ pub fn connecting(bench: &mut Bench) -> Option<u64> {
 
 /// Lets the other member accept a connection of the node.
 pub fn accept(bench: &mut Bench, token: u64, delivered: u64) {
-    let response = stream(&Message::GroupOpened { from: peer_id(), delivered }, &[]);
+    let response = stream(&Message::GroupOpened { from: peer_id(), delivered, release: 8 }, &[]);
     assert!(bench.engine.group_connected(bench.now, token, &Ok(response)));
 }
 

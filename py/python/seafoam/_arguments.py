@@ -5,4 +5,5 @@ from collections.abc import Iterable
 from seafoam._words import EventKind
 
 type Payload = bytes | bytearray | memoryview | str
+type Headers = dict[str, str]
 type Kinds = Iterable[EventKind | int | str] | EventKind | int | str

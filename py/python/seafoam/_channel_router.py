@@ -211,7 +211,7 @@ class Router(Link):
         """
         seconds = PATIENCE_SECONDS if self.is_server else max(PATIENCE_SECONDS, CONFIRM_SECONDS)
         try:
-            pending = self.group._native.request(node, frame, _REQUEST_SECONDS)
+            pending = self.group._native.request(node, None, frame, _REQUEST_SECONDS, None)
             answer = await arrival_within(pending, seconds)
         except SeafoamError as error:
             if error.code in (ErrorCode.UNKNOWN_NODE, ErrorCode.TIMEOUT, ErrorCode.NOT_AVAILABLE):

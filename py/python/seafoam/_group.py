@@ -4,7 +4,8 @@ from collections.abc import Iterable
 from contextlib import closing
 from functools import partial
 
-from seafoam._arguments import Payload
+from seafoam._arguments import Headers, Payload
+from seafoam._duration import Duration, to_seconds
 from seafoam._log import ErrorLog
 from seafoam._native import NativeGroup, Node, Pending
 from seafoam._work import Hold, RunningWork, Work, entered
@@ -39,7 +40,7 @@ class GroupCalls:
         """Return the members of the group, including this node, sorted by name."""
         return self._native.members()
 
-    def reply(self, id: int, bytes: Payload) -> None:
+    def reply(self, id: int, bytes: Payload, *, headers: Headers | None = None) -> None:
         """Reply to a request or to an exchange of state.
 
         `id` is the id of the RequestEvent, the SubjectRequestEvent or the StateEvent that you reply
@@ -52,7 +53,7 @@ class GroupCalls:
 
         Raises `payload_too_large`; `busy` if 64 MiB of responses are queued for that member.
         """
-        self._native.reply(id, bytes)
+        self._native.reply(id, bytes, headers)
 
     def refuse(self, id: int, reason: str) -> None:
         """Reject a request, an exchange of state, or work.
@@ -118,8 +119,26 @@ class GroupCalls:
         """
         self._native.set_max_requests(count)
 
+    def set_state_interval(self, interval: Duration) -> None:
+        """Change how often this application exchanges its state with a random member.
+
+        The default is one minute. Members also exchange their state when one joins or leaves, and
+        after a partition.
+
+        Note: `interval` is in seconds.
+
+        Raises `invalid_config` for an interval below 0.1 s or above 24 h; `conflict` if this
+        application shares no state in the group.
+        """
+        self._native.set_state_interval(to_seconds("interval", interval))
+
     def post(
-        self, bytes: Payload, *, to: Receivers | None = None, subject: str | None = None
+        self,
+        bytes: Payload,
+        *,
+        to: Receivers | None = None,
+        subject: str | None = None,
+        headers: Headers | None = None,
     ) -> None:
         """Send a message as `publish` does, without waiting.
 
@@ -128,7 +147,7 @@ class GroupCalls:
 
         Raises the same as `publish`.
         """
-        self._native.post(bytes, to, subject)
+        self._native.post(bytes, to, subject, headers)
 
     def unsubscribe(self, subject: str) -> None:
         """Remove the subscription that was made with exactly this subject, if there is one.

@@ -6,7 +6,7 @@ from functools import cached_property
 from types import TracebackType
 from typing import Self
 
-from seafoam._arguments import Payload
+from seafoam._arguments import Headers, Payload
 from seafoam._duration import Duration, to_seconds
 from seafoam._events import Events, Reader
 from seafoam._group import GroupCalls, Receivers
@@ -109,11 +109,13 @@ class Group(GroupCalls):
         *,
         to: Receivers | None = None,
         subject: str | None = None,
+        headers: Headers | None = None,
     ) -> Receipt:
         """Send up to 64 MiB to all other members, in order, and return a receipt.
 
         With `to`, only the listed members get the message; this node and nodes outside of the group
-        are skipped. With `subject`, only the subscribers of that subject get the message.
+        are skipped. With `subject`, only the subscribers of that subject get the message. `headers`
+        travel beside the payload.
 
         The call applies backpressure: it completes when each member has queued the message for its
         application, or has died or left. The call waits only 0.1 s for a member whose application
@@ -130,10 +132,17 @@ class Group(GroupCalls):
         sent in these cases.
         """
         timeout = to_seconds("timeout", timeout)
-        receipt: Receipt = await result(self._native.publish(bytes, timeout, to, subject))
+        receipt: Receipt = await result(self._native.publish(bytes, timeout, to, subject, headers))
         return receipt
 
-    async def send(self, node: Node | str, bytes: Payload, timeout: Duration | None = None) -> None:
+    async def send(
+        self,
+        node: Node | str,
+        bytes: Payload,
+        timeout: Duration | None = None,
+        *,
+        headers: Headers | None = None,
+    ) -> None:
         """Send up to 64 MiB to one member, in order.
 
         The call applies backpressure: it completes when the member has queued the message for its
@@ -152,10 +161,15 @@ class Group(GroupCalls):
         send; `payload_too_large`; `busy` if the send queue for the member is full (64 MiB).
         """
         timeout = to_seconds("timeout", timeout)
-        await result(self._native.send(node, bytes, timeout))
+        await result(self._native.send(node, bytes, timeout, headers))
 
     async def request(
-        self, node: Node | str, bytes: Payload, timeout: Duration | None = 5.0
+        self,
+        node: Node | str,
+        bytes: Payload,
+        timeout: Duration | None = 5.0,
+        *,
+        headers: Headers | None = None,
     ) -> bytes:
         """Send a request to one member and return its response.
 
@@ -171,10 +185,38 @@ class Group(GroupCalls):
         `set_max_requests`; those of `send`.
         """
         timeout = to_seconds("timeout", timeout)
-        answer: builtins.bytes = await result(self._native.request(node, bytes, timeout))
+        pending = self._native.request(node, None, bytes, timeout, headers)
+        answer: builtins.bytes = await result(pending)
         return answer
 
-    def stream(self, node: Node | str, bytes: Payload, timeout: Duration | None = None) -> Parts:
+    async def request_event(
+        self,
+        node: Node | str,
+        bytes: Payload,
+        timeout: Duration | None = 5.0,
+        *,
+        headers: Headers | None = None,
+    ) -> AnswerEvent:
+        """Send a request as `request` does, and return the whole AnswerEvent with its headers.
+
+        The argument `node` is a name, an address or a Node. `timeout` is in seconds; None waits
+        without a limit.
+
+        Raises the same as `request`.
+        """
+        timeout = to_seconds("timeout", timeout)
+        pending = self._native.request_event(node, None, bytes, timeout, headers)
+        event: AnswerEvent = await result(pending)
+        return event
+
+    def stream(
+        self,
+        node: Node | str,
+        bytes: Payload,
+        timeout: Duration | None = None,
+        *,
+        headers: Headers | None = None,
+    ) -> Parts:
         """Send a request to one member, and yield the parts of its response.
 
         The parts arrive in order, while the member's handler is still running. That handler waits
@@ -192,14 +234,21 @@ class Group(GroupCalls):
         Raises the same as `request`.
         """
         timeout = to_seconds("timeout", timeout)
-        reader = Reader(self._native.stream(node, bytes, timeout))
+        reader = Reader(self._native.stream(node, bytes, timeout, headers))
         reader.group = self._native
         return Parts(reader)
 
     async def ask(
-        self, bytes: Payload, timeout: Duration | None = 5.0
+        self,
+        bytes: Payload,
+        timeout: Duration | None = 5.0,
+        *,
+        subject: str | None = None,
+        headers: Headers | None = None,
     ) -> AsyncIterator[AnswerEvent]:
         """Send a request to all other members, and yield their responses.
+
+        With `subject`, only the subscribers of that subject get the request.
 
         The call yields one AnswerEvent for each member. That event contains an error if the member
         dies, leaves, rejects the request, or does not respond in time.
@@ -212,7 +261,7 @@ class Group(GroupCalls):
         `busy`.
         """
         timeout = to_seconds("timeout", timeout)
-        async with Events(self._native.ask(bytes, timeout)) as events:
+        async with Events(self._native.ask(bytes, timeout, subject, headers)) as events:
             async for event in events:
                 if is_answer(event):
                     yield event
@@ -238,7 +287,12 @@ class Group(GroupCalls):
         await result(self._native.subscribe(subject))
 
     async def request_subject(
-        self, subject: str, bytes: Payload, timeout: Duration | None = 5.0
+        self,
+        subject: str,
+        bytes: Payload,
+        timeout: Duration | None = 5.0,
+        *,
+        headers: Headers | None = None,
     ) -> bytes:
         """Send a request to one other subscriber of a subject, and return its response.
 
@@ -253,10 +307,29 @@ class Group(GroupCalls):
         `busy`.
         """
         timeout = to_seconds("timeout", timeout)
-        response: builtins.bytes = await result(
-            self._native.request_subject(subject, bytes, timeout)
-        )
+        pending = self._native.request("", subject, bytes, timeout, headers)
+        response: builtins.bytes = await result(pending)
         return response
+
+    async def request_subject_event(
+        self,
+        subject: str,
+        bytes: Payload,
+        timeout: Duration | None = 5.0,
+        *,
+        headers: Headers | None = None,
+    ) -> AnswerEvent:
+        """Send a request as `request_subject` does, and return the whole AnswerEvent with its member
+        and headers.
+
+        `timeout` is in seconds; None waits without a limit.
+
+        Raises the same as `request_subject`.
+        """
+        timeout = to_seconds("timeout", timeout)
+        pending = self._native.request_event("", subject, bytes, timeout, headers)
+        event: AnswerEvent = await result(pending)
+        return event
 
     async def announce(self, subject: str, key: str, value: Payload = b"") -> None:
         """Add a presence entry of this node under a subject, or replace its value.
@@ -296,6 +369,7 @@ class Group(GroupCalls):
         subject_request: Callable[[Node, str, bytes], Response | Awaitable[Response]] | None = None,
         presence: Callable[[PresenceEntry, bool], object] | None = None,
         any_request: Callable[[Request], Response | Awaitable[Response]] | None = None,
+        any_event: Callable[[Event], object] | None = None,
         stop_on_error: bool = False,
     ) -> None:
         """Call these functions for what arrives, until the group or the cluster ends.
@@ -308,6 +382,9 @@ class Group(GroupCalls):
 
         `subject_message(sender, subject, bytes)` and `subject_request(sender, subject, bytes)` get
         what was sent to a subject, and `presence(entry, joined)` the changes of watched entries.
+
+        `any_event(event)` gets each event that has no other handler, except requests and states. It
+        can read the headers of a message, and the sender of a LaggedEvent.
 
         A request handler can be a generator, whose parts the caller reads with `stream`. Its task
         is cancelled when the caller cancels the request, or when the request's timeout has passed.
@@ -343,6 +420,7 @@ class Group(GroupCalls):
             stop_on_error,
             self._log,
             any_request and (lambda event: any_request(Request(self._native, event))),
+            any_event,
         )
         with self._begin_serving():
             server = self._server = Server(self._native, self._events._reader, handlers)

@@ -6,7 +6,7 @@ from functools import cached_property
 from types import TracebackType
 from typing import Self
 
-from seafoam._arguments import Payload
+from seafoam._arguments import Headers, Payload
 from seafoam._duration import Duration, to_seconds
 from seafoam._group import GroupCalls, Receivers
 from seafoam._handlers import Handlers
@@ -63,7 +63,14 @@ class Group(GroupCalls):
         timeout = to_seconds("timeout", timeout)
         return self._native.events_blocking(timeout)
 
-    def stream(self, node: Node | str, bytes: Payload, timeout: Duration | None = None) -> Parts:
+    def stream(
+        self,
+        node: Node | str,
+        bytes: Payload,
+        timeout: Duration | None = None,
+        *,
+        headers: Headers | None = None,
+    ) -> Parts:
         """Send a request to one member, and yield the parts of its response.
 
         The parts arrive in order, while the member's handler is still running. That handler waits
@@ -81,10 +88,19 @@ class Group(GroupCalls):
         Raises the same as `request`.
         """
         timeout = to_seconds("timeout", timeout)
-        return Parts(self._native.stream_blocking(node, bytes, timeout), self._native)
+        return Parts(self._native.stream_blocking(node, bytes, timeout, headers), self._native)
 
-    def ask(self, bytes: Payload, timeout: Duration | None = 5.0) -> Iterator[AnswerEvent]:
+    def ask(
+        self,
+        bytes: Payload,
+        timeout: Duration | None = 5.0,
+        *,
+        subject: str | None = None,
+        headers: Headers | None = None,
+    ) -> Iterator[AnswerEvent]:
         """Send a request to all other members, and yield their responses.
+
+        With `subject`, only the subscribers of that subject get the request.
 
         The call yields one AnswerEvent for each member. That event contains an error if the member
         dies, leaves, rejects the request, or does not respond in time.
@@ -97,7 +113,7 @@ class Group(GroupCalls):
         `busy`.
         """
         timeout = to_seconds("timeout", timeout)
-        return self._answers(self._native.ask_blocking(bytes, timeout))
+        return self._answers(self._native.ask_blocking(bytes, timeout, subject, headers))
 
     def _answers(self, events: Events) -> Iterator[AnswerEvent]:
         """Yield the responses. As a method, the generator keeps the group from being collected."""
@@ -117,6 +133,7 @@ class Group(GroupCalls):
         subject_request: Callable[[Node, str, bytes], Response] | None = None,
         presence: Callable[[PresenceEntry, bool], object] | None = None,
         any_request: Callable[[Request], Response] | None = None,
+        any_event: Callable[[Event], object] | None = None,
         stop_on_error: bool = False,
     ) -> None:
         """Call these functions for what arrives, one after the other, until the group ends.
@@ -128,6 +145,9 @@ class Group(GroupCalls):
 
         `subject_message(sender, subject, bytes)` and `subject_request(sender, subject, bytes)` get
         what was sent to a subject, and `presence(entry, joined)` the changes of watched entries.
+
+        `any_event(event)` gets each event that has no other handler, except requests and states. It
+        can read the headers of a message, and the sender of a LaggedEvent.
 
         A request handler can be a generator, whose parts the caller reads with `stream`. If the
         caller gives up, the generator is closed at its next `yield`. Nothing interrupts a thread,
@@ -161,6 +181,7 @@ class Group(GroupCalls):
             stop_on_error,
             self._log,
             any_request and (lambda event: any_request(Request(self._native, event))),
+            any_event,
         )
         with self._begin_serving():
             server = self._server = Server(self._native, self.events(), handlers)
@@ -210,11 +231,13 @@ class Group(GroupCalls):
         *,
         to: Receivers | None = None,
         subject: str | None = None,
+        headers: Headers | None = None,
     ) -> Receipt:
         """Send up to 64 MiB to all other members, in order, and return a receipt.
 
         With `to`, only the listed members get the message; this node and nodes outside of the group
-        are skipped. With `subject`, only the subscribers of that subject get the message.
+        are skipped. With `subject`, only the subscribers of that subject get the message. `headers`
+        travel beside the payload.
 
         The call applies backpressure: it completes when each member has queued the message for its
         application, or has died or left. The call waits only 0.1 s for a member whose application
@@ -231,10 +254,17 @@ class Group(GroupCalls):
         sent in these cases.
         """
         timeout = to_seconds("timeout", timeout)
-        receipt: Receipt = self._native.publish(bytes, timeout, to, subject).wait()
+        receipt: Receipt = self._native.publish(bytes, timeout, to, subject, headers).wait()
         return receipt
 
-    def send(self, node: Node | str, bytes: Payload, timeout: Duration | None = None) -> None:
+    def send(
+        self,
+        node: Node | str,
+        bytes: Payload,
+        timeout: Duration | None = None,
+        *,
+        headers: Headers | None = None,
+    ) -> None:
         """Send up to 64 MiB to one member, in order.
 
         The call applies backpressure: it completes when the member has queued the message for its
@@ -253,9 +283,16 @@ class Group(GroupCalls):
         send; `payload_too_large`; `busy` if the send queue for the member is full (64 MiB).
         """
         timeout = to_seconds("timeout", timeout)
-        self._native.send(node, bytes, timeout).wait()
+        self._native.send(node, bytes, timeout, headers).wait()
 
-    def request(self, node: Node | str, bytes: Payload, timeout: Duration | None = 5.0) -> bytes:
+    def request(
+        self,
+        node: Node | str,
+        bytes: Payload,
+        timeout: Duration | None = 5.0,
+        *,
+        headers: Headers | None = None,
+    ) -> bytes:
         """Send a request to one member and return its response.
 
         A node can send a request to itself, for example when it is the owner of the key that the
@@ -270,8 +307,29 @@ class Group(GroupCalls):
         `set_max_requests`; those of `send`.
         """
         timeout = to_seconds("timeout", timeout)
-        answer: builtins.bytes = self._native.request(node, bytes, timeout).wait()
+        pending = self._native.request(node, None, bytes, timeout, headers)
+        answer: builtins.bytes = pending.wait()
         return answer
+
+    def request_event(
+        self,
+        node: Node | str,
+        bytes: Payload,
+        timeout: Duration | None = 5.0,
+        *,
+        headers: Headers | None = None,
+    ) -> AnswerEvent:
+        """Send a request as `request` does, and return the whole AnswerEvent with its headers.
+
+        The argument `node` is a name, an address or a Node. `timeout` is in seconds; None waits
+        without a limit.
+
+        Raises the same as `request`.
+        """
+        timeout = to_seconds("timeout", timeout)
+        pending = self._native.request_event(node, None, bytes, timeout, headers)
+        event: AnswerEvent = pending.wait()
+        return event
 
     def subscribe(self, subject: str) -> None:
         """Subscribe to the messages and requests that other members send to a subject.
@@ -294,7 +352,12 @@ class Group(GroupCalls):
         self._native.subscribe(subject).wait()
 
     def request_subject(
-        self, subject: str, bytes: Payload, timeout: Duration | None = 5.0
+        self,
+        subject: str,
+        bytes: Payload,
+        timeout: Duration | None = 5.0,
+        *,
+        headers: Headers | None = None,
     ) -> bytes:
         """Send a request to one other subscriber of a subject, and return its response.
 
@@ -309,8 +372,29 @@ class Group(GroupCalls):
         `busy`.
         """
         timeout = to_seconds("timeout", timeout)
-        response: builtins.bytes = self._native.request_subject(subject, bytes, timeout).wait()
+        pending = self._native.request("", subject, bytes, timeout, headers)
+        response: builtins.bytes = pending.wait()
         return response
+
+    def request_subject_event(
+        self,
+        subject: str,
+        bytes: Payload,
+        timeout: Duration | None = 5.0,
+        *,
+        headers: Headers | None = None,
+    ) -> AnswerEvent:
+        """Send a request as `request_subject` does, and return the whole AnswerEvent with its member
+        and headers.
+
+        `timeout` is in seconds; None waits without a limit.
+
+        Raises the same as `request_subject`.
+        """
+        timeout = to_seconds("timeout", timeout)
+        pending = self._native.request_event("", subject, bytes, timeout, headers)
+        event: AnswerEvent = pending.wait()
+        return event
 
     def announce(self, subject: str, key: str, value: Payload = b"") -> None:
         """Add a presence entry of this node under a subject, or replace its value.

@@ -40,6 +40,7 @@ class Handlers(NamedTuple):
     stop_on_error: bool
     log: ErrorLog
     any_request: Callable[[AnyRequestEvent], Any] | None = None
+    any_event: Callable[[Event], object] | None = None
 
     def call(self, request: AnyRequestEvent) -> Any:  # noqa: ANN401 - whatever a handler returns
         """Return the result of the handler for a request, or `UNHANDLED` if there is no handler."""
@@ -54,6 +55,8 @@ class Handlers(NamedTuple):
         """Return what still runs after `stop_on_error`: work must stop before its keys move."""
         kept = ("work", "state", "merge", "log")
         dropped: dict[str, Any] = {name: None for name in self._fields if name not in kept}
+        if self.work is None and (any_event := self.any_event) is not None:
+            dropped["any_event"] = lambda it: any_event(it) if type(it) is WorkEvent else None
         return self._replace(**dropped)._replace(stop_on_error=False)
 
 
@@ -66,7 +69,7 @@ def decline_if_cancelled(group: NativeGroup, request: AnyRequestEvent) -> bool:
 
 
 def steps(group: NativeGroup, handlers: Handlers, event: Event) -> Generator[Any, Any]:
-    """Call the handlers for an event other than a message or request, and respond if needed.
+    """Call the handlers for an event that the loop of `serve` leaves, and respond if needed.
 
     The generator yields each handler's return value. The caller sends it back, after awaiting it if
     necessary, so asyncio and threads share this code.
@@ -79,16 +82,21 @@ def steps(group: NativeGroup, handlers: Handlers, event: Event) -> Generator[Any
     elif isinstance(event, WorkEvent):
         if handlers.work is not None:
             yield handlers.work(event.added, event.removed)
+        elif handlers.any_event is not None:
+            yield handlers.any_event(event)
         group.respond(event.id, b"")  # confirms that the work on removed keys has stopped
     elif isinstance(event, MemberEvent) and handlers.member is not None:
         yield handlers.member(event.node, event.joined)
     elif isinstance(event, PresenceEvent) and handlers.presence is not None:
         yield handlers.presence(group.entry_of(event), event.joined)
-    elif isinstance(event, LaggedEvent):
+    elif isinstance(event, LaggedEvent) and (handlers.lagged or not handlers.any_event):
         on_lag = handlers.lagged or group.warn_of_lag
         yield on_lag(event.missed)
-    elif isinstance(event, ClosedEvent) and event.error is not None:
-        raise failure(ErrorCode.CLOSED, f"the cluster closed itself: {event.error}")
+    elif isinstance(event, ClosedEvent):
+        if event.error is not None:
+            raise failure(ErrorCode.CLOSED, f"the cluster closed itself: {event.error}")
+    elif handlers.any_event is not None:
+        yield handlers.any_event(event)
 
 
 def fail(group: NativeGroup, handlers: Handlers, event: Event, error: BaseException) -> None:

@@ -439,20 +439,6 @@ class BroadcastEvent(Record):
         r"""The payload. Each access copies it."""
 
 @final
-class MessageEvent(Record):
-    r"""Another member sent a message to this node."""
-    __match_args__ = ('sender', 'bytes')
-    __hash__: ClassVar[None]  # type: ignore[assignment]
-    @property
-    def kind(self) -> Literal[EventKind.MESSAGE]: ...
-    @property
-    def sender(self) -> Node:
-        r"""The node that sent the message."""
-    @property
-    def bytes(self) -> builtins.bytes:
-        r"""The payload. Each access copies it."""
-
-@final
 class LeaderEvent(Record):
     r"""A leader was elected, or the leader was lost."""
     __match_args__ = ('leader', 'term', 'scope')
@@ -559,19 +545,6 @@ class DatacenterEvent(Record):
         r"""True if the datacenter was lost, False if it returned."""
 
 @final
-class LaggedEvent(Record):
-    r"""Events are missing: the reader was too slow, or this node was cut off."""
-    __match_args__ = ('missed',)
-    __hash__: ClassVar[None]  # type: ignore[assignment]
-    @property
-    def kind(self) -> Literal[EventKind.LAGGED]: ...
-    @property
-    def missed(self) -> int:
-        r"""Number of lost events since the last one that was read, or 0 if it is unknown because the
-        node was cut off and has missed broadcasts.
-        """
-
-@final
 class ClosedEvent(Record):
     r"""The cluster was closed. No event follows."""
     __match_args__ = ('error',)
@@ -584,6 +557,39 @@ class ClosedEvent(Record):
     @property
     def failure(self) -> SeafoamError | None:
         r"""The same reason as an exception, or None."""
+
+@final
+class MessageEvent(Record):
+    r"""Another member sent a message to this node."""
+    __match_args__ = ('sender', 'bytes', 'headers')
+    __hash__: ClassVar[None]  # type: ignore[assignment]
+    @property
+    def kind(self) -> Literal[EventKind.MESSAGE]: ...
+    @property
+    def sender(self) -> Node:
+        r"""The node that sent the message."""
+    @property
+    def bytes(self) -> builtins.bytes:
+        r"""The payload. Each access copies it."""
+    @property
+    def headers(self) -> dict[str, str]:
+        r"""The headers, which only a message in a group can have."""
+
+@final
+class LaggedEvent(Record):
+    r"""Events are missing: the reader was too slow, or this node was cut off."""
+    __match_args__ = ('missed', 'sender')
+    __hash__: ClassVar[None]  # type: ignore[assignment]
+    @property
+    def kind(self) -> Literal[EventKind.LAGGED]: ...
+    @property
+    def missed(self) -> int:
+        r"""Number of lost events since the last one that was read, or 0 if it is unknown because the
+        node was cut off and has missed broadcasts.
+        """
+    @property
+    def sender(self) -> Node | None:
+        r"""In a group, the only member whose messages are missing. None if that is not known."""
 
 @final
 class MemberEvent(Record):
@@ -602,7 +608,7 @@ class MemberEvent(Record):
 @final
 class RequestEvent(Record):
     r"""Another member of a group asks for an answer."""
-    __match_args__ = ('sender', 'id', 'bytes')
+    __match_args__ = ('sender', 'id', 'bytes', 'headers')
     __hash__: ClassVar[None]  # type: ignore[assignment]
     @property
     def kind(self) -> Literal[EventKind.REQUEST]: ...
@@ -615,11 +621,14 @@ class RequestEvent(Record):
     @property
     def bytes(self) -> builtins.bytes:
         r"""The payload. Each access copies it."""
+    @property
+    def headers(self) -> dict[str, str]:
+        r"""The headers."""
 
 @final
 class AnswerEvent(Record):
     r"""A member of a group answered a request, or cannot."""
-    __match_args__ = ('node', 'bytes', 'error')
+    __match_args__ = ('node', 'bytes', 'error', 'headers')
     __hash__: ClassVar[None]  # type: ignore[assignment]
     @property
     def kind(self) -> Literal[EventKind.ANSWER]: ...
@@ -632,6 +641,9 @@ class AnswerEvent(Record):
     @property
     def error(self) -> str | None:
         r"""Reason (`code: message`) if there is no answer, or None."""
+    @property
+    def headers(self) -> dict[str, str]:
+        r"""The headers."""
     @property
     def failure(self) -> SeafoamError | None:
         r"""The same reason as an exception, or None."""
@@ -676,7 +688,7 @@ class WorkEvent(Record):
 @final
 class SubjectMessageEvent(Record):
     r"""Another member sent a message to a subject to which this one has subscribed."""
-    __match_args__ = ('sender', 'subject', 'bytes')
+    __match_args__ = ('sender', 'subject', 'bytes', 'headers')
     __hash__: ClassVar[None]  # type: ignore[assignment]
     @property
     def kind(self) -> Literal[EventKind.SUBJECT_MESSAGE]: ...
@@ -689,11 +701,14 @@ class SubjectMessageEvent(Record):
     @property
     def bytes(self) -> builtins.bytes:
         r"""The payload. Each access copies it."""
+    @property
+    def headers(self) -> dict[str, str]:
+        r"""The headers."""
 
 @final
 class SubjectRequestEvent(Record):
     r"""Another member sent a request to a subject, and this subscriber was chosen to respond."""
-    __match_args__ = ('sender', 'id', 'subject', 'bytes')
+    __match_args__ = ('sender', 'id', 'subject', 'bytes', 'headers')
     __hash__: ClassVar[None]  # type: ignore[assignment]
     @property
     def kind(self) -> Literal[EventKind.SUBJECT_REQUEST]: ...
@@ -709,6 +724,9 @@ class SubjectRequestEvent(Record):
     @property
     def bytes(self) -> builtins.bytes:
         r"""The payload. Each access copies it."""
+    @property
+    def headers(self) -> dict[str, str]:
+        r"""The headers."""
 
 @final
 class PresenceEvent(Record):
@@ -766,6 +784,8 @@ class NativeGroup:
         ...
     def respond(self, id: int, bytes: Payload) -> None:
         ...
+    def set_response_headers(self, id: int, headers: dict[str, str]) -> None:
+        ...
     def fail(self, kind: str, origin: str, id: int, reason: str, code: int) -> str:
         ...
     def remaining(self, id: int) -> float | None:
@@ -804,24 +824,59 @@ class NativeGroup:
         ...
     def set_weight(self, weight: int) -> None:
         ...
+    def set_state_interval(self, interval: float) -> None:
+        ...
     def publish(
         self,
         bytes: Payload,
         timeout: float | None,
         to: Iterable[Node | str] | Node | None,
-        subject: str | None) -> Pending:
+        subject: str | None,
+        headers: dict[str, str] | None) -> Pending:
         ...
-    def post(self, bytes: Payload, to: Iterable[Node | str] | Node | None, subject: str | None) -> None:
+    def post(
+        self,
+        bytes: Payload,
+        to: Iterable[Node | str] | Node | None,
+        subject: str | None,
+        headers: dict[str, str] | None) -> None:
         ...
-    def send(self, node: Node | str, bytes: Payload, timeout: float | None) -> Pending:
+    def send(
+        self,
+        node: Node | str,
+        bytes: Payload,
+        timeout: float | None,
+        headers: dict[str, str] | None) -> Pending:
         ...
-    def request(self, node: Node | str, bytes: Payload, timeout: float | None) -> Pending:
+    def request(
+        self,
+        node: Node | str,
+        subject: str | None,
+        bytes: Payload,
+        timeout: float | None,
+        headers: dict[str, str] | None) -> Pending:
         ...
-    def stream(self, node: Node | str, bytes: Payload, timeout: float | None) -> Subscription:
+    def request_event(
+        self,
+        node: Node | str,
+        subject: str | None,
+        bytes: Payload,
+        timeout: float | None,
+        headers: dict[str, str] | None) -> Pending:
         ...
-    def stream_blocking(self, node: Node | str, bytes: Payload, timeout: float | None) -> Events:
+    def stream(
+        self,
+        node: Node | str,
+        bytes: Payload,
+        timeout: float | None,
+        headers: dict[str, str] | None) -> Subscription:
         ...
-    def request_subject(self, subject: str, bytes: Payload, timeout: float | None) -> Pending:
+    def stream_blocking(
+        self,
+        node: Node | str,
+        bytes: Payload,
+        timeout: float | None,
+        headers: dict[str, str] | None) -> Events:
         ...
     def subscribe(self, subject: str) -> Pending:
         ...
@@ -840,11 +895,21 @@ class NativeGroup:
         ...
     def unwatch_presence(self, subject: str) -> None:
         ...
-    def ask(self, bytes: Payload, timeout: float | None) -> Subscription:
+    def ask(
+        self,
+        bytes: Payload,
+        timeout: float | None,
+        subject: str | None,
+        headers: dict[str, str] | None) -> Subscription:
         ...
-    def ask_blocking(self, bytes: Payload, timeout: float | None) -> Events:
+    def ask_blocking(
+        self,
+        bytes: Payload,
+        timeout: float | None,
+        subject: str | None,
+        headers: dict[str, str] | None) -> Events:
         ...
-    def reply(self, id: int, bytes: Payload) -> None:
+    def reply(self, id: int, bytes: Payload, headers: dict[str, str] | None) -> None:
         ...
     def refuse(self, id: int, reason: str) -> None:
         ...
@@ -1771,4 +1836,4 @@ def vocabularies() -> list[str]:
 def install(members: Sequence[dict[int, Any]], exceptions: dict[int, Any]) -> None:
     r"""Stores the members of the enumerations, and the exceptions. Only the first call has an effect."""
 
-__all__ = ['VERSION', 'PING_NO_DATA', 'PING_TIMED_OUT', 'DATACENTER_NONE', 'NativeCaches', 'ClusterBase', 'ConfigKey', 'config_keys', 'StatusEvent', 'BroadcastEvent', 'MessageEvent', 'LeaderEvent', 'ValidityEvent', 'NodeEvent', 'ConflictEvent', 'LinkEvent', 'MergedEvent', 'DatacenterEvent', 'LaggedEvent', 'ClosedEvent', 'MemberEvent', 'RequestEvent', 'AnswerEvent', 'StateEvent', 'WorkEvent', 'SubjectMessageEvent', 'SubjectRequestEvent', 'PresenceEvent', 'PresenceEntry', 'NativeGroup', 'NativeJob', 'NativeKeyring', 'local_ip', 'generate_key', 'now_millis', 'LogReader', 'log', 'log_level', 'set_log_level', 'MapEntry', 'MapCounter', 'MapEvent', 'MapInfo', 'NativeMap', 'NativeMapLink', 'Node', 'Validity', 'Lease', 'Why', 'Receipt', 'JoinFailure', 'Joined', 'Pending', 'node_of_fields', 'record_of_fields', 'SignalMask', 'close_all', 'NativeRooms', 'NativeRunner', 'NativeRun', 'track_tasks', 'SimCluster', 'SimTicket', 'SimGroup', 'SimHold', 'Subscription', 'Events', 'list_tasks', 'WakeHub', 'vocabularies', 'install']
+__all__ = ['VERSION', 'PING_NO_DATA', 'PING_TIMED_OUT', 'DATACENTER_NONE', 'NativeCaches', 'ClusterBase', 'ConfigKey', 'config_keys', 'StatusEvent', 'BroadcastEvent', 'LeaderEvent', 'ValidityEvent', 'NodeEvent', 'ConflictEvent', 'LinkEvent', 'MergedEvent', 'DatacenterEvent', 'ClosedEvent', 'MessageEvent', 'LaggedEvent', 'MemberEvent', 'RequestEvent', 'AnswerEvent', 'StateEvent', 'WorkEvent', 'SubjectMessageEvent', 'SubjectRequestEvent', 'PresenceEvent', 'PresenceEntry', 'NativeGroup', 'NativeJob', 'NativeKeyring', 'local_ip', 'generate_key', 'now_millis', 'LogReader', 'log', 'log_level', 'set_log_level', 'MapEntry', 'MapCounter', 'MapEvent', 'MapInfo', 'NativeMap', 'NativeMapLink', 'Node', 'Validity', 'Lease', 'Why', 'Receipt', 'JoinFailure', 'Joined', 'Pending', 'node_of_fields', 'record_of_fields', 'SignalMask', 'close_all', 'NativeRooms', 'NativeRunner', 'NativeRun', 'track_tasks', 'SimCluster', 'SimTicket', 'SimGroup', 'SimHold', 'Subscription', 'Events', 'list_tasks', 'WakeHub', 'vocabularies', 'install']

@@ -1,5 +1,6 @@
 """The request that the handler `any_request` receives."""
 
+from seafoam._arguments import Headers
 from seafoam._native import NativeGroup, Node, RequestEvent, SubjectRequestEvent
 
 
@@ -15,6 +16,15 @@ class Request:
         """The subject of the request, or None if it was sent to this member."""
         self.bytes: bytes = event.bytes
         """The payload."""
+        self.headers: Headers = event.headers
+        """The headers."""
+
+    def set_response_headers(self, headers: Headers) -> None:
+        """Set the headers of the response. Errors and streams have none.
+
+        Raises `invalid_config` for a header that is not accepted; `payload_too_large`.
+        """
+        self._group.set_response_headers(self._id, headers)
 
     def remaining(self) -> float | None:
         """Return the seconds until the caller's timeout, or None if it has none.

@@ -77,20 +77,19 @@ class Server:
         while has_events:
             for event in reader.ready:
                 try:
-                    if type(event) is MessageEvent:  # a failing `isinstance` is much slower
-                        if message is not None:
-                            context = copy_context()
-                            returned = context.run(message, event.sender, event.bytes)
-                            if returned is not None and inspect.isawaitable(returned):
-                                await _await_in(context, returned)
-                    elif type(event) is SubjectMessageEvent:
-                        if subject_message is not None:
-                            context = copy_context()
-                            returned = context.run(
-                                subject_message, event.sender, event.subject, event.bytes
-                            )
-                            if returned is not None and inspect.isawaitable(returned):
-                                await _await_in(context, returned)
+                    # A failing `isinstance` is much slower.
+                    if type(event) is MessageEvent and message is not None:
+                        context = copy_context()
+                        returned = context.run(message, event.sender, event.bytes)
+                        if returned is not None and inspect.isawaitable(returned):
+                            await _await_in(context, returned)
+                    elif type(event) is SubjectMessageEvent and subject_message is not None:
+                        context = copy_context()
+                        returned = context.run(
+                            subject_message, event.sender, event.subject, event.bytes
+                        )
+                        if returned is not None and inspect.isawaitable(returned):
+                            await _await_in(context, returned)
                     elif type(event) is RequestEvent or type(event) is SubjectRequestEvent:
                         copy_context().run(self._responder.start, event, self._handlers)
                     else:

@@ -94,13 +94,11 @@ class Server:
         failures = _failures()
         for event in self._events:  # keeps the rest of a batch that Ctrl-C interrupts
             try:
-                if type(event) is MessageEvent:  # a failing `isinstance` is much slower
-                    if message is not None:
-                        copy_context().run(message, event.sender, event.bytes)
-                elif type(event) is SubjectMessageEvent:
-                    if subject_message is not None:
-                        context = copy_context()
-                        context.run(subject_message, event.sender, event.subject, event.bytes)
+                # A failing `isinstance` is much slower.
+                if type(event) is MessageEvent and message is not None:
+                    copy_context().run(message, event.sender, event.bytes)
+                elif type(event) is SubjectMessageEvent and subject_message is not None:
+                    copy_context().run(subject_message, event.sender, event.subject, event.bytes)
                 elif type(event) is RequestEvent or type(event) is SubjectRequestEvent:
                     copy_context().run(self._respond, event, failures)
                 else:

@@ -266,6 +266,7 @@ impl Cluster {
                 | Notice::GroupCurrent { .. }
                 | Notice::GroupSize { .. }
                 | Notice::RequestCancelled { .. }
+                | Notice::GroupReview { .. }
                 | Notice::StreamRoom { .. }
                 | Notice::Lease(_)
                 | Notice::Left

@@ -160,7 +160,7 @@ impl Platform {
         if !self.messaging.messengers.contains_key(&node) {
             return;
         }
-        let cost = seen.event.payload().map_or(0, <[u8]>::len) + limits::GROUP_ITEM_BYTES;
+        let cost = seen.event.size() + limits::GROUP_ITEM_BYTES;
         self.world.command(node, |engine, _| engine.group_read(seen.group, cost));
         if let GroupEvent::Message { bytes, .. } = &seen.event {
             self.on_message(

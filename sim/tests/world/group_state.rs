@@ -84,9 +84,10 @@ impl Programs {
     fn read_events(&mut self) {
         let now = self.now();
         for seen in &self.world.seen_in_groups[self.read.0..] {
-            let (GroupEvent::State { bytes, .. } | GroupEvent::Message { bytes, .. }) = &seen.event
-            else {
-                continue;
+            let bytes: &[u8] = match &seen.event {
+                GroupEvent::State { bytes, .. } => bytes,
+                GroupEvent::Message { bytes, .. } => bytes,
+                _ => continue,
             };
             let numbers = bytes.chunks(2).map(|pair| u16::from_le_bytes([pair[0], pair[1]]));
             self.states[seen.by].extend(numbers);

@@ -279,7 +279,7 @@ fn a_reply_arrives_if_its_program_leaves_right_after_it() {
         let answers = world.notices.iter().filter(|(_, notice)| {
             matches!(notice, Notice::GroupAnswer {
                 event: Some(GroupEvent::Answer { error: None, bytes, .. }), ..
-            } if *bytes == reply)
+            } if **bytes == *reply)
         });
         assert_eq!(answers.count(), 3, "{length} bytes, {leaves:?}");
     }

@@ -250,7 +250,7 @@ impl Run {
                 own.view.extend(joined.then(|| (name, value.to_vec())));
             }
             // A sender was killed. The messages of the others must still arrive.
-            (GroupEvent::Lagged { missed: 0 }, _) if self.faults == Faults::Deployments => {}
+            (GroupEvent::Lagged { missed: 0, .. }, _) if self.faults == Faults::Deployments => {}
             (GroupEvent::Lagged { .. }, _) if self.control != Control::IgnoresLagged => {
                 assert_eq!(self.faults, Faults::Network, "{node} got {event:?}");
                 own.owed.clear();

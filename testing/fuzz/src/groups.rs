@@ -145,7 +145,7 @@ impl Player<'_> {
 
     fn respond_to_opening(&mut self) {
         let (token, delivered) = (self.connection(), self.source.pick(&[0, 0, 1, 9]));
-        let opened = Message::GroupOpened { from: speaker(0).short_id(), delivered };
+        let opened = Message::GroupOpened { from: speaker(0).short_id(), delivered, release: 8 };
         let response = Ok(stream(&opened, &[]));
         match self.source.below(4) {
             0 => self.world.command(|engine, now| engine.group_disconnected(now, token)),

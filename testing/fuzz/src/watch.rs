@@ -211,7 +211,7 @@ impl Watch {
             }
             Notice::Group { event: GroupEvent::Request { sender, .. }, .. }
                 if &*sender.name == ME => {}
-            Notice::Group { event: GroupEvent::Lagged { missed: 0 }, .. } => {
+            Notice::Group { event: GroupEvent::Lagged { missed: 0, .. }, .. } => {
                 self.unknown_losses += 1;
             }
             Notice::Group {

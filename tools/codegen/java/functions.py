@@ -84,6 +84,8 @@ class _Call:
         elif kind == "const char *const *":
             self.statements.append(f'var {own}Copy = frame.texts("{own}", {own});')
             self._take(f"List<String> {own}", f"{own}Copy.address()", f"{own}Copy.count()")
+        elif kind == "const seafoam_message *":
+            self._take(f"Frame.Message {own}", f"frame.message({own})")
         elif kind == "const void *":
             self._take(f"byte[] {own}", f'frame.bytes("{own}", {own})', f"{own}.length")
         elif kind == "void *":

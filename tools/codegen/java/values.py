@@ -167,7 +167,7 @@ def _readers(fields: list[Row]) -> Iterator[str]:
     }
     for field in fields:
         name, shape = field["name"], field["shape"]
-        if name in ("error", "label"):
+        if name in ("error", "label", "headers"):
             yield f"batch.{name}(at)"
         elif shape == "text" and has_pair:
             yield next(pair)

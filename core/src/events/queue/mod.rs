@@ -20,7 +20,7 @@ use crate::{Error, Event, EventKind, EventKinds, GroupEvent, NodeStatus, Result,
 pub(super) use by_turn::Place;
 pub(crate) use encoded::Batch;
 use encoded::Batches;
-pub(crate) use requests::{Expiry, Scheduler};
+pub(crate) use requests::{Expiry, HandlerLoad, Scheduler};
 
 /// A type of events that a queue can hold.
 pub trait EventType: Sized + Send + Sync + 'static {
@@ -31,7 +31,7 @@ pub trait EventType: Sized + Send + Sync + 'static {
     /// Returns the key of an event that describes a state. Readers need only the newest event of
     /// each key.
     fn state_key(&self) -> Option<StateKey>;
-    /// Returns the length of the payload.
+    /// Returns the length of the payload and its headers.
     fn payload_bytes(&self) -> usize;
     /// Creates the last event.
     fn closed(error: Option<Arc<Error>>) -> Self;
@@ -128,7 +128,7 @@ impl EventType for GroupEvent {
     }
 
     fn payload_bytes(&self) -> usize {
-        self.payload().map_or(0, <[u8]>::len)
+        self.size()
     }
 
     fn closed(error: Option<Arc<Error>>) -> Self {
@@ -280,6 +280,12 @@ impl<E> Inner<E> {
     pub(crate) fn cost(&self) -> usize {
         let count = self.ring.len() + self.batches.len();
         self.ring_bytes + self.batches.payload_bytes() + count * limits::GROUP_ITEM_BYTES
+    }
+
+    /// Returns the cost of the events that were read since the last report, however small it is.
+    pub(crate) fn take_freed(&mut self) -> usize {
+        let cost = self.cost();
+        mem::replace(&mut self.unreported, cost).saturating_sub(cost)
     }
 
     /// Returns the cost of the events that were read since the last report, or 0 while it is too
@@ -647,7 +653,7 @@ mod tests {
         let queue = Queue::lossless(Some(Box::new(move |cost, _| {
             sum.fetch_add(cost as u64, Ordering::Relaxed);
         })));
-        let event = |missed: u8| GroupEvent::Lagged { missed: missed.into() };
+        let event = |missed: u8| GroupEvent::Lagged { missed: missed.into(), sender: None };
         queue.push_batch(Box::new((0..3).map(event)), 0);
         queue.push([Arc::new(event(3))]);
         queue.push_batch(Box::new((4..6).map(event)), 0);

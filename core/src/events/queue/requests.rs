@@ -23,6 +23,15 @@ pub(crate) trait Scheduler<E>: Send + Sync {
     fn on_cancel(&self, id: u64) -> Option<Arc<E>>;
     /// Called when the cluster has closed.
     fn on_close(&self);
+    fn load(&self) -> HandlerLoad;
+}
+
+/// How busy the handlers of a group's requests are.
+#[derive(Clone, Copy, Default)]
+pub(crate) struct HandlerLoad {
+    pub(crate) running: usize,
+    /// Whether a request waits for a free handler.
+    pub(crate) is_full: bool,
 }
 
 /// Lets the reader of a queue drop the requests that have expired.

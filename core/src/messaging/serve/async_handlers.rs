@@ -8,7 +8,7 @@ use std::sync::Arc;
 use std::task::Poll;
 
 use super::Request;
-use super::outcome::{Failure, Handled, PANICKED};
+use super::outcome::{Failure, Handled, PANICKED, needs_no_response};
 use crate::api::event::GroupEvent;
 use crate::api::node::Node;
 use crate::messaging::group::Group;
@@ -47,7 +47,7 @@ impl AsyncHandlers {
     {
         self.with(move |event| {
             let GroupEvent::Message { sender, bytes } = event else { return None };
-            Some(without_response(handler(Arc::clone(sender), Arc::clone(bytes))))
+            Some(without_response(handler(Arc::clone(sender), bytes.to_shared())))
         })
     }
 
@@ -61,7 +61,7 @@ impl AsyncHandlers {
     {
         self.with(move |event| {
             let GroupEvent::Request { sender, bytes, .. } = event else { return None };
-            Some(Box::pin(handler(Arc::clone(sender), Arc::clone(bytes))))
+            Some(Box::pin(handler(Arc::clone(sender), bytes.to_shared())))
         })
     }
 
@@ -78,7 +78,7 @@ impl AsyncHandlers {
             Some(without_response(handler(
                 Arc::clone(sender),
                 Arc::clone(subject),
-                Arc::clone(bytes),
+                bytes.to_shared(),
             )))
         })
     }
@@ -95,7 +95,7 @@ impl AsyncHandlers {
             let GroupEvent::SubjectRequest { sender, subject, bytes, .. } = event else {
                 return None;
             };
-            Some(Box::pin(handler(Arc::clone(sender), Arc::clone(subject), Arc::clone(bytes))))
+            Some(Box::pin(handler(Arc::clone(sender), Arc::clone(subject), bytes.to_shared())))
         })
     }
 
@@ -184,9 +184,25 @@ impl AsyncHandlers {
         F: Future<Output = AsyncHandlerResult> + Send + 'static,
     {
         self.with(move |event| {
-            let GroupEvent::Lagged { missed } = event else { return None };
+            let GroupEvent::Lagged { missed, .. } = event else { return None };
             Some(without_response(handler(*missed)))
         })
+    }
+
+    /// Handles each event that has no other handler, except requests and states. Unlike those handlers, it can read the
+    /// [headers](GroupEvent::headers) of a message, and the sender in [`GroupEvent::Lagged`].
+    pub fn on_any_event<F>(
+        mut self,
+        handler: impl Fn(GroupEvent) -> F + Send + Sync + 'static,
+    ) -> Self
+    where
+        F: Future<Output = AsyncHandlerResult> + Send + 'static,
+    {
+        self = self.with(move |event| {
+            needs_no_response(event).then(|| without_response(handler(event.clone())))
+        });
+        self.handlers.rotate_right(1); // later handlers take precedence
+        self
     }
 
     /// Ends `serve_async` at the first failure of a handler other than that of requests.

@@ -15,8 +15,9 @@ use super::running::{Running, cancelled};
 use super::schedule::{CHECK_INTERVAL, Concurrency, Pace, Schedule};
 use crate::api::error::{ErrorCode, Result};
 use crate::api::event::GroupEvent;
+use crate::api::headers::Headers;
 use crate::events::Events;
-use crate::events::queue::{EventType, Inner, Queue, Scheduler};
+use crate::events::queue::{EventType, HandlerLoad, Inner, Queue, Scheduler};
 use crate::limits;
 use crate::log::logged;
 use crate::messaging::group::Group;
@@ -124,15 +125,21 @@ impl Dispatcher<'_> {
     pub fn respond(&self, id: u64, bytes: &[u8]) -> Result<()> {
         // The caller can still be waiting, if `serve` is over or the cluster has closed. What a handler returns
         // after it was told to stop must not look complete.
-        if self.is_stopped(id) {
+        let headers = self.running(|running| running.response_headers(id));
+        let Some(headers) = headers.unwrap_or(Some(Headers::NONE)) else {
             self.reject(id, None);
             return Ok(());
-        }
-        match self.0.reply(id, bytes) {
+        };
+        match self.0.sender().with_headers(&headers).reply(id, bytes) {
             Err(error) if error.code() != ErrorCode::Closed => return Err(error),
             _ => self.update(|state| state.schedule.finish(id)),
         }
         Ok(())
+    }
+
+    /// Implements [`Request::set_response_headers`](super::Request::set_response_headers).
+    pub fn set_response_headers(&self, id: u64, headers: Headers) {
+        self.running(|running| running.set_response_headers(id, headers));
     }
 
     /// Sends a part of a response. Returns false if the next part must wait for [`room`](Self::room).
@@ -532,6 +539,11 @@ impl Scheduler<GroupEvent> for Serving {
 
     fn on_close(&self) {
         self.state.lock().schedule.running.end_waits();
+    }
+
+    fn load(&self) -> HandlerLoad {
+        let schedule = &self.state.lock().schedule;
+        HandlerLoad { running: schedule.running.len(), is_full: schedule.has_due() }
     }
 }
 

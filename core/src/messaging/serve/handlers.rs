@@ -3,6 +3,7 @@
 use std::fmt;
 use std::sync::Arc;
 
+use super::outcome::needs_no_response;
 use super::{Failure, Request, serve_on_threads};
 use crate::api::error::Result;
 use crate::api::event::GroupEvent;
@@ -127,9 +128,20 @@ impl<'a> Handlers<'a> {
     /// Handles the number of missed messages, which is 0 if it is unknown. The default logs a warning.
     pub fn on_lagged(self, mut handler: impl FnMut(u64) -> HandlerResult + 'a) -> Self {
         self.with(move |event| {
-            let GroupEvent::Lagged { missed } = event else { return None };
+            let GroupEvent::Lagged { missed, .. } = event else { return None };
             Some(handler(*missed))
         })
+    }
+
+    /// Handles each event that has no other handler, except requests and states. Unlike those handlers, it can read the
+    /// [headers](GroupEvent::headers) of a message, and the sender in [`GroupEvent::Lagged`].
+    pub fn on_any_event(
+        mut self,
+        mut handler: impl FnMut(&GroupEvent) -> HandlerResult + 'a,
+    ) -> Self {
+        self = self.with(move |event| needs_no_response(event).then(|| handler(event)));
+        self.ordered.rotate_right(1); // later handlers take precedence
+        self
     }
 
     /// Ends `serve` at the first failure of a handler other than that of requests.

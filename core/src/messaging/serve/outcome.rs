@@ -36,6 +36,11 @@ impl Failure {
     }
 }
 
+/// Returns whether the handler for any event gets this one, if it has no other.
+pub(super) fn needs_no_response(event: &GroupEvent) -> bool {
+    !event.is_request() && !matches!(event, GroupEvent::State { .. } | GroupEvent::Closed { .. })
+}
+
 /// Responds to the event if it needs that. A failure is counted, logged and returned.
 pub(super) fn complete(group: &Group, event: &GroupEvent, handled: Handled) -> Result<()> {
     use GroupEvent::{Lagged, Request, State, SubjectRequest, Work};
@@ -52,7 +57,7 @@ pub(super) fn complete(group: &Group, event: &GroupEvent, handled: Handled) -> R
     let respond = |response: Option<Vec<u8>>| {
         match (event, response) {
             (_, None) if event.is_request() => dispatcher.reject(id, None),
-            (Lagged { missed }, None) => dispatcher.warn_of_lag(*missed),
+            (Lagged { missed, .. }, None) => dispatcher.warn_of_lag(*missed),
             (_, response) if id != 0 => dispatcher.respond(id, &response.unwrap_or_default())?,
             _ => {}
         }

@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use crate::api::error::{ErrorCode, Result};
 use crate::api::event::GroupEvent;
+use crate::api::headers::{Headers, Payload};
 use crate::api::node::Node;
 use crate::messaging::group::Group;
 
@@ -26,7 +27,7 @@ pub struct Request {
     id: u64,
     sender: Arc<Node>,
     subject: Option<Arc<str>>,
-    bytes: Arc<[u8]>,
+    bytes: Payload,
 }
 
 impl Request {
@@ -40,7 +41,7 @@ impl Request {
         } else {
             return None;
         };
-        let (sender, bytes) = (Arc::clone(sender), Arc::clone(bytes));
+        let (sender, bytes) = (Arc::clone(sender), bytes.clone());
         Some(Self { group: group.clone(), id, sender, subject, bytes })
     }
 
@@ -60,6 +61,17 @@ impl Request {
     #[must_use]
     pub fn bytes(&self) -> &[u8] {
         &self.bytes
+    }
+
+    /// Returns the headers.
+    #[must_use]
+    pub const fn headers(&self) -> &Headers {
+        self.bytes.headers()
+    }
+
+    /// Sets the headers of the response that the handler returns. Errors and streams have none.
+    pub fn set_response_headers(&self, headers: Headers) {
+        self.group.dispatcher().set_response_headers(self.id, headers);
     }
 
     /// Sends the next part of the response to a caller of [`Group::stream`]. Blocks while that caller has 1 MiB

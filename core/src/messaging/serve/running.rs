@@ -4,6 +4,7 @@ use std::collections::HashMap;
 use std::task::{Poll, Waker};
 
 use crate::api::error::Error;
+use crate::api::headers::Headers;
 use crate::events::hook::call_hook;
 use crate::shared::pending::{Pending, Promise, pending};
 
@@ -32,6 +33,7 @@ struct Entry {
     cancellation_waits: Vec<Promise<()>>,
     /// The task of an async handler that has awaited something.
     task: Option<Waker>,
+    response_headers: Headers,
 }
 
 impl Entry {
@@ -137,6 +139,20 @@ impl Running {
     /// Returns whether the handler of a request may have been told to stop.
     pub(super) fn is_stopped(&self, id: u64) -> bool {
         self.entries.get(&id).is_some_and(|entry| entry.cancellation != Cancellation::None)
+    }
+
+    /// Does nothing unless the request is in progress.
+    pub(super) fn set_response_headers(&mut self, id: u64, headers: Headers) {
+        if let Some(entry) = self.entries.get_mut(&id) {
+            entry.response_headers = headers;
+        }
+    }
+
+    /// Returns the headers for the reply to an event, or `None` if its handler may have been told to stop.
+    pub(super) fn response_headers(&self, id: u64) -> Option<Headers> {
+        self.entries.get(&id).map_or(Some(Headers::NONE), |entry| {
+            (entry.cancellation == Cancellation::None).then(|| entry.response_headers.clone())
+        })
     }
 
     /// Ends the waits of all handlers, because the cluster has closed. Other handlers go on.

@@ -76,7 +76,7 @@ impl Access<'_> {
         // Under the engine's lock, so that no later event overtakes the message.
         self.feed_frames(|path| {
             let Some((group, event)) = path.accept_message(token, bytes) else { return false };
-            let payload_bytes = event.payload().map_or(0, <[u8]>::len);
+            let payload_bytes = event.size();
             self.shared.batching.note_received();
             self.shared.inboxes.publish_batch(
                 group,

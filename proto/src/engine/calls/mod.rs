@@ -1,6 +1,7 @@
 //! The calls of drivers and applications. Each passes its arguments to the layers that it concerns.
 
 mod arbiter;
+pub(crate) mod backlog;
 pub(crate) mod bench;
 mod broadcasts;
 mod cancellation;

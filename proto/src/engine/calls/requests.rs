@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use crate::api::error::Result;
+use crate::api::headers::Payload;
 use crate::engine::Engine;
 use crate::ids::{GroupId, Ticket};
 use crate::messaging::groups::{Refusal, Reply, abandoned, check_payload, left, streams};
@@ -72,7 +73,15 @@ impl Engine {
     /// # Errors
     /// `payload_too_large`; `busy` if that member reads too slowly.
     pub fn reply(&mut self, now: Time, id: u64, reply: Result<Arc<[u8]>, &str>) -> Result<()> {
-        self.pass_reply(now, id, reply.map_err(Refusal::Rejected))
+        self.pass_reply(now, id, reply.map(Payload::from).map_err(Refusal::Rejected))
+    }
+
+    /// Replies as [`reply`](Self::reply) does. The caller of a request also gets the headers, unless it reads a stream.
+    ///
+    /// # Errors
+    /// Those of `reply`.
+    pub fn respond(&mut self, now: Time, id: u64, response: Payload) -> Result<()> {
+        self.pass_reply(now, id, Ok(response))
     }
 
     /// Ends the event with this id without a response, even if the refusal cannot be sent. The caller then learns

@@ -6,8 +6,9 @@ use crate::api::error::{Error, ErrorCode, Result};
 use crate::engine::Engine;
 use crate::ids::GroupId;
 use crate::membership::members::SELF;
-use crate::messaging::groups::message::{Body, GroupCall, GroupMessage, Target};
+use crate::messaging::groups::message::{Body, GroupCall, GroupMessage, Response, Target};
 use crate::messaging::groups::{Audience, Group, GroupIo, RequestCall, ask_self, left};
+use crate::messaging::transport::{Content, GroupFrameKind};
 use crate::time::Time;
 
 /// A [`Target`] whose names have been looked up.
@@ -23,7 +24,7 @@ impl Engine {
     /// | response | notices |
     /// | --- | --- |
     /// | none | one [`GroupSent`](crate::Notice::GroupSent), with the members that have acknowledged all payloads |
-    /// | whole | a [`GroupAnswer`](crate::Notice::GroupAnswer) for each member, with its response or an error |
+    /// | whole, each | a [`GroupAnswer`](crate::Notice::GroupAnswer) for each member, with its response or an error |
     /// | parts | a `GroupAnswer` for each part, and then one with [`Closed`](crate::GroupEvent::Closed) |
     ///
     /// # Errors
@@ -97,21 +98,24 @@ fn send(
     body: &Body<'_>,
     call: Option<GroupCall>,
 ) -> Result<()> {
-    let payloads = match body {
-        Body::Message(payload) => slice::from_ref(payload),
-        Body::Batch(payloads) => payloads,
-        Body::Request { bytes, is_stream } => {
+    let frames = match body {
+        Body::Message(kind, payload) => (*kind, slice::from_ref(payload)),
+        Body::Batch(payloads) => (GroupFrameKind::Message, &**payloads),
+        Body::Request { headers, bytes, response } => {
             let no_call = || Error::internal("a defect in seafoam: a request has no call");
-            let call = RequestCall::of(call.ok_or_else(no_call)?, *is_stream);
+            let call = RequestCall::of(call.ok_or_else(no_call)?, *response == Response::Parts);
+            let content = Content { subject: "", headers: headers.as_text(), bytes };
             return match to {
-                Destination::Members(Audience::One(SELF)) => ask_self(group, io, bytes, call),
-                Destination::Members(to) => group.sender().ask(io, to, "", bytes, call),
-                Destination::Subject(subject) => group.router().request(io, subject, bytes, call),
+                Destination::Members(Audience::One(SELF)) => ask_self(group, io, content, call),
+                Destination::Members(to) => group.sender().ask(io, to, content, call),
+                Destination::Subject(subject) => {
+                    group.router().request(io, Content { subject, ..content }, *response, call)
+                }
             };
         }
     };
     match to {
-        Destination::Members(to) => group.sender().send(io, to, payloads, call),
-        Destination::Subject(subject) => group.router().publish(io, subject, payloads, call),
+        Destination::Members(to) => group.sender().send(io, to, frames, call),
+        Destination::Subject(subject) => group.router().publish(io, subject, frames, call),
     }
 }

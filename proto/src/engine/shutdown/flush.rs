@@ -38,6 +38,7 @@ impl Engine {
             groups.each(env, |group, io| {
                 let kind = format!("messages or responses in the group {:?}", group.name);
                 lacking.push((kind, flush::count_undelivered(group, io)));
+                flush::warn_of_owed_members(group, io);
             });
         });
         let of_cluster = self.messaging.end_delivery(&mut self.membership.ctx, now);

@@ -7,10 +7,11 @@ use std::time::Duration;
 use super::left;
 use super::message::GroupCall;
 use super::refusal::Reply;
-use super::request_stats::{count_error, count_response};
+use super::request_stats::{RequestStats, count_error, count_response};
 use super::stream_reader::StreamReader;
 use crate::api::error::Error;
 use crate::api::event::GroupEvent;
+use crate::api::headers::Payload;
 use crate::api::node::Node;
 use crate::context::Context;
 use crate::ids::{GroupId, PeerRef, Ticket};
@@ -19,6 +20,7 @@ use crate::membership::members::{MemberId, SELF};
 use crate::messaging::transport::{RequestTerms, credit};
 use crate::output::Notice;
 use crate::support::ordered::Ordered;
+use crate::support::sorted::SortedMap;
 use crate::time::Time;
 use crate::timers::MessagingTimer;
 
@@ -61,6 +63,7 @@ pub(super) struct Calls {
     requests: Ordered<Ticket, OutgoingRequest>,
     /// The total cost of the parts that the streams from this node itself hold.
     held_locally: usize,
+    pub(super) stats: SortedMap<GroupId, RequestStats>,
 }
 
 pub(super) struct OutgoingRequest {
@@ -98,7 +101,7 @@ impl RequestCall {
 
     pub(super) const fn terms(self) -> RequestTerms {
         let Self { timeout: remaining, is_stream, .. } = self;
-        RequestTerms { remaining, is_stream, reports_when_drained: is_stream }
+        RequestTerms { remaining, is_stream, is_after_0_7: true }
     }
 }
 
@@ -228,7 +231,8 @@ impl Calls {
         reply: Reply<'_>,
     ) {
         if let Some(request) = self.requests.get(ticket).filter(|_| reply.is_ok()) {
-            count_response(&mut ctx.stats, now.since(request.since));
+            let of_group = self.stats.get_or_insert_with(request.group, RequestStats::default);
+            count_response(&mut ctx.stats, of_group, now.since(request.since));
         }
         self.end_answer(ctx, ticket, id, node, reply.map_err(|refusal| refusal.error(&node.name)));
     }
@@ -359,14 +363,15 @@ impl Calls {
         ticket: Ticket,
         id: MemberId,
         node: &Arc<Node>,
-        answer: Result<Arc<[u8]>, Error>,
+        answer: Result<Payload, Error>,
     ) {
         let Some(request) = self.requests.get_mut(ticket) else { return };
         if request.waiting.remove(&id).is_none() {
             return;
         }
         if let Err(error) = &answer {
-            count_error(&mut ctx.stats, error);
+            let of_group = self.stats.get_or_insert_with(request.group, RequestStats::default);
+            count_error(&mut ctx.stats, of_group, error);
         }
         let (is_last, is_stream) = (request.waiting.is_empty(), request.stream.is_some());
         if is_last {
@@ -375,11 +380,11 @@ impl Calls {
         }
         let (bytes, error) = match answer {
             Ok(bytes) => (bytes, None),
-            Err(error) => (Arc::default(), Some(Arc::new(error))),
+            Err(error) => (Payload::default(), Some(Arc::new(error))),
         };
         let event = if is_stream {
             if !bytes.is_empty() {
-                report_part(ctx, ticket, node, bytes);
+                report_part(ctx, ticket, node, bytes.into());
             }
             GroupEvent::Closed { error }
         } else {
@@ -418,6 +423,7 @@ impl Calls {
 }
 
 fn report_part(ctx: &mut Context, ticket: Ticket, node: &Arc<Node>, bytes: Arc<[u8]>) {
-    let event = Some(GroupEvent::Answer { node: Arc::clone(node), bytes, error: None });
+    let event =
+        Some(GroupEvent::Answer { node: Arc::clone(node), bytes: bytes.into(), error: None });
     ctx.notices.push_back(Notice::GroupAnswer { ticket: ticket.0, event, is_last: false });
 }

@@ -21,8 +21,8 @@ use crate::membership::roles::SharedState;
 use crate::support::paged::PagedSet;
 use crate::time::Time;
 
-/// Interval of the regular exchanges with a random member.
-pub(super) const INTERVAL: Duration = Duration::from_secs(60);
+/// Default interval of the regular exchanges with a random member.
+const INTERVAL: Duration = Duration::from_secs(60);
 /// Time after which a newcomer asks a second member if the first one has not responded. It doubles with
 /// each further member, up to `INTERVAL`.
 const FIRST_TIMEOUT: Duration = Duration::from_secs(2);
@@ -78,6 +78,8 @@ pub(super) struct StateExchanges {
     pub(super) group: GroupId,
     /// Whether the application shares its state.
     pub(super) is_wanted: bool,
+    /// Interval of the regular exchanges.
+    pub(super) interval: Duration,
     /// Whether other members can take the state from this one.
     pub(super) has_state: bool,
     /// Id of the member that began the application's state, once it has one.
@@ -130,6 +132,7 @@ impl StateExchanges {
         Self {
             group,
             is_wanted,
+            interval: INTERVAL,
             is_current: !is_wanted,
             response_timeout: FIRST_TIMEOUT,
             ..Self::default()
@@ -240,7 +243,7 @@ impl StateExchanges {
         }
         let any = (random % (holders.len() as u64).max(1)) as usize;
         let member = with.or_else(|| holders.get(any).map(|other| other.id));
-        member.map_or(ExchangeStep::Wait(now + INTERVAL), ExchangeStep::Ask)
+        member.map_or(ExchangeStep::Wait(now + self.interval), ExchangeStep::Ask)
     }
 
     /// Begins an exchange with `member`. Returns the time of the next one.
@@ -260,7 +263,7 @@ impl StateExchanges {
         });
         let response_timeout = self.next_timeout();
         now + match (self.is_current, self.is_due) {
-            (true, false) => INTERVAL,
+            (true, false) => self.interval,
             (true, true) => SECOND_DELAY,
             (false, _) => response_timeout,
         }

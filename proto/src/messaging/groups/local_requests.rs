@@ -11,13 +11,13 @@ use crate::api::event::GroupEvent;
 use crate::ids::Ticket;
 use crate::limits;
 use crate::membership::members::SELF;
-use crate::messaging::transport::cost;
+use crate::messaging::transport::{Content, cost};
 
 /// Queues a request for this node's application, within the limits that apply to another member.
 pub(crate) fn ask_self(
     group: &mut Group,
     io: &mut GroupIo<'_>,
-    bytes: &[u8],
+    content: Content<'_>,
     call: RequestCall,
 ) -> Result<()> {
     let sender = io.ctx.node(SELF).ok_or_else(left)?;
@@ -43,8 +43,9 @@ pub(crate) fn ask_self(
     let question = GroupQuestion { caller: Caller::Waiting, terms: Some(call.terms()), ..question };
     let id = io.questions.add(io.ctx, question);
     io.calls.begin_request(io.ctx, io.now, group.id, [(SELF, id)].into(), call);
-    group.inbox.unread += cost(bytes.len());
-    group.emit(io.ctx, GroupEvent::Request { sender, id, bytes: bytes.into() });
+    group.inbox.add(io.ctx, io.now, group.id, cost(content.size()));
+    group.traffic.requests += 1;
+    group.emit(io.ctx, GroupEvent::Request { sender, id, bytes: content.payload() });
     Ok(())
 }
 

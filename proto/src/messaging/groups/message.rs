@@ -7,9 +7,10 @@ use std::time::Duration;
 
 use super::sending::check_payload;
 use crate::api::error::{Result, invalid};
+use crate::api::headers::Headers;
 use crate::limits;
 use crate::messaging::subjects::check_subject;
-use crate::messaging::transport::Extension;
+use crate::messaging::transport::{Content, GroupFrameKind};
 
 /// The members for which a message is meant. They are given by name or address.
 #[derive(Clone, Debug)]
@@ -20,7 +21,7 @@ pub enum Target<'a> {
     Member(Cow<'a, str>),
     /// Those of these members that belong to the group.
     Members(Vec<Cow<'a, str>>),
-    /// The subscribers of a subject. A request goes to one of them.
+    /// The subscribers of a subject.
     Subject(Cow<'a, str>),
 }
 
@@ -62,8 +63,10 @@ impl<'a> Target<'a> {
 pub enum Response {
     /// Nothing. The receiver's node only acknowledges the message.
     None,
-    /// One payload.
+    /// One payload. A request to a subject goes to one of its subscribers.
     Whole,
+    /// One payload from each member of the target, even if that is a subject.
+    Each,
     /// Any number of parts.
     Parts,
 }
@@ -79,12 +82,12 @@ pub struct GroupCall {
 
 #[derive(Clone, Debug)]
 pub(crate) enum Body<'a> {
-    /// The payload of a frame, which all receivers share.
-    Message(Arc<[u8]>),
-    /// Several such payloads, which have one receipt.
+    /// The kind and the payload of a frame, which all receivers share.
+    Message(GroupFrameKind, Arc<[u8]>),
+    /// Several messages without a subject and headers, which have one receipt.
     Batch(Cow<'a, [Arc<[u8]>]>),
     /// A request is encoded when it is sent, because its frame has the remaining time.
-    Request { bytes: Cow<'a, [u8]>, is_stream: bool },
+    Request { headers: Headers, bytes: Cow<'a, [u8]>, response: Response },
 }
 
 /// A valid message or request for [`Engine::send_in_group`](crate::Engine::send_in_group).
@@ -98,21 +101,36 @@ pub struct GroupMessage<'a> {
 }
 
 impl<'a> GroupMessage<'a> {
+    /// Returns a message without headers.
+    ///
+    /// # Errors
+    /// Those of [`with_headers`](Self::with_headers).
+    pub fn new(target: Target<'a>, bytes: &'a [u8], response: Response) -> Result<Self> {
+        Self::with_headers(target, &Headers::NONE, bytes, response)
+    }
+
     /// # Errors
     /// `payload_too_large`; `invalid_config` for an invalid subject, or for a stream that does not come from one
     /// member.
-    pub fn new(target: Target<'a>, bytes: &'a [u8], response: Response) -> Result<Self> {
+    pub fn with_headers(
+        target: Target<'a>,
+        headers: &Headers,
+        bytes: &'a [u8],
+        response: Response,
+    ) -> Result<Self> {
+        let mut content = Content { subject: "", headers: headers.as_text(), bytes };
         if let Target::Subject(subject) = &target {
             check_subject(subject)?;
+            content.subject = subject;
         }
         check_payload(bytes.len())?;
         let body = match (response, &target) {
-            (Response::None, Target::Subject(subject)) => {
-                Body::Message(Extension::Message { subject, bytes }.encode())
+            (Response::None, _) => {
+                let (kind, payload) = content.encode_message();
+                Body::Message(kind, payload)
             }
-            (Response::None, _) => Body::Message(bytes.into()),
-            (Response::Whole, _) | (Response::Parts, Target::Member(_)) => {
-                Body::Request { bytes: bytes.into(), is_stream: response == Response::Parts }
+            (Response::Whole | Response::Each, _) | (Response::Parts, Target::Member(_)) => {
+                Body::Request { headers: headers.clone(), bytes: bytes.into(), response }
             }
             (Response::Parts, _) => {
                 return Err(invalid("a stream comes from one member, so the call needs a node"));
@@ -153,9 +171,9 @@ impl<'a> GroupMessage<'a> {
             }
         };
         let of_body = match &self.body {
-            Body::Message(payload) => cost(payload.len()),
+            Body::Message(_, payload) => cost(payload.len()),
             Body::Batch(payloads) => payloads.iter().map(|payload| cost(payload.len())).sum(),
-            Body::Request { bytes, .. } => cost(bytes.len()),
+            Body::Request { headers, bytes, .. } => cost(headers.as_text().len() + bytes.len()),
         };
         of_target + of_body
     }
@@ -164,9 +182,11 @@ impl<'a> GroupMessage<'a> {
     #[must_use]
     pub fn into_owned(self) -> GroupMessage<'static> {
         let body = match self.body {
-            Body::Message(payload) => Body::Message(payload),
+            Body::Message(kind, payload) => Body::Message(kind, payload),
             Body::Batch(payloads) => Body::Batch(owned(payloads)),
-            Body::Request { bytes, is_stream } => Body::Request { bytes: owned(bytes), is_stream },
+            Body::Request { headers, bytes, response } => {
+                Body::Request { headers, bytes: owned(bytes), response }
+            }
         };
         GroupMessage { target: self.target.into_owned(), body }
     }

@@ -5,6 +5,7 @@
 //! requests that it wants sent. Neither of them calls back.
 
 pub(crate) mod abandoned;
+pub(crate) mod backlog;
 mod calls;
 mod driver;
 mod exchange;
@@ -27,12 +28,13 @@ pub(crate) mod reach;
 mod receiving;
 mod refusal;
 mod replies;
+pub(crate) mod report;
 mod request_stats;
 mod routing;
 mod sending;
 mod shared_work;
 mod slow_members;
-mod state;
+pub(crate) mod state;
 mod stream_reader;
 mod stream_watch;
 pub(crate) mod streams;
@@ -70,6 +72,7 @@ pub(crate) use leaving::{awaits_response, has_open_requests, schedule_step, step
 pub(crate) use local_requests::ask_self;
 pub use refusal::Refusal;
 pub(crate) use refusal::Reply;
+pub use request_stats::RequestStats;
 pub(crate) use sending::{Audience, check_payload};
 pub(crate) use shared_work::{GroupSharing, KeyListRequest, SharedWork};
 pub use subject_calls::SubjectCall;
@@ -259,6 +262,8 @@ impl Groups {
         abandoned::abandon_all(&mut group, io, None);
         io.questions.remove_all(|question| question.peer.group == id);
         io.transport.absent.leave(id);
+        io.calls.stats.remove(&id);
+        io.ctx.timers.disarm(MessagingTimer::GroupReview(id));
         io.ctx.timers.disarm(MessagingTimer::GroupState(id));
         // Large tables are freed in slices, so that the engine does not stall.
         if group.routing.is_active && self.discarded.len() < limits::GROUPS {
@@ -290,7 +295,7 @@ impl Groups {
     }
 
     pub(crate) fn loss_timer(&mut self, env: Env<'_>, id: GroupId) {
-        self.with(env, id, losses::report_loss);
+        self.with(env, id, losses::report_due);
     }
 
     /// Returns whether this node leaves a group, and accepts no more messages for it.

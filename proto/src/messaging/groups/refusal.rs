@@ -10,6 +10,7 @@
 use std::sync::Arc;
 
 use crate::api::error::{Error, ErrorCode};
+use crate::api::headers::Payload;
 
 /// No text in UTF-8 begins with this byte.
 const NOT_STARTED: u8 = 0xff;
@@ -33,7 +34,7 @@ pub enum Refusal<'a> {
     Busy(&'a str),
 }
 
-pub(crate) type Reply<'a> = Result<Arc<[u8]>, Refusal<'a>>;
+pub(crate) type Reply<'a> = Result<Payload, Refusal<'a>>;
 
 impl<'a> Refusal<'a> {
     pub(super) const LEAVING: Self = Self::NotStarted("it is leaving the group");

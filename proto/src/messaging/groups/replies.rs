@@ -1,5 +1,7 @@
 //! The application's replies to requests and to exchanges of state.
 
+use std::sync::Arc;
+
 use super::abandoned::ABANDONED;
 use super::group::{Group, GroupIo};
 use super::local_requests;
@@ -11,7 +13,7 @@ use crate::api::error::{Error, Result};
 use crate::ids::Ticket;
 use crate::limits;
 use crate::membership::members::SELF;
-use crate::messaging::transport::{GroupFrame, GroupFrameKind};
+use crate::messaging::transport::{GroupFrame, GroupFrameKind, encode_answer};
 use crate::support::invariant::Invariant;
 
 impl Group {
@@ -21,7 +23,7 @@ impl Group {
     /// `busy` if the member reads too slowly. The application can then retry.
     pub(super) fn reply(&mut self, io: &mut GroupIo<'_>, id: u64, reply: Reply<'_>) -> Result<()> {
         let question = io.questions.get(id).invariant("the caller has found the question");
-        let Some(GroupQuestion { peer, purpose, caller, .. }) = question else {
+        let Some(GroupQuestion { peer, purpose, caller, terms, .. }) = question else {
             return Ok(());
         };
         match purpose {
@@ -38,16 +40,21 @@ impl Group {
                 // The parts of a cancelled stream are dropped, so a response would make it look complete.
                 let is_cancelled = caller == Caller::Cancelled;
                 let reply = if is_cancelled { Err(Refusal::Rejected(ABANDONED)) } else { reply };
+                // The last part of a stream has no headers, like the others, and 0.7.0 could not decode them.
+                let takes_headers =
+                    terms.is_some_and(|terms| terms.is_after_0_7 && !terms.is_stream);
+                let reply =
+                    reply.map(|it| if takes_headers { it } else { Arc::<[u8]>::from(it).into() });
                 self.known_peer(peer.member)
                     .map_or(Ok(()), |peer| peer.respond(io, number, reply))?;
             }
             Purpose::State => {
                 self.inbox.reads += 1; // a newcomer may have read nothing else when it leaves
-                self.send_state(io, peer.member, reply.ok());
+                self.send_state(io, peer.member, reply.ok().map(Into::into));
             }
             Purpose::LastState => {
                 if let Ok(state) = reply {
-                    self.on_last_state(io, state);
+                    self.on_last_state(io, state.into());
                 }
             }
             Purpose::Merged => state::on_merged(self, io, peer.member, reply.is_ok()),
@@ -67,7 +74,7 @@ impl Peer {
         reply: Reply<'_>,
     ) -> Result<()> {
         let response = match reply {
-            Ok(payload) => GroupFrame::new(GroupFrameKind::Answer, number, payload),
+            Ok(payload) => encode_answer(number, payload),
             Err(refusal) => GroupFrame::new(GroupFrameKind::Refusal, number, refusal.encode()),
         };
         if self.channel.respond(io.transport, io.ctx, io.now, response) {

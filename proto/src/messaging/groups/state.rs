@@ -2,16 +2,15 @@
 //!
 //! Two members exchange the states of their applications, which merge them. A newcomer does so
 //! immediately, and again after 1 s. If there are only newcomers, the oldest begins with its own
-//! state. Members also exchange after a cut, and with a random member every 60 s.
+//! state. Members also exchange after a cut, and with a random member at an interval, 60 s by default.
 
 use std::sync::Arc;
 use std::time::Duration;
 
-use super::exchange::{
-    ExchangeProgress, ExchangeStep, INTERVAL, Other, SECOND_DELAY, StateExchanges,
-};
+use super::exchange::{ExchangeProgress, ExchangeStep, Other, SECOND_DELAY, StateExchanges};
 use super::group::{Group, GroupIo};
 use super::questions::{GroupQuestion, Purpose};
+use crate::api::error::{Error, Result, invalid};
 use crate::api::event::GroupEvent;
 use crate::api::node::Node;
 use crate::context::Context;
@@ -109,7 +108,7 @@ impl Group {
         } else if exchange.is_current && has_other_changes {
             return self.exchange.catch_up(io, id, self.peers.len());
         } else {
-            INTERVAL
+            exchange.interval
         };
         self.exchange.step_within(io, delay);
     }
@@ -170,7 +169,7 @@ impl Group {
                 }
                 self.exchange.is_current = true;
                 io.ctx.notices.push_back(Notice::GroupCurrent { group: self.id.0 });
-                io.now + INTERVAL
+                io.now + self.exchange.interval
             }
             ExchangeStep::Ask(member) => self.exchange.begin_with(io, member),
         };
@@ -202,7 +201,7 @@ impl Group {
         state: Option<Arc<[u8]>>,
     ) {
         let Some(bytes) = state else { return self.exchange.fail(io, member) };
-        self.inbox.unread += cost(bytes.len());
+        self.inbox.add(io.ctx, io.now, self.id, cost(bytes.len()));
         let id =
             io.questions.add(io.ctx, GroupQuestion::new(io.now, self.at(member), Purpose::Merged));
         self.emit(io.ctx, GroupEvent::State { node: Some(node), id, wanted: false, bytes });
@@ -244,4 +243,30 @@ pub(super) fn on_merged(group: &mut Group, io: &mut GroupIo<'_>, member: MemberI
     } else if group.peers.values().any(|peer| group.exchange.lacks(peer.role.origin)) {
         group.exchange.step_within(io, SECOND_DELAY);
     }
+}
+
+/// Changes the interval of the regular exchanges. The next one is due within the new interval.
+pub(crate) fn set_state_interval(
+    group: &mut Group,
+    io: &mut GroupIo<'_>,
+    interval: Duration,
+) -> Result<()> {
+    let accepted = Duration::from_millis(100)..=Duration::from_secs(24 * 3600);
+    if !accepted.contains(&interval) {
+        let seconds = interval.as_secs_f64();
+        return Err(invalid(format!(
+            "the interval of {seconds} s is rejected: it takes 0.1 s to 24 h"
+        )));
+    }
+    if !group.exchange.is_wanted {
+        let name = &group.name;
+        return Err(Error::conflict(format!(
+            "this application shares no state in the group {name:?}: join it with `shares_state`"
+        )));
+    }
+    group.exchange.interval = interval;
+    if group.exchange.is_current {
+        group.exchange.step_within(io, interval);
+    }
+    Ok(())
 }

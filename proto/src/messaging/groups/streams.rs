@@ -74,6 +74,7 @@ fn send_parts(groups: &mut Groups, env: Env<'_>, id: u64, parts: &[Arc<[u8]>]) -
     if let Some(channel) = &mut channel {
         channel.receiving.write_responses(&mut io.transport.connections);
         channel.receiving.streams.add_parts(number, parts);
+        channel.sent_bytes += parts.iter().map(|part| part.len() as u64).sum::<u64>();
         return Ok(channel.receiving.streams.credit(number, terms));
     }
     if let Some(node) = io.ctx.node(SELF) {

@@ -12,7 +12,7 @@ use crate::membership::Membership;
 use crate::membership::layers::ForeignMessage;
 use crate::membership::members::tags::Tags;
 use crate::membership::members::{MemberId, SELF};
-use crate::messaging::groups::{Env, Group, GroupIo, Groups, SharedWork};
+use crate::messaging::groups::{Env, Group, GroupIo, Groups, SharedWork, report};
 use crate::messaging::transport::{Copied, Copies, GroupRun};
 use crate::output::StreamFailure;
 use crate::time::Time;
@@ -27,7 +27,10 @@ impl Messaging {
         work: &mut dyn SharedWork,
         now: Time,
     ) {
-        if let Some(tag) = membership.ctx.set_own_roles(&self.groups.roles(work)) {
+        if let Some(tag) = membership
+            .ctx
+            .set_own_roles(&self.groups.roles(work), report::troubles(&self.groups).min())
+        {
             membership.update_self(now, |me| {
                 me.tags = Tags::own(me.tags.version(), me.tags.map(), &tag.text);
             });

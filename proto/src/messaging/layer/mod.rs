@@ -14,6 +14,7 @@ use super::unicast::Unicast;
 use crate::membership::Membership;
 use crate::membership::layers::MembershipEvent;
 use crate::membership::members::MemberId;
+use crate::output::Notice;
 use crate::time::Time;
 use crate::timers::MessagingTimer;
 use crate::wire::{IndexSet, Record, Status, Tally};
@@ -96,8 +97,10 @@ impl Messaging {
             MembershipEvent::LinkBroken(id) => {
                 self.with_groups(ctx, work, now, |groups, env| groups.on_broken_link(env, id));
             }
-            MembershipEvent::ExitBehindBrokenLink => {
-                self.with_groups(ctx, work, now, reach::on_exit_behind_broken_link);
+            MembershipEvent::ExitBehindBrokenLink(id) => {
+                self.with_groups(ctx, work, now, |groups, env| {
+                    reach::on_exit_behind_broken_link(groups, env, id);
+                });
             }
             MembershipEvent::Absent => self.broadcasts.report_unknown_loss(ctx, now),
             MembershipEvent::NameWaitEnded => self.broadcasts.on_late_join(ctx, now),
@@ -191,6 +194,9 @@ impl Messaging {
                 });
             }
             MessagingTimer::GroupLagged(id) => self.groups.loss_timer(env, id),
+            MessagingTimer::GroupReview(id) => {
+                env.ctx.notices.push_back(Notice::GroupReview { group: id.0 });
+            }
             MessagingTimer::GroupAbsence(id) => self.groups.absence_timer(env, id),
             MessagingTimer::GroupSubjects(id) => self.groups.subjects_timer(env, id),
             MessagingTimer::GroupCopies(at) => self.groups.copies_timer(env, at),

@@ -5,7 +5,7 @@
 
 use std::sync::Arc;
 
-use super::extension::Extension;
+use super::extension::{Content, Extension};
 use super::frame::{GroupFrameHead, GroupFrameKind};
 use crate::api::event::GroupEvent;
 use crate::api::node::Node;
@@ -23,14 +23,14 @@ pub struct GroupRun {
     payload_bytes: usize,
 }
 
-/// Splits the payload of a frame into its subject and the application's payload. Returns `None` if it is no message.
+/// Decodes the payload of a frame. Returns `None` if it is no message.
 #[inline]
-fn message(kind: GroupFrameKind, payload: &[u8]) -> Option<(Option<&str>, &[u8])> {
+fn message(kind: GroupFrameKind, payload: &[u8]) -> Option<Content<'_>> {
     if kind == GroupFrameKind::Message {
-        return Some((None, payload));
+        return Some(Content { bytes: payload, ..Content::default() });
     }
     match Extension::decode(payload).filter(|_| kind == Extension::KIND)? {
-        Extension::Message { subject, bytes } => Some((Some(subject), bytes)),
+        Extension::Message(content) => Some(content),
         Extension::Request { .. }
         | Extension::Release { .. }
         | Extension::Update(_)
@@ -47,11 +47,11 @@ impl GroupRun {
         let first = GroupFrameHead::decode(bytes).ok()??.number;
         let (mut count, mut payload_bytes, mut rest) = (0, 0, bytes);
         while let Some((head, payload, after)) = GroupFrameHead::split(rest)
-            && let Some((_, payload)) = message(head.kind, payload)
+            && let Some(content) = message(head.kind, payload)
             && head.length <= PAYLOAD_BYTES
             && first.checked_add(count as u64) == Some(head.number)
         {
-            (count, payload_bytes, rest) = (count + 1, payload_bytes + payload.len(), after);
+            (count, payload_bytes, rest) = (count + 1, payload_bytes + content.size(), after);
         }
         (count > 0).then_some(Self {
             first,
@@ -80,7 +80,7 @@ impl GroupRun {
         self.length
     }
 
-    /// Returns the total length of the payloads.
+    /// Returns the total length of the payloads and their headers.
     #[must_use]
     pub const fn payload_bytes(self) -> usize {
         self.payload_bytes
@@ -92,10 +92,10 @@ impl GroupRun {
             return true; // none has a subject
         }
         let Some(mut rest) = frames.get(..self.length) else { return false };
-        let mut last = None;
+        let mut last = "";
         while let Some((head, payload, after)) = GroupFrameHead::split(rest) {
-            let subject = message(head.kind, payload).and_then(|(subject, _)| subject);
-            if subject != last && !subject.is_none_or(&is_wanted) {
+            let subject = message(head.kind, payload).unwrap_or_default().subject;
+            if subject != last && !subject.is_empty() && !is_wanted(subject) {
                 return false;
             }
             (last, rest) = (subject, after);
@@ -121,10 +121,12 @@ impl GroupRun {
         (0..self.count).map(move |_| {
             let frame = frames.as_ref().get(at..).and_then(GroupFrameHead::split);
             at += frame.map_or(0, |(head, ..)| GroupFrameHead::BYTES + head.length);
-            let parts = frame.and_then(|(head, payload, _)| message(head.kind, payload));
-            let (subject, bytes) = parts.unwrap_or_default();
-            let (sender, bytes) = (Arc::clone(&sender), bytes.into());
-            let Some(subject) = subject else { return GroupEvent::Message { sender, bytes } };
+            let content = frame.and_then(|(head, payload, _)| message(head.kind, payload));
+            let content @ Content { subject, .. } = content.unwrap_or_default();
+            let (sender, bytes) = (Arc::clone(&sender), content.payload());
+            if subject.is_empty() {
+                return GroupEvent::Message { sender, bytes };
+            }
             if *last != *subject {
                 last = subject.into();
             }

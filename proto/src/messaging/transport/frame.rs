@@ -8,7 +8,7 @@
 //! | field | type | |
 //! | --- | --- | --- |
 //! | length | u32 | of the payload, at most 64 MiB |
-//! | kind | u8 | 1 message, 2 request, 3 acknowledgement, 4 answer, 5 refusal, 6 state, 7 [pace](super::pace), 8 no room, 9 missed messages, 10 request for the keys, or an [extension](super::extension), 11 and 12 [parts of a stream](super::parts) |
+//! | kind | u8 | 1 message, 2 request, 3 acknowledgement, 4 answer, 5 refusal, 6 state, 7 [pace](super::pace), 8 no room, 9 missed messages, 10 request for the keys, or an [extension](super::extension), 11 and 12 [parts of a stream](super::parts), 13 answer with [headers](super::extension) |
 //! | number | u64 | |
 //! | payload | bytes | of a refusal: the reason, in UTF-8, after a byte 255 if a request with terms has not started; of missed messages: their number, u64 |
 //!
@@ -24,8 +24,7 @@
 //! | kind | message | fields |
 //! | --- | --- | --- |
 //! | 36 | GROUP_OPEN | from u32, to u32, epoch u64, last acknowledged number u64; the sender's member record and the group's name as a piece follow |
-//! | 37 | GROUP_OPENED | from u32, last delivered number u64 |
-//!
+//! | 37 | GROUP_OPENED | from u32, last delivered number u64, the sender's [release](crate::release) u8 |
 
 use std::sync::Arc;
 
@@ -64,12 +63,19 @@ pub enum GroupFrameKind {
     Part = 11,
     /// That stream continues on this connection. The payload is the index of the next part, a u64.
     Resume = 12,
+    /// An answer whose payload begins with headers.
+    AnswerWithHeaders = 13,
 }
 
 impl GroupFrameKind {
     /// Returns whether a frame of this kind takes the next number of its sender.
     pub(crate) const fn is_numbered(self) -> bool {
         matches!(self, Self::Message | Self::Request | Self::State | Self::Missed | Self::Keys)
+    }
+
+    /// Returns whether a frame of this kind ends a request.
+    pub(crate) const fn is_response(self) -> bool {
+        matches!(self, Self::Answer | Self::AnswerWithHeaders | Self::Refusal)
     }
 
     const fn from_u8(number: u8) -> Option<Self> {
@@ -86,6 +92,7 @@ impl GroupFrameKind {
             10 => Self::Keys,
             11 => Self::Part,
             12 => Self::Resume,
+            13 => Self::AnswerWithHeaders,
             _ => return None,
         })
     }
@@ -128,8 +135,8 @@ impl GroupFrameHead {
         };
         let kind = GroupFrameKind::from_u8(kind).ok_or(DecodeError::BadField("frame kind"))?;
         let length = u32::from_le_bytes([a, b, c, d]) as usize;
-        let subject = if kind == Extension::KIND { Extension::HEAD_BYTES } else { 0 };
-        if length > limits::GROUP_MESSAGE_BYTES + subject {
+        let has_fields = matches!(kind, Extension::KIND | GroupFrameKind::AnswerWithHeaders);
+        if length > limits::GROUP_MESSAGE_BYTES + usize::from(has_fields) * Extension::HEAD_BYTES {
             return Err(DecodeError::Oversized);
         }
         Ok(Some(Self { kind, number: u64::from_le_bytes(number), length }))
@@ -151,14 +158,15 @@ impl GroupFrameHead {
         head
     }
 
-    /// Adds the payload. A request with terms becomes a plain one, so that the application gets this copy.
+    /// Adds the payload. A request without a subject and headers becomes a plain one, so that the application gets this copy.
     #[must_use]
     pub fn with_payload(self, payload: &[u8]) -> GroupFrame {
         if self.kind.has_terms(payload)
-            && let Some(Extension::Request { terms, subject: "", bytes }) =
-                Extension::decode(payload)
+            && let Some(Extension::Request { terms, content }) = Extension::decode(payload)
+            && content.is_plain()
         {
-            let request = GroupFrame::new(GroupFrameKind::Request, self.number, bytes.into());
+            let request =
+                GroupFrame::new(GroupFrameKind::Request, self.number, content.bytes.into());
             return GroupFrame { terms: Some(terms), ..request };
         }
         GroupFrame::new(self.kind, self.number, payload.into())

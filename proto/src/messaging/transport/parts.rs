@@ -21,7 +21,7 @@ pub(crate) const REPORTED_BYTES: usize = limits::STREAM_WINDOW_BYTES / 4;
 /// Returns how many bytes of parts a stream can take that has `unread` of them, if all streams to its reader have
 /// `total`. Its window never gets so small that the reader could use it up without a report.
 pub(crate) const fn credit(unread: usize, total: usize, terms: RequestTerms) -> usize {
-    let window = match (total < limits::STREAMS_BYTES, terms.reports_when_drained) {
+    let window = match (total < limits::STREAMS_BYTES, terms.is_after_0_7) {
         (true, _) => limits::STREAM_WINDOW_BYTES,
         (false, true) => limits::STREAM_RESERVE_BYTES,
         (false, false) => REPORTED_BYTES,

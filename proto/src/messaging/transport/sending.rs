@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::{Arc, LazyLock};
 use std::time::Duration;
 
-use super::extension::{Extension, RequestTerms};
+use super::extension::{Content, Extension, RequestTerms};
 use super::feedback::{Feedback, KEEPALIVE, Releases};
 use super::frame::{GroupFrame, GroupFrameHead, GroupFrameKind};
 use super::pace::DelayPermit;
@@ -129,6 +129,8 @@ pub(crate) struct Sending {
     pub(super) owes_end: bool,
     /// The number of the first message.
     first_message: Option<u64>,
+    /// Whether the member can decode headers, which 0.7.0 cannot. Its response to the first connection tells.
+    reads_headers: Option<bool>,
 }
 
 impl Sending {
@@ -221,6 +223,8 @@ impl Sending {
         if self.queue.is_empty() {
             self.resend = Some(resend);
         }
+        let stripped = (self.reads_headers == Some(false)).then(|| kind.without_headers(&payload));
+        let (kind, payload) = stripped.flatten().unwrap_or((kind, payload));
         self.cost += cost(payload.len());
         if !self.owes_end && kind.needs_end(&payload) {
             (self.owes_end, self.first_message) = (true, Some(self.next_number()));
@@ -381,7 +385,9 @@ impl Sending {
         let mut frames = self.due_feedback(now, &mut capacity);
         let mut fits = |frame: &GroupFrame| frame.take_capacity(&mut capacity);
         if !self.queue.is_empty() && self.resend.get_or_insert(delayed).fire(now) {
-            let numbered = self.queue.iter().zip(self.acknowledged + 1..);
+            let items =
+                self.queue.iter().take_while(|it| !awaits_version(self, it.kind, &it.payload));
+            let numbered = items.zip(self.acknowledged + 1..);
             let copies = numbered.map(|(item, number)| {
                 let payload = Arc::clone(&item.payload);
                 GroupFrame::new(item.kind, number, payload)
@@ -533,7 +539,7 @@ impl Sending {
         let item = index.and_then(|index| self.queue.get_mut(usize::try_from(index).ok()?));
         if let Some(item) = item.filter(|item| item.kind.has_terms(&item.payload)) {
             let terms = RequestTerms::default();
-            let expired = Extension::Request { terms, subject: "", bytes: &[] };
+            let expired = Extension::Request { terms, content: Content::default() };
             let before = std::mem::replace(&mut item.payload, expired.encode());
             self.cost -= before.len() - item.payload.len();
             self.released = self.released.min(self.cost);
@@ -591,6 +597,27 @@ pub(crate) const fn cost(length: usize) -> usize {
     length + limits::GROUP_ITEM_BYTES
 }
 
+/// Notes whether the member can decode headers. If it cannot, it gets all frames without them.
+pub(super) fn set_reads_headers(sending: &mut Sending, reads_headers: bool) {
+    sending.reads_headers = Some(reads_headers);
+    for item in sending.queue.iter_mut().filter(|_| !reads_headers) {
+        if let Some((kind, payload)) = item.kind.without_headers(&item.payload) {
+            sending.cost -= item.payload.len() - payload.len();
+            (item.kind, item.payload) = (kind, payload);
+        }
+    }
+    sending.released = sending.released.min(sending.cost);
+}
+
+/// Returns whether a frame must wait for a connection, because the member may not be able to decode it.
+pub(super) const fn awaits_version(
+    sending: &Sending,
+    kind: GroupFrameKind,
+    payload: &[u8],
+) -> bool {
+    sending.reads_headers.is_none() && kind.has_headers(payload)
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -635,7 +662,7 @@ mod tests {
     fn a_queued_request_loses_its_time_and_its_payload_when_it_expires() {
         let timed = |remaining, bytes| {
             let terms = RequestTerms { remaining, ..RequestTerms::default() };
-            Extension::Request { terms, subject: "", bytes }
+            Extension::Request { terms, content: Content { bytes, ..Content::default() } }
         };
         let mut sending = Sending::new(1);
         push(&mut sending, Extension::KIND, timed(Duration::from_secs(5), &b"x"[..]).encode(), 1);

@@ -201,7 +201,7 @@ fn messages() -> Vec<Case> {
             Message::GroupOpen { from, to, epoch: 1 << 40 | 7, acknowledged: 300 },
             vec![Record::Member(full()), Record::Piece(b"chat"[..].into())],
         ),
-        ("group_opened", Message::GroupOpened { from, delivered: 301 }, vec![]),
+        ("group_opened", Message::GroupOpened { from, delivered: 301, release: 8 }, vec![]),
         (
             "work_ask",
             Message::WorkAsk { from, to, sent: 1 << 41, version: 3 << 18 | 1, weight: 2 },

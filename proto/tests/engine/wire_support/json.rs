@@ -92,7 +92,8 @@ pub fn message(message: &Message) -> Value {
             "kind": "group_open", "from": from, "to": to, "epoch": epoch.to_string(),
             "acknowledged": acknowledged.to_string(),
         }),
-        Message::GroupOpened { from, delivered } => json!({
+        Message::GroupOpened { from, delivered, release } => json!({
+            "release": release,
             "kind": "group_opened", "from": from, "delivered": delivered.to_string(),
         }),
         Message::Claim { from, message } => super::claims::json(*from, message),

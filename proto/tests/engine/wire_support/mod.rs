@@ -201,7 +201,7 @@ pub fn any_message() -> impl Strategy<Value = Message> {
                 epoch: u64::from(sequence) << 32 | 5,
                 acknowledged: u64::from(target.port()) << 40,
             },
-            15 => Message::GroupOpened { from, delivered: u64::from(sequence) << 8 },
+            15 => Message::GroupOpened { from, delivered: u64::from(sequence) << 8, release: 8 },
             16 => Message::WorkAsk {
                 from,
                 to,

@@ -456,6 +456,7 @@ impl Program {
 /// Bytes that an event takes of the room for unread messages, as the engine counts them.
 fn cost(event: &GroupEvent) -> usize {
     let is_count = matches!(event, GroupEvent::Lagged { .. });
-    let length = if is_count { Some(size_of::<u64>()) } else { event.payload().map(<[u8]>::len) };
+    let length =
+        if is_count { Some(size_of::<u64>()) } else { event.payload().map(|_| event.size()) };
     length.map_or(0, |length| length + limits::GROUP_ITEM_BYTES)
 }

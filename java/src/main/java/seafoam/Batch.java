@@ -172,6 +172,19 @@ final class Batch {
         : copy(at, length(event + Layout.EVENT_BYTES));
   }
 
+  /** NUL follows each name and each value. */
+  Map<String, String> headers(int event) {
+    if (length(event + Layout.EVENT_HEADERS) == 0) {
+      return Map.of();
+    }
+    var texts = string(event + Layout.EVENT_HEADERS).split("\0", -1);
+    var headers = new HashMap<String, String>();
+    for (var at = 0; at + 1 < texts.length; at += 2) {
+      headers.put(texts[at], texts[at + 1]);
+    }
+    return headers;
+  }
+
   List<String> textLines(int event) {
     return lines(string(event + Layout.EVENT_TEXT));
   }

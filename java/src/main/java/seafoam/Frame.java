@@ -6,6 +6,7 @@ import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 import java.util.Arrays;
 import java.util.List;
+import java.util.Map;
 import java.util.Objects;
 
 /**
@@ -62,7 +63,36 @@ final class Frame implements AutoCloseable {
     for (var index = 0; index < items.length; index++) {
       addresses[index] = text(name, items[index]);
     }
-    return new Texts(arena.allocateFrom(ValueLayout.JAVA_LONG, addresses).address(), items.length);
+    return new Texts(words(addresses), items.length);
+  }
+
+  /** A payload with its headers, of which no other thread has a reference that can change them. */
+  record Message(byte[] bytes, Map<String, String> headers) {}
+
+  /** Returns the address of a copy as {@code seafoam_message}, which has five words. */
+  long message(Message message) {
+    var headers = new long[2 * message.headers.size()];
+    var at = 0;
+    for (var header : message.headers.entrySet()) {
+      headers[at++] = text("headers", header.getKey());
+      headers[at++] = text("headers", header.getValue());
+    }
+    var payload = bytes("bytes", message.bytes);
+    return words(5 * SLOT_BYTES, payload, message.bytes.length, words(headers), headers.length / 2);
+  }
+
+  /** Returns the address of a copy. */
+  private long words(long... words) {
+    var at = Math.ceilDiv(usedBytes, SLOT_BYTES) * SLOT_BYTES;
+    if (words.length > (BLOCK_BYTES - at) / SLOT_BYTES) {
+      return arena.allocateFrom(ValueLayout.JAVA_LONG, words).address();
+    }
+    usedBytes = at;
+    for (var word : words) {
+      block.putLong(usedBytes, word);
+      usedBytes += SLOT_BYTES;
+    }
+    return start + at;
   }
 
   /** Returns the address of a slot, which contains zeros. */

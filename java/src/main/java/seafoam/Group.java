@@ -3,6 +3,7 @@ package seafoam;
 import java.time.Duration;
 import java.util.Collection;
 import java.util.List;
+import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.OptionalLong;
@@ -11,8 +12,10 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.Flow;
 import java.util.concurrent.atomic.AtomicReference;
+import java.util.function.LongFunction;
 import java.util.function.LongSupplier;
 import java.util.function.LongUnaryOperator;
+import java.util.function.Supplier;
 import java.util.stream.Stream;
 
 /**
@@ -37,7 +40,11 @@ public final class Group implements AutoCloseable {
   private final Set<Group> ofCluster;
   private final NodeCache nodes;
   private final Recovery recovery;
-  private final AtomicReference<Server> server = new AtomicReference<>();
+  private final AtomicReference<Server> server;
+  private final Map<String, String> headers;
+
+  /** The handle that has joined the group. Its cluster knows only that one. */
+  private final Group origin;
 
   Group(
       String name,
@@ -55,7 +62,24 @@ public final class Group implements AutoCloseable {
     this.nodes = nodes;
     this.ofCluster = ofCluster;
     this.recovery = recovery;
+    server = new AtomicReference<>();
+    headers = Map.of();
+    origin = this;
     ofCluster.add(this);
+  }
+
+  private Group(Group origin, Map<String, String> headers) {
+    this.origin = origin;
+    this.headers = headers;
+    cluster = origin.cluster;
+    workTimeout = origin.workTimeout;
+    name = origin.name;
+    handle = origin.handle;
+    events = origin.events;
+    nodes = origin.nodes;
+    ofCluster = origin.ofCluster;
+    recovery = origin.recovery;
+    server = origin.server;
   }
 
   /** Returns the name of the group. */
@@ -156,6 +180,32 @@ public final class Group implements AutoCloseable {
   // Sending
 
   /**
+   * Returns another handle of this membership, which adds headers to all that it sends.
+   *
+   * <p>The headers replace those of this handle. A name has 1 to 255 of the characters that HTTP
+   * allows, and a value is any text without NUL. Together they have at most 16 KiB.
+   */
+  public Group withHeaders(Map<String, String> headers) {
+    return new Group(origin, SortedCopy.of(headers));
+  }
+
+  /** Returns the pointer of the call, or 0 if nothing is awaited. */
+  private long submit(Target to, byte[] bytes, int awaited, long millis) {
+    var message = new Frame.Message(bytes, headers);
+    return C.groupSubmit(handle, message, to.kind(), to.names(), awaited, millis);
+  }
+
+  /** Sends a request whose responses arrive as events, and returns the pointer of those. */
+  private long open(Target to, byte[] bytes, int awaited, long millis) {
+    var call = submit(to, bytes, awaited, millis);
+    try {
+      return C.callFinishEvents(call);
+    } finally {
+      C.callFree(call);
+    }
+  }
+
+  /**
    * Sends up to 64 MiB to all other members, in order, and returns a receipt.
    *
    * <p>The call applies backpressure: it completes when each member has queued the message for its
@@ -170,7 +220,7 @@ public final class Group implements AutoCloseable {
    *     is full (64 MiB). Nothing was sent in these cases.
    */
   public Receipt publish(byte[] bytes) throws InterruptedException {
-    return publishing(bytes).to(Window.ANY_MEMBER).get();
+    return publishing(() -> Target.ALL, bytes, Arguments.FOREVER).to(Window.ANY_MEMBER).get();
   }
 
   /** See {@link #publish(byte[])}. */
@@ -180,33 +230,31 @@ public final class Group implements AutoCloseable {
 
   /** Publishes a message, and waits up to the timeout even for a program that does not read. */
   public Receipt publish(byte[] bytes, Duration timeout) throws InterruptedException {
-    return publishing(bytes, timeout).to(Window.ANY_MEMBER).get();
+    return publishing(() -> Target.ALL, bytes, Arguments.millis(timeout))
+        .to(Window.ANY_MEMBER)
+        .get();
   }
 
   /** See {@link #publish(byte[])}. */
   public CompletableFuture<Receipt> publishAsync(byte[] bytes) {
-    return inOrder(publishing(bytes.clone()), bytes);
+    return inOrder(publishing(() -> Target.ALL, bytes.clone(), Arguments.FOREVER), bytes);
   }
 
   /** See {@link #publish(byte[], Duration)}. */
   public CompletableFuture<Receipt> publishAsync(byte[] bytes, Duration timeout) {
-    return inOrder(publishing(bytes.clone(), timeout), bytes);
+    return inOrder(publishing(() -> Target.ALL, bytes.clone(), Arguments.millis(timeout)), bytes);
   }
 
   /**
    * Keeps the asynchronous messages of this group in order, with about 4 MiB of them in progress.
    */
   private <T> CompletableFuture<T> inOrder(Call<T> message, byte[] bytes) {
-    return message.inWindow(this, 1 + bytes.length / 4096).async();
+    return message.inWindow(origin, 1 + bytes.length / 4096).async();
   }
 
-  private Call<Receipt> publishing(byte[] bytes) {
-    return Call.of(() -> C.groupPublishAsync(handle, bytes), Results::receipt);
-  }
-
-  private Call<Receipt> publishing(byte[] bytes, Duration timeout) {
-    var millis = Arguments.millis(timeout);
-    return Call.of(() -> C.groupPublishWithinAsync(handle, bytes, millis), Results::receipt);
+  /** The target is made in the call, so that a future gets its error. */
+  private Call<Receipt> publishing(Supplier<Target> to, byte[] bytes, long millis) {
+    return Call.of(() -> submit(to.get(), bytes, Layout.AWAIT_RECEIPT, millis), Results::receipt);
   }
 
   /**
@@ -218,36 +266,29 @@ public final class Group implements AutoCloseable {
    * @throws SeafoamException the same as {@link #publish}.
    */
   public Receipt publishTo(Collection<String> members, byte[] bytes) throws InterruptedException {
-    return publishingTo(members, bytes).to(Window.ANY_MEMBER).get();
+    return publishingTo(members, bytes, Arguments.FOREVER).to(Window.ANY_MEMBER).get();
   }
 
   /** See {@link #publishTo(Collection, byte[])} and {@link #publish(byte[], Duration)}. */
   public Receipt publishTo(Collection<String> members, byte[] bytes, Duration timeout)
       throws InterruptedException {
-    return publishingTo(members, bytes, timeout).to(Window.ANY_MEMBER).get();
+    return publishingTo(members, bytes, Arguments.millis(timeout)).to(Window.ANY_MEMBER).get();
   }
 
   /** See {@link #publishTo(Collection, byte[])}. */
   public CompletableFuture<Receipt> publishToAsync(Collection<String> members, byte[] bytes) {
-    return inOrder(publishingTo(members, bytes.clone()), bytes);
+    return inOrder(publishingTo(members, bytes.clone(), Arguments.FOREVER), bytes);
   }
 
   /** See {@link #publishTo(Collection, byte[], Duration)}. */
   public CompletableFuture<Receipt> publishToAsync(
       Collection<String> members, byte[] bytes, Duration timeout) {
-    return inOrder(publishingTo(members, bytes.clone(), timeout), bytes);
+    return inOrder(publishingTo(members, bytes.clone(), Arguments.millis(timeout)), bytes);
   }
 
-  private Call<Receipt> publishingTo(Collection<String> members, byte[] bytes, Duration timeout) {
-    var names = List.copyOf(members);
-    var millis = Arguments.millis(timeout);
-    return Call.of(
-        () -> C.groupPublishToWithinAsync(handle, names, bytes, millis), Results::receipt);
-  }
-
-  private Call<Receipt> publishingTo(Collection<String> members, byte[] bytes) {
-    var names = List.copyOf(members);
-    return Call.of(() -> C.groupPublishToAsync(handle, names, bytes), Results::receipt);
+  private Call<Receipt> publishingTo(Collection<String> members, byte[] bytes, long millis) {
+    var to = Target.members(List.copyOf(members));
+    return publishing(() -> to, bytes, millis);
   }
 
   /**
@@ -256,7 +297,7 @@ public final class Group implements AutoCloseable {
    * @throws SeafoamException the same as {@link #publish}.
    */
   public void postTo(Collection<String> members, byte[] bytes) {
-    C.groupPostTo(handle, List.copyOf(members), bytes);
+    submit(Target.members(List.copyOf(members)), bytes, Layout.AWAIT_NOTHING, 0);
   }
 
   /**
@@ -265,7 +306,7 @@ public final class Group implements AutoCloseable {
    * @throws SeafoamException the same as {@link #publish}.
    */
   public void post(byte[] bytes) {
-    C.groupPost(handle, bytes);
+    submit(Target.ALL, bytes, Layout.AWAIT_NOTHING, 0);
   }
 
   /** See {@link #post(byte[])}. */
@@ -289,7 +330,7 @@ public final class Group implements AutoCloseable {
    *     queue for the member is full (64 MiB).
    */
   public void send(String node, byte[] bytes) throws InterruptedException {
-    sending(node, bytes).to(node).get();
+    sending(node, bytes, Arguments.FOREVER).to(node).get();
   }
 
   /** See {@link #send(String, byte[])}. */
@@ -303,26 +344,21 @@ public final class Group implements AutoCloseable {
    * @throws SeafoamException also {@code TIMEOUT}. The member can still get the message
    */
   public void send(String node, byte[] bytes, Duration timeout) throws InterruptedException {
-    sending(node, bytes, timeout).to(node).get();
+    sending(node, bytes, Arguments.millis(timeout)).to(node).get();
   }
 
   /** See {@link #send(String, byte[])}. */
   public CompletableFuture<Void> sendAsync(String node, byte[] bytes) {
-    return inOrder(sending(node, bytes.clone()), bytes);
+    return inOrder(sending(node, bytes.clone(), Arguments.FOREVER), bytes);
   }
 
   /** See {@link #send(String, byte[], Duration)}. */
   public CompletableFuture<Void> sendAsync(String node, byte[] bytes, Duration timeout) {
-    return inOrder(sending(node, bytes.clone(), timeout), bytes);
+    return inOrder(sending(node, bytes.clone(), Arguments.millis(timeout)), bytes);
   }
 
-  private Call<Void> sending(String node, byte[] bytes) {
-    return Call.of(() -> C.groupSendAsync(handle, node, bytes));
-  }
-
-  private Call<Void> sending(String node, byte[] bytes, Duration timeout) {
-    var millis = Arguments.millis(timeout);
-    return Call.of(() -> C.groupSendWithinAsync(handle, node, bytes, millis));
+  private Call<Void> sending(String node, byte[] bytes, long millis) {
+    return Call.of(() -> submit(Target.member(node), bytes, Layout.AWAIT_RECEIPT, millis));
   }
 
   /**
@@ -339,25 +375,50 @@ public final class Group implements AutoCloseable {
    *     member is at the limit of {@link #setMaxRequests}; those of {@link #send}.
    */
   public byte[] request(String node, byte[] bytes, Duration timeout) throws InterruptedException {
-    return requesting(node, bytes, timeout).get();
+    return requesting(node, bytes, timeout, Results::answer).get();
   }
 
   /** See {@link #request}. The request can overtake messages and other requests. */
   public CompletableFuture<byte[]> requestAsync(String node, byte[] bytes, Duration timeout) {
-    return requesting(node, bytes.clone(), timeout).async();
+    return requesting(node, bytes.clone(), timeout, Results::answer).async();
   }
 
-  private Call<byte[]> requesting(String node, byte[] bytes, Duration timeout) {
-    return requesting(node, timeout, left -> C.groupRequestAsync(handle, node, bytes, left));
+  /**
+   * Sends a request as {@link #request} does, and returns the whole {@link AnswerEvent} with its
+   * headers.
+   *
+   * <p>The argument {@code node} is a name or an address.
+   *
+   * @throws SeafoamException the same as {@link #request}.
+   */
+  public AnswerEvent requestEvent(String node, byte[] bytes, Duration timeout)
+      throws InterruptedException {
+    return requesting(node, bytes, timeout, Results::answerEvent).get();
+  }
+
+  /** See {@link #requestEvent}. */
+  public CompletableFuture<AnswerEvent> requestEventAsync(
+      String node, byte[] bytes, Duration timeout) {
+    return requesting(node, bytes.clone(), timeout, Results::answerEvent).async();
+  }
+
+  private <T> Call<T> requesting(
+      String node, byte[] bytes, Duration timeout, LongFunction<T> finish) {
+    return requesting(
+        node,
+        timeout,
+        left -> submit(Target.member(node), bytes, Layout.AWAIT_ANSWER, left),
+        finish);
   }
 
   /** Passes {@code start} the milliseconds that are left when the request has its turn. */
-  private static Call<byte[]> requesting(String to, Duration timeout, LongUnaryOperator start) {
+  private static <T> Call<T> requesting(
+      String to, Duration timeout, LongUnaryOperator start, LongFunction<T> finish) {
     var millis = Arguments.millis(timeout);
     var begin = System.nanoTime();
     LongSupplier left = () -> Math.max(0, millis - (System.nanoTime() - begin) / 1_000_000);
     var text = "the call to %s was not sent within %d ms, because too many others are waiting";
-    return Call.of(() -> start.applyAsLong(left.getAsLong()), Results::answer)
+    return Call.of(() -> start.applyAsLong(left.getAsLong()), finish)
         .to(to)
         .within(millis, true, () -> text.formatted(to, millis));
   }
@@ -393,7 +454,7 @@ public final class Group implements AutoCloseable {
   }
 
   private Responses<byte[]> parts(String node, byte[] bytes, long millis) {
-    var parts = new Events(C.groupStream(handle, node, bytes, millis), recovery);
+    var parts = new Events(open(Target.member(node), bytes, Layout.AWAIT_PARTS, millis), recovery);
     return new Responses<>(parts, AnswerEvent::bytes);
   }
 
@@ -411,14 +472,23 @@ public final class Group implements AutoCloseable {
    *     PAYLOAD_TOO_LARGE}, {@code BUSY}.
    */
   public Stream<AnswerEvent> ask(byte[] bytes, Duration timeout) {
-    var answers = new Events(C.groupAsk(handle, bytes, Arguments.millis(timeout)), recovery);
-    return new Responses<>(answers, answer -> answer).stream();
+    return ask(Target.ALL, bytes, timeout);
+  }
+
+  private Stream<AnswerEvent> ask(Target to, byte[] bytes, Duration timeout) {
+    var answers = open(to, bytes, Layout.AWAIT_ANSWERS, Arguments.millis(timeout));
+    return new Responses<>(new Events(answers, recovery), answer -> answer).stream();
   }
 
   /** Collects the answers of {@link #ask}. */
   public CompletableFuture<List<AnswerEvent>> askAsync(byte[] bytes, Duration timeout) {
+    return askAsync(() -> Target.ALL, bytes, timeout);
+  }
+
+  private CompletableFuture<List<AnswerEvent>> askAsync(
+      Supplier<Target> to, byte[] bytes, Duration timeout) {
     try {
-      var answers = C.groupAsk(handle, bytes, Arguments.millis(timeout));
+      var answers = open(to.get(), bytes, Layout.AWAIT_ANSWERS, Arguments.millis(timeout));
       return new EventQueue(answers).collect(AnswerEvent.class, recovery);
     } catch (SeafoamException refused) {
       return CompletableFuture.failedFuture(refused);
@@ -487,7 +557,9 @@ public final class Group implements AutoCloseable {
    *     those of {@link #publish}.
    */
   public Receipt publishSubject(String subject, byte[] bytes) throws InterruptedException {
-    return publishingSubject(subject, bytes).to(Window.ANY_MEMBER).get();
+    return publishing(() -> Target.subject(subject), bytes, Arguments.FOREVER)
+        .to(Window.ANY_MEMBER)
+        .get();
   }
 
   /** See {@link #publishSubject(String, byte[])}. */
@@ -498,28 +570,22 @@ public final class Group implements AutoCloseable {
   /** See {@link #publishSubject(String, byte[])} and {@link #publish(byte[], Duration)}. */
   public Receipt publishSubject(String subject, byte[] bytes, Duration timeout)
       throws InterruptedException {
-    return publishingSubject(subject, bytes, timeout).to(Window.ANY_MEMBER).get();
+    return publishing(() -> Target.subject(subject), bytes, Arguments.millis(timeout))
+        .to(Window.ANY_MEMBER)
+        .get();
   }
 
   /** See {@link #publishSubject(String, byte[])}. */
   public CompletableFuture<Receipt> publishSubjectAsync(String subject, byte[] bytes) {
-    return inOrder(publishingSubject(subject, bytes.clone()), bytes);
+    return inOrder(
+        publishing(() -> Target.subject(subject), bytes.clone(), Arguments.FOREVER), bytes);
   }
 
   /** See {@link #publishSubject(String, byte[], Duration)}. */
   public CompletableFuture<Receipt> publishSubjectAsync(
       String subject, byte[] bytes, Duration timeout) {
-    return inOrder(publishingSubject(subject, bytes.clone(), timeout), bytes);
-  }
-
-  private Call<Receipt> publishingSubject(String subject, byte[] bytes) {
-    return Call.of(() -> C.groupPublishSubjectAsync(handle, subject, bytes), Results::receipt);
-  }
-
-  private Call<Receipt> publishingSubject(String subject, byte[] bytes, Duration timeout) {
-    var millis = Arguments.millis(timeout);
-    return Call.of(
-        () -> C.groupPublishSubjectWithinAsync(handle, subject, bytes, millis), Results::receipt);
+    return inOrder(
+        publishing(() -> Target.subject(subject), bytes.clone(), Arguments.millis(timeout)), bytes);
   }
 
   /**
@@ -528,7 +594,7 @@ public final class Group implements AutoCloseable {
    * @throws SeafoamException the same as {@link #publishSubject}.
    */
   public void postSubject(String subject, byte[] bytes) {
-    C.groupPostSubject(handle, subject, bytes);
+    submit(Target.subject(subject), bytes, Layout.AWAIT_NOTHING, 0);
   }
 
   /** See {@link #postSubject(String, byte[])}. */
@@ -549,19 +615,60 @@ public final class Group implements AutoCloseable {
    */
   public byte[] requestSubject(String subject, byte[] bytes, Duration timeout)
       throws InterruptedException {
-    return requestingSubject(subject, bytes, timeout).get();
+    return requestingSubject(subject, bytes, timeout, Results::answer).get();
   }
 
   /** See {@link #requestSubject}. The request can overtake messages and other requests. */
   public CompletableFuture<byte[]> requestSubjectAsync(
       String subject, byte[] bytes, Duration timeout) {
-    return requestingSubject(subject, bytes.clone(), timeout).async();
+    return requestingSubject(subject, bytes.clone(), timeout, Results::answer).async();
   }
 
-  private Call<byte[]> requestingSubject(String subject, byte[] bytes, Duration timeout) {
+  /**
+   * Sends a request as {@link #requestSubject} does, and returns the whole {@link AnswerEvent} with
+   * its member and headers.
+   *
+   * @throws SeafoamException the same as {@link #requestSubject}.
+   */
+  public AnswerEvent requestSubjectEvent(String subject, byte[] bytes, Duration timeout)
+      throws InterruptedException {
+    return requestingSubject(subject, bytes, timeout, Results::answerEvent).get();
+  }
+
+  /** See {@link #requestSubjectEvent}. */
+  public CompletableFuture<AnswerEvent> requestSubjectEventAsync(
+      String subject, byte[] bytes, Duration timeout) {
+    return requestingSubject(subject, bytes.clone(), timeout, Results::answerEvent).async();
+  }
+
+  /**
+   * Sends a request as {@link #ask} does, but only to the other members that have subscribed to a
+   * subject.
+   *
+   * <p>It is not an error if the subject has no subscribers. A member whose subscriptions do not
+   * arrive in time is asked too.
+   *
+   * @throws SeafoamException {@code INVALID_CONFIG} for an invalid subject, or one with a wildcard;
+   *     those of {@link #ask}.
+   */
+  public Stream<AnswerEvent> askSubject(String subject, byte[] bytes, Duration timeout) {
+    return ask(Target.subject(subject), bytes, timeout);
+  }
+
+  /** See {@link #askSubject}. */
+  public CompletableFuture<List<AnswerEvent>> askSubjectAsync(
+      String subject, byte[] bytes, Duration timeout) {
+    return askAsync(() -> Target.subject(subject), bytes, timeout);
+  }
+
+  private <T> Call<T> requestingSubject(
+      String subject, byte[] bytes, Duration timeout, LongFunction<T> finish) {
     var to = "the subject " + Objects.requireNonNull(subject, "subject");
     return requesting(
-        to, timeout, left -> C.groupRequestSubjectAsync(handle, subject, bytes, left));
+        to,
+        timeout,
+        left -> submit(Target.subject(subject), bytes, Layout.AWAIT_ANSWER, left),
+        finish);
   }
 
   // Presence
@@ -735,7 +842,7 @@ public final class Group implements AutoCloseable {
    *     queued for that member.
    */
   public void reply(long id, byte[] bytes) {
-    C.groupReply(handle, id, bytes);
+    C.groupReplyMessage(handle, id, new Frame.Message(bytes, headers));
   }
 
   /** See {@link #reply(long, byte[])}. */
@@ -826,6 +933,19 @@ public final class Group implements AutoCloseable {
    */
   public void setMaxRequests(int count) {
     C.groupSetMaxRequests(handle, Arguments.within("count", count, 0, Integer.MAX_VALUE));
+  }
+
+  /**
+   * Changes how often this application exchanges its state with a random member.
+   *
+   * <p>The default is one minute. Members also exchange their state when one joins or leaves, and
+   * after a partition.
+   *
+   * @throws SeafoamException {@code INVALID_CONFIG} for an interval below 0.1 s or above 24 h;
+   *     {@code CONFLICT} if this application shares no state in the group.
+   */
+  public void setStateInterval(Duration interval) {
+    C.groupSetStateInterval(handle, Arguments.millis(interval));
   }
 
   static int checkedWeight(int weight) {
@@ -976,7 +1096,7 @@ public final class Group implements AutoCloseable {
 
   private void free() {
     handle.close();
-    ofCluster.remove(this);
+    ofCluster.remove(origin);
     events.close();
   }
 }

@@ -2,6 +2,7 @@ package seafoam;
 
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
+import java.util.Map;
 import java.util.Optional;
 
 /** A request that {@link Handlers#onAnyRequest} receives. */
@@ -14,14 +15,22 @@ public final class Request {
   private final Node sender;
   private final String subject;
   private final byte[] bytes;
+  private final Map<String, String> headers;
   private volatile long yieldedAt = System.nanoTime();
 
-  Request(Handle group, long id, Node sender, String subject, byte[] bytes) {
+  Request(
+      Handle group,
+      long id,
+      Node sender,
+      String subject,
+      byte[] bytes,
+      Map<String, String> headers) {
     this.group = group;
     this.id = id;
     this.sender = sender;
     this.subject = subject;
     this.bytes = bytes;
+    this.headers = headers;
   }
 
   /** Returns the member that sent the request. */
@@ -37,6 +46,21 @@ public final class Request {
   /** Returns the payload. */
   public byte[] bytes() {
     return bytes;
+  }
+
+  /** Returns the headers. */
+  public Map<String, String> headers() {
+    return headers;
+  }
+
+  /**
+   * Sets the headers of the response. Errors and streams have none.
+   *
+   * @throws SeafoamException {@code INVALID_CONFIG} for a header that is not accepted; {@code
+   *     PAYLOAD_TOO_LARGE}
+   */
+  public void setResponseHeaders(Map<String, String> headers) {
+    C.flatServeHeaders(group, id, new Frame.Message(new byte[0], SortedCopy.of(headers)));
   }
 
   /** Returns the payload as UTF-8 text. */

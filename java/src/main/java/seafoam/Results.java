@@ -5,6 +5,7 @@ import java.time.Instant;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.function.LongConsumer;
 import java.util.function.LongFunction;
@@ -181,6 +182,27 @@ final class Results {
   static byte[] answer(long call) {
     var event = C.callFinishEvent(call);
     return taken(event, C::eventFree, () -> C.eventBytes(event));
+  }
+
+  static AnswerEvent answerEvent(long call) {
+    var event = C.callFinishEvent(call);
+    return taken(
+        event,
+        C::eventFree,
+        () ->
+            new AnswerEvent(
+                borrowedNode(C.eventNode(event)),
+                C.eventBytes(event),
+                Optional.empty(),
+                headers(event)));
+  }
+
+  private static Map<String, String> headers(long event) {
+    var headers = new HashMap<String, String>();
+    for (String name; (name = C.eventHeaderName(event, headers.size())) != null; ) {
+      headers.put(name, C.eventHeaderValue(event, headers.size()));
+    }
+    return headers;
   }
 
   static Optional<Lease> lease(boolean isHeld, long term, long remainingMillis, int quality) {

@@ -218,10 +218,11 @@ final class Server {
     } else if (handlers.anyRequest == null) {
       return false;
     } else if (event instanceof RequestEvent it) {
-      var request = new Request(group, it.id(), it.sender(), null, it.bytes());
+      var request = new Request(group, it.id(), it.sender(), null, it.bytes(), it.headers());
       respond(it.id(), handlers.anyRequest.answer(request));
     } else if (event instanceof SubjectRequestEvent it) {
-      var request = new Request(group, it.id(), it.sender(), it.subject(), it.bytes());
+      var request =
+          new Request(group, it.id(), it.sender(), it.subject(), it.bytes(), it.headers());
       respond(it.id(), handlers.anyRequest.answer(request));
     }
     return true;

@@ -19,6 +19,9 @@ final class SortedCopy<K, V> extends AbstractMap<K, V> implements Serializable {
   }
 
   static <K, V> Map<K, V> of(Map<K, V> entries) {
+    if (entries.isEmpty()) {
+      return Collections.emptyMap(); // most messages have no headers
+    }
     return entries instanceof SortedCopy ? entries : new SortedCopy<>(entries);
   }
 

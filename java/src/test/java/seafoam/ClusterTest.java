@@ -82,11 +82,11 @@ class ClusterTest extends Support {
   @Test
   void recordsCompareBytesByContent() throws Exception {
     var node = start("a").localNode();
-    var event = new MessageEvent(node, bytes("one"));
-    assertEquals(event, new MessageEvent(node, bytes("one")));
-    assertEquals(event.hashCode(), new MessageEvent(node, bytes("one")).hashCode());
-    assertNotEquals(event, new MessageEvent(node, bytes("two")));
-    assertTrue(event.toString().endsWith("bytes=3 bytes]"), event.toString());
+    var event = new MessageEvent(node, bytes("one"), Map.of());
+    assertEquals(event, new MessageEvent(node, bytes("one"), Map.of()));
+    assertEquals(event.hashCode(), new MessageEvent(node, bytes("one"), Map.of()).hashCode());
+    assertNotEquals(event, new MessageEvent(node, bytes("two"), Map.of()));
+    assertTrue(event.toString().endsWith("bytes=3 bytes, headers={}]"), event.toString());
   }
 
   @Test

@@ -40,7 +40,8 @@ class ParityTest extends Support {
   void group() {
     assertCalls(
         Group.class,
-        "close events name postSubject postTo publishSubject publishTo serve",
+        "askSubject close events name postSubject postTo publishSubject publishTo requestEvent"
+            + " requestSubjectEvent serve withHeaders",
         "group_calls");
   }
 

@@ -102,10 +102,10 @@ final class Play {
       case "answer" -> assertArrayEquals(requests.get(step.on()).join(), step.payload());
       case "serve" -> {
         streams.remove(step.on());
-        requestSteps.make(groups.get(step.on()), step, timeout);
+        requestSteps.make(groupOf(step), step, timeout);
       }
       case "handler", "release", "stream", "parts" ->
-          requestSteps.make(groups.get(step.on()), step, timeout);
+          requestSteps.make(groupOf(step), step, timeout);
       case "cancel" -> {
         if (requests.containsKey(step.on())) {
           requests.get(step.on()).cancel(true);
@@ -126,9 +126,9 @@ final class Play {
         if (step.action().contains("map")) {
           maps.make(clusters.get(step.node()), step);
         } else if (step.subject() != null) {
-          makeWithSubject(groups.get(step.on()), step, timeout);
+          makeWithSubject(groupOf(step), step, timeout);
         } else if (step.on() != null) {
-          makeInGroup(groups.get(step.on()), step, timeout);
+          makeInGroup(groupOf(step), step, timeout);
         } else {
           makeInCluster(clusters.get(step.node()), step, timeout);
         }
@@ -190,6 +190,25 @@ final class Play {
     }
   }
 
+  private Group groupOf(Step step) {
+    var group = groups.get(step.on());
+    return step.headers() == null ? group : group.withHeaders(step.headers());
+  }
+
+  private CompletableFuture<byte[]> request(Group group, Step step, Duration timeout) {
+    var bytes = step.payload();
+    if (step.headers() == null) {
+      return step.subject() == null
+          ? group.requestAsync(step.target(), bytes, timeout)
+          : group.requestSubjectAsync(step.subject(), bytes, timeout);
+    }
+    var event =
+        step.subject() == null
+            ? group.requestEventAsync(step.target(), bytes, timeout)
+            : group.requestSubjectEventAsync(step.subject(), bytes, timeout);
+    return event.thenApply(it -> Arguments.utf8(it.text() + Transcript.ending(it)));
+  }
+
   private void makeInGroup(Group group, Step step, Duration timeout) throws Exception {
     switch (step.action()) {
       case "ready" -> {
@@ -215,8 +234,7 @@ final class Play {
           group.send(step.target(), step.payload(), timeout);
         }
       }
-      case "request" ->
-          requests.put(step.as(), group.requestAsync(step.target(), step.payload(), timeout));
+      case "request" -> requests.put(step.as(), request(group, step, timeout));
       case "ask" ->
           streams.put(
               step.as(), group.askAsync(step.payload(), timeout).thenApply(Transcript::new));
@@ -229,6 +247,7 @@ final class Play {
               step.names(),
               Support.names(group.owners(step.key(), step.members(), step.nearestFirst())));
       case "set_max_requests" -> group.setMaxRequests(step.members());
+      case "set_state_interval" -> group.setStateInterval(timeout);
       case "set_weight" -> group.setWeight(step.weight());
       case "share" -> group.share(step.keys());
       case "share_exclusively" -> group.shareExclusively(step.keys());
@@ -256,8 +275,11 @@ final class Play {
         assertEquals(listed(step.missing()), Support.names(receipt.missing()));
       }
       case "post" -> group.postSubject(subject, step.payload());
-      case "request" ->
-          requests.put(step.as(), group.requestSubjectAsync(subject, step.payload(), timeout));
+      case "request" -> requests.put(step.as(), request(group, step, timeout));
+      case "ask" ->
+          streams.put(
+              step.as(),
+              group.askSubjectAsync(subject, step.payload(), timeout).thenApply(Transcript::new));
       case "announce" -> group.announce(subject, step.key(), step.payload());
       case "withdraw" -> group.withdraw(subject, step.key());
       case "presence" ->

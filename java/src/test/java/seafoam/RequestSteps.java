@@ -127,6 +127,7 @@ final class RequestSteps {
           }
         }
         default -> {
+          request.setResponseHeaders(request.headers());
           return request.bytes();
         }
       }

@@ -59,6 +59,7 @@ record Story(
       List<String> to,
       Map<String, String> config,
       Map<String, String> tags,
+      Map<String, String> headers,
       Integer members,
       Integer capacity,
       Long withinMillis,

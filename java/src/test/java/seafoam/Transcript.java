@@ -80,8 +80,28 @@ final class Transcript {
       work.added().forEach(key -> lines.add("work " + key + " added"));
       work.removed().forEach(key -> lines.add("work " + key + " removed"));
     } else {
-      Stream.ofNullable(words(event)).forEach(it -> lines.add((event.kind() + " " + it).strip()));
+      Stream.ofNullable(words(event))
+          .forEach(it -> lines.add((event.kind() + " " + it).strip() + ending(event)));
     }
+  }
+
+  /** Returns the end of a line: the headers, or the sender in lagged. */
+  static String ending(Event event) {
+    var ending =
+        switch (event) {
+          case MessageEvent it -> pairs(it.headers());
+          case RequestEvent it -> pairs(it.headers());
+          case AnswerEvent it -> pairs(it.headers());
+          case SubjectMessageEvent it -> pairs(it.headers());
+          case SubjectRequestEvent it -> pairs(it.headers());
+          case LaggedEvent it -> it.sender().map(Node::name).orElse("");
+          default -> "";
+        };
+    return ending.isEmpty() ? "" : " " + ending;
+  }
+
+  private static String pairs(Map<String, String> pairs) {
+    return pairs.entrySet().stream().map(Object::toString).collect(Collectors.joining(","));
   }
 
   private static String words(Event event) {
@@ -132,8 +152,7 @@ final class Transcript {
   }
 
   private static String tags(Node node) {
-    var pairs = node.tags().entrySet().stream().map(Object::toString);
-    return node.tags().isEmpty() ? "-" : pairs.collect(Collectors.joining(","));
+    return node.tags().isEmpty() ? "-" : pairs(node.tags());
   }
 
   private static String subject(String line) {

@@ -108,7 +108,7 @@ final class Manifest {
           new ClusterMetrics.Statistic("broadcasts_refused", true, "Broadcasts rejected or not passed on because a queue was full."),
           new ClusterMetrics.Statistic("broadcasts_repaired", true, "Broadcasts sent again to members that had missed them."),
           new ClusterMetrics.Statistic("messages_sent", true, "Messages to one member that this node sent."),
-          new ClusterMetrics.Statistic("messages_received", true, "Messages from other members delivered to this application."),
+          new ClusterMetrics.Statistic("messages_received", true, "Messages from other members that were queued for this application."),
           new ClusterMetrics.Statistic("messages_duplicate", true, "Copies of messages that had been delivered before."),
           new ClusterMetrics.Statistic("messages_failed", true, "Messages that were not acknowledged in time."),
           new ClusterMetrics.Statistic("messages_waiting", false, "Messages of this node that are not acknowledged yet."),

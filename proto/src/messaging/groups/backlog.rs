@@ -1,0 +1,104 @@
+//! Notices an application that does not keep up with a group.
+//!
+//! While events are unread, the node reviews the group once a second. Its tag names one group in trouble, so every
+//! member can report that without asking.
+
+use std::collections::VecDeque;
+use std::time::Duration;
+
+use super::group::{Group, GroupIo};
+use crate::context::Context;
+use crate::ids::GroupId;
+use crate::membership::roles::GroupTrouble;
+use crate::time::Time;
+use crate::timers::MessagingTimer;
+
+const REVIEW_INTERVAL: Duration = Duration::from_secs(1);
+/// Time for which an event can wait, or all handlers can be busy, before that counts as trouble.
+const PATIENCE: Duration = Duration::from_secs(5);
+/// Age of the oldest event below which the trouble ends. The gap to [`PATIENCE`] keeps the tag from flapping.
+const CAUGHT_UP: Duration = Duration::from_secs(2);
+/// Minimum interval between two samples, and so the precision of an age.
+const SAMPLE_INTERVAL: Duration = Duration::from_millis(100);
+const MAX_SAMPLES: usize = 256;
+
+/// When the unread events have arrived, and what the last review has found.
+#[derive(Default)]
+pub(super) struct Backlog {
+    /// The total cost of all events so far.
+    arrived: u64,
+    /// Times of arrivals, each with the value that `arrived` had before. No single event needs a time of its own.
+    samples: VecDeque<(Time, u64)>,
+    next_sample: Time,
+    is_review_due: bool,
+    busy_since: Option<Time>,
+    pub(super) trouble: Option<GroupTrouble>,
+}
+
+impl Backlog {
+    /// Notes an event of this cost, which follows `unread` bytes of others.
+    pub(super) fn note_arrival(
+        &mut self,
+        ctx: &mut Context,
+        now: Time,
+        group: GroupId,
+        (cost, unread): (usize, usize),
+    ) {
+        if now >= self.next_sample {
+            self.add_sample(now, unread);
+        }
+        self.arrived += cost as u64;
+        self.schedule_review(ctx, now, group);
+    }
+
+    fn add_sample(&mut self, now: Time, unread: usize) {
+        self.samples.drain(..self.oldest_sample(unread));
+        if self.samples.len() >= MAX_SAMPLES {
+            // The first sample stays, so the age of the oldest event is still exact.
+            self.samples = self.samples.iter().copied().step_by(2).collect();
+        }
+        self.samples.push_back((now, self.arrived));
+        self.next_sample = now + SAMPLE_INTERVAL;
+    }
+
+    /// Returns the index of the last sample that is not younger than the oldest unread event.
+    fn oldest_sample(&self, unread: usize) -> usize {
+        let read = self.arrived.saturating_sub(unread as u64);
+        self.samples.partition_point(|(_, arrived)| *arrived <= read).saturating_sub(1)
+    }
+
+    /// Returns how long the oldest unread event has waited.
+    pub(super) fn age(&self, now: Time, unread: usize) -> Duration {
+        let sample = self.samples.get(self.oldest_sample(unread)).filter(|_| unread > 0);
+        sample.map_or(Duration::ZERO, |(at, _)| now.since(*at))
+    }
+
+    fn schedule_review(&mut self, ctx: &mut Context, now: Time, group: GroupId) {
+        if !std::mem::replace(&mut self.is_review_due, true) {
+            ctx.timers.arm(now + REVIEW_INTERVAL, MessagingTimer::GroupReview(group));
+        }
+    }
+}
+
+/// Judges a group. `lacks_handlers` says whether a request waits for a free handler. Returns whether the trouble has
+/// changed.
+pub(crate) fn review(group: &mut Group, io: &mut GroupIo<'_>, lacks_handlers: bool) -> bool {
+    let (now, unread) = (io.now, group.inbox.unread);
+    let is_busy = lacks_handlers || io.questions.is_at_limit(group);
+    let has_reader = group.is_served || group.inbox.reads > 0;
+    let backlog = &mut group.inbox.backlog;
+    backlog.busy_since = is_busy.then(|| backlog.busy_since.unwrap_or(now));
+    let is_late =
+        backlog.age(now, unread) >= if backlog.trouble.is_some() { CAUGHT_UP } else { PATIENCE };
+    let trouble = match backlog.busy_since {
+        Some(since) if is_late || now >= since + PATIENCE => Some(GroupTrouble::Busy),
+        _ if !is_late => None,
+        _ if has_reader => Some(GroupTrouble::Behind),
+        _ => Some(GroupTrouble::Unread),
+    };
+    backlog.is_review_due = false;
+    if unread > 0 || is_busy {
+        backlog.schedule_review(io.ctx, now, group.id);
+    }
+    std::mem::replace(&mut backlog.trouble, trouble) != trouble
+}
