@@ -23,11 +23,11 @@ Command = list[str | Path]
 
 
 @functools.cache
-def _installed(manifest: str, *command: str) -> Path:
+def installed(manifest: str, *command: str) -> Path:
     """Return a directory in which a command has installed the packages of a file."""
     if not shutil.which(command[0]):
         pytest.skip(f"{command[0]} is not installed")
-    directory, wanted = INSTALLED / Path(manifest).stem, (HERE / manifest).read_text()
+    directory, wanted = INSTALLED / manifest.replace("/", "-"), (HERE / manifest).read_text()
     INSTALLED.mkdir(parents=True, exist_ok=True)
     with (INSTALLED / "lock").open("w") as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)  # against the other processes of pytest-xdist
@@ -35,7 +35,7 @@ def _installed(manifest: str, *command: str) -> Path:
         if not stamp.exists() or stamp.read_text() != wanted:
             shutil.rmtree(directory, ignore_errors=True)
             directory.mkdir()
-            (directory / manifest).write_text(wanted)
+            (directory / Path(manifest).name).write_text(wanted)
             done = subprocess.run(command, cwd=directory, capture_output=True, check=False)
             if done.returncode != 0:
                 pytest.fail(f"cannot install testing/hosts/{manifest}: {done.stderr[-300:]!r}")
@@ -43,10 +43,21 @@ def _installed(manifest: str, *command: str) -> Path:
     return directory
 
 
+def python_packages(manifest: str) -> Path:
+    """Return the directory with the packages of a `requirements.txt`."""
+    pip = (sys.executable, "-m", "pip", "install", "--target=.", "-r", "requirements.txt")
+    return installed(manifest, *pip)
+
+
+def node_modules(manifest: str) -> Path:
+    """Return the directory with the packages of a `package.json`."""
+    options = ("--ignore-scripts", "--no-audit", "--no-fund")
+    return installed(manifest, "npm", "install", *options) / "node_modules"
+
+
 def _from_npm(pattern: str) -> Path:
     """Return an executable from the package for this platform, which needs no install script."""
-    options = ("--ignore-scripts", "--no-audit", "--no-fund")
-    modules = _installed("package.json", "npm", "install", *options) / "node_modules"
+    modules = node_modules("package.json")
     return min(modules.glob(pattern), default=None) or pytest.skip(f"npm has no {pattern} here")
 
 
@@ -63,8 +74,7 @@ def deno(subcommand: str, *words: str | Path) -> Command:
 
 def uwsgi(*options: str | Path, port: int | None = None) -> Command:
     """Return a command line of uWSGI, in the form that needs no libpython."""
-    pip = (sys.executable, "-m", "pip", "install", "--target=.", "-r", "requirements.txt")
-    directory = _installed("requirements.txt", *pip)
+    directory = python_packages("requirements.txt")
     path = os.pathsep.join([str(directory), os.environ.get("PYTHONPATH", "")])
     return [
         *("env", f"PYTHONPATH={path}", sys.executable, directory / "bin" / "pyuwsgi"),
