@@ -32,6 +32,8 @@ int main(int count, char** arguments) {
     return run_member();
   } else if (count == 3 && is(arguments[1], "listener")) {
     return run_listener(arguments[2]);
+  } else if (count == 5 && is(arguments[1], "caller")) {
+    return run_caller(arguments[2], arguments[3], arguments[4]);
   } else if (count == 7 && is(arguments[1], "holder")) {
     return run_holder(&arguments[2]);
   } else if (count == 11 && is(arguments[1], "nested")) {

@@ -17,6 +17,7 @@ void start_node(void);
 /* Each role returns the exit code. */
 int run_member(void);
 int run_listener(const char* way);
+int run_caller(const char* name, const char* call, const char* payload);
 int run_holder(char** arguments);
 int run_nested(char** arguments);
 

@@ -1,5 +1,6 @@
 // The agent in C++. ../README.md describes its roles. They are headers, because each further
 // translation unit would compile seafoam.hpp again.
+#include "caller.hpp"
 #include "holder.hpp"
 #include "listener.hpp"
 #include "member.hpp"
@@ -13,6 +14,8 @@ int main(int count, char** words) {
   } else if (role == "listener") {
     Listener(arguments.at(1)).run();
     return 1;
+  } else if (role == "caller") {
+    run_caller(arguments.at(1), arguments.at(2), arguments.at(3));
   } else if (role == "holder") {
     Holder(arguments).run();
   } else if (role == "nested") {

@@ -29,6 +29,8 @@ func main() {
 		runMember()
 	case "listener":
 		runListener(arguments[0])
+	case "caller":
+		runCaller(arguments[0], arguments[1], []byte(arguments[2]))
 	case "holder":
 		runHolder(arguments)
 	case "nested":

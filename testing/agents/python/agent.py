@@ -3,5 +3,6 @@
 import importlib
 import sys
 
-# The listener's forms for asyncio and for threads share a file.
-importlib.import_module("listener" if sys.argv[1] == "listener_asyncio" else sys.argv[1])
+# Some roles have their forms for asyncio and for threads in one file.
+SHARED = {"listener_asyncio": "listener", "caller_asyncio": "caller"}
+importlib.import_module(SHARED.get(sys.argv[1], sys.argv[1]))

@@ -1,6 +1,7 @@
 //! The agent in Rust. ../../README.md describes its roles.
 #![allow(clippy::print_stdout, clippy::print_stderr)] // what the tests read
 
+mod caller;
 mod holder;
 mod holds;
 mod listener;
@@ -19,6 +20,7 @@ fn main() -> Outcome {
     match &*argument(1)? {
         "member" => member::run(),
         "listener" => listener::run(),
+        "caller" => caller::run(),
         "holder" => holder::run(),
         "nested" => nested::run(),
         role => Err(format!("{role} is not a role").into()),
