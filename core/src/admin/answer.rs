@@ -21,7 +21,7 @@ pub(super) type Outcome = Result<Response<Body>, Failure>;
 #[derive(Debug)]
 pub(super) struct Failure {
     pub(super) status: StatusCode,
-    code: &'static str,
+    pub(super) code: &'static str,
     message: String,
     /// `Allow` for status 405, `WWW-Authenticate` for 401.
     headers: Vec<(HeaderName, HeaderValue)>,

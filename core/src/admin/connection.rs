@@ -2,6 +2,7 @@
 
 use std::convert::Infallible;
 use std::future::poll_fn;
+use std::net::SocketAddr;
 use std::pin::pin;
 use std::sync::Arc;
 use std::task::Poll;
@@ -21,6 +22,7 @@ use tokio_io_timeout::TimeoutStream;
 
 use super::answer::{Body, Failure, JSON, Outcome, whole};
 use super::asked::Asked;
+use super::audit::{Action, Refusals};
 use super::guard::{Guard, check_one_host};
 use super::key_access::needs_key;
 use super::listener::{Listener, Stream};
@@ -52,21 +54,36 @@ pub(super) struct State {
     /// Places for event streams.
     streams: Arc<Semaphore>,
     scrapes: Arc<Scrapes>,
+    refusals: Refusals,
 }
 
 impl State {
     pub(super) fn new(source: Arc<dyn Source>, guard: Arc<Guard>) -> Arc<Self> {
         let streams = Arc::new(Semaphore::new(limits::ADMIN_STREAMS));
-        Arc::new(Self { source, guard, streams, scrapes: Arc::default() })
+        Arc::new(Self {
+            source,
+            guard,
+            streams,
+            scrapes: Arc::default(),
+            refusals: Refusals::default(),
+        })
     }
 }
 
 /// What is known about a client when its connection is accepted.
 struct Client {
     place: Place,
+    /// `None` on a Unix socket.
+    address: Option<SocketAddr>,
     /// Why its user is not admitted.
     refusal: Option<String>,
     _counted: Counted,
+}
+
+impl Client {
+    fn origin(&self) -> String {
+        self.address.map_or_else(|| "the Unix socket".to_owned(), |address| address.to_string())
+    }
 }
 
 /// Serves clients until `stopped` ends.
@@ -89,8 +106,9 @@ pub(super) async fn accept(listener: Listener, state: Arc<State>, stopped: onesh
             };
             let place = places.make_room(Instant::now(), descriptor_share(), is_share_taken());
             let activity = Activity::new();
-            let refusal = client.and_then(|client| state.guard.user_refusal(client));
-            let client = Client { place, refusal, _counted: Counted::new() };
+            let (address, socket) = client.unzip();
+            let refusal = socket.and_then(|socket| state.guard.user_refusal(socket));
+            let client = Client { place, address, refusal, _counted: Counted::new() };
             let connection = serve(stream, Arc::clone(&state), client, Arc::clone(&activity));
             places.add(place, activity, connections.spawn(connection));
             if place == Place::Spare {
@@ -119,11 +137,7 @@ async fn serve(
     let mut stream = Box::pin(stream);
     let answer = service_fn(|request| {
         let (state, client, busy) = (Arc::clone(&state), &client, activity.begin());
-        async move {
-            let response =
-                run(&state, client, request).await.unwrap_or_else(Failure::into_response);
-            Ok::<_, Infallible>(holding(response, busy))
-        }
+        async move { Ok::<_, Infallible>(holding(respond(&state, client, request).await, busy)) }
     });
     let connection = http1::Builder::new()
         .timer(TokioTimer::new())
@@ -151,6 +165,18 @@ fn holding(response: Response<Body>, busy: Busy) -> Response<Body> {
         never
     };
     response.map(|body| body.map_err(hold).boxed_unsync())
+}
+
+/// Returns the response to a request, and logs it if it is a refusal.
+async fn respond(state: &State, client: &Client, request: Request<Incoming>) -> Response<Body> {
+    let (method, uri) = (request.method().clone(), request.uri().clone());
+    let asks_for_realm = state.guard.asks_for_realm(&request);
+    run(state, client, request).await.unwrap_or_else(|failure| {
+        if !asks_for_realm {
+            state.refusals.note(&method, uri.path(), &client.origin(), &failure);
+        }
+        failure.into_response()
+    })
 }
 
 /// Checks the access of a request, and runs the handler of its route.
@@ -200,18 +226,15 @@ async fn run(state: &State, client: &Client, request: Request<Incoming>) -> Outc
     };
     let (streams, scrapes) = (Arc::clone(&state.streams), Arc::clone(&state.scrapes));
     let files = simulation.map_or(&[][..], Simulation::files);
-    (route.run)(Asked {
-        member,
-        reopen,
-        segment,
-        query,
-        body,
-        streams,
-        scrapes,
-        files,
-        may_read_names,
-    })
-    .await
+    let asked =
+        Asked { member, reopen, segment, query, body, streams, scrapes, files, may_read_names };
+    let who = || format!("{} from {}", state.guard.proof(), client.origin());
+    let action = Action::begin(route, &asked, who);
+    let outcome = (route.run)(asked).await;
+    if let Some(action) = action {
+        action.end(&outcome);
+    }
+    outcome
 }
 
 /// Splits `/from/NAME/members` into `NAME` and `/members`. Any other path has an empty name.

@@ -145,6 +145,24 @@ impl Guard {
         }
     }
 
+    /// Names what an admitted client has proved, for the log.
+    pub(super) const fn proof(&self) -> &'static str {
+        if self.token.is_some() {
+            "a holder of the admin token"
+        } else if self.realm.is_some() {
+            "a holder of a cluster key"
+        } else if self.is_open() {
+            "any local user"
+        } else {
+            "the node's user or root"
+        }
+    }
+
+    /// Returns whether a request only asks for the realm, as each client with a key does first.
+    pub(super) fn asks_for_realm<B>(&self, request: &Request<B>) -> bool {
+        self.realm.is_some() && bearer(request).is_none() && self.check(request).is_ok()
+    }
+
     /// Returns whether the endpoint has a token, and the request has it too.
     pub(super) fn has_token<B>(&self, request: &Request<B>) -> bool {
         self.token.is_some() && self.check_token(request).is_ok()

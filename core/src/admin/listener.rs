@@ -76,13 +76,15 @@ impl Listener {
         }
     }
 
-    /// Returns the next connection, and for TCP the socket of its client.
-    pub(super) async fn accept(&self) -> io::Result<(Box<dyn Stream>, Option<SocketQuery>)> {
+    /// Returns the next connection, and for TCP the address and the socket of its client.
+    pub(super) async fn accept(
+        &self,
+    ) -> io::Result<(Box<dyn Stream>, Option<(SocketAddr, SocketQuery)>)> {
         match self {
             Self::Tcp { listener, address, .. } => {
                 let (stream, from) = listener.accept().await?;
                 let _ = stream.set_nodelay(true); // a failure only delays responses slightly
-                Ok((Box::new(stream), Some(SocketQuery::client(from, *address))))
+                Ok((Box::new(stream), Some((from, SocketQuery::client(from, *address)))))
             }
             Self::Local { listener, .. } => Ok((Box::new(listener.accept().await?), None)),
         }

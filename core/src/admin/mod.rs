@@ -6,6 +6,7 @@
 
 mod answer;
 mod asked;
+mod audit;
 mod connection;
 mod describe;
 mod events;
@@ -42,7 +43,7 @@ use tokio::runtime::{Builder, Runtime};
 use tokio::sync::oneshot;
 
 use crate::cluster::handle::Handle;
-use crate::log::logged;
+use crate::log::{ClusterLog, logged};
 use crate::runtime::users::{is_shared_on_purpose, socket_owners};
 use crate::{Cluster, Error, Event, Result, Settings};
 use connection::State;
@@ -105,7 +106,7 @@ impl Prepared {
     ///
     /// # Errors
     /// `busy` if the system refuses a thread.
-    pub(crate) fn start(self, cluster: Weak<Handle>) -> Result<Endpoint> {
+    pub(crate) fn start(self, cluster: Weak<Handle>, log: Arc<ClusterLog>) -> Result<Endpoint> {
         let Self { runtime, listener, guard } = self;
         let guard = Arc::new(guard);
         if let Some(handle) = cluster.upgrade() {
@@ -126,8 +127,10 @@ impl Prepared {
         };
         let run = move || {
             leave_signals();
-            runtime.get().block_on(connection::accept(listener, state, stopped));
-            drop(runtime); // closes all connections
+            log.mark(|| {
+                runtime.get().block_on(connection::accept(listener, state, stopped));
+                drop(runtime); // closes all connections
+            });
             drop(end);
         };
         thread::Builder::new()

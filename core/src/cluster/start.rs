@@ -126,7 +126,8 @@ async fn bring_up(
     look_for_predecessor(&shared); // no task has run yet, because all share this thread
     let handle = Arc::new(Handle::new(Arc::clone(&shared), values));
     let leadership_callbacks = Arc::clone(&handle.leadership_callbacks);
-    let started = endpoint.map(|endpoint| endpoint.start(Arc::downgrade(&handle))).transpose();
+    let (weak, log) = (Arc::downgrade(&handle), Arc::clone(&outlets.log));
+    let started = endpoint.map(|endpoint| endpoint.start(weak, log)).transpose();
     let (endpoint, outcome) = match started {
         Ok(endpoint) => (endpoint, Ok(Cluster { shared: handle })),
         Err(error) => (None, Err(error)), // the last handle is dropped, which closes the cluster

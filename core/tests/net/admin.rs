@@ -706,3 +706,53 @@ fn concurrent_scrapes_of_a_slow_store_all_have_the_locks() {
         })
     });
 }
+
+const ADMIN_TOKEN: &str = "the-token-of-administrators";
+
+/// Writes a private file, and returns its path.
+fn token_file(token: &str) -> String {
+    let path = net_support::temp_dir().join(cluster_name());
+    seafoam_os::disk::create_file(&path).unwrap().write_all(token.as_bytes()).unwrap();
+    path.to_str().unwrap().to_owned()
+}
+
+fn bearer(token: &str) -> String {
+    format!("Authorization: Bearer {token}\r\n")
+}
+
+#[test]
+fn each_action_leaves_one_line_without_secrets() {
+    let (key, file) = (seafoam::generate_key().unwrap(), token_file(ADMIN_TOKEN));
+    let config = with_endpoint(&cluster_name()).keys(seafoam::generate_key().unwrap());
+    let prepared = Cluster::prepare(config.admin_token_file(file.as_str()));
+    let (sender, lines) = std::sync::mpsc::channel();
+    prepared.set_logger(Some(Box::new(move |line| drop(sender.send(line.text.clone()))))).unwrap();
+    let cluster = prepared.start().wait().unwrap();
+    std::fs::remove_file(file).unwrap();
+    let (at, token) = (endpoint(&cluster), bearer(ADMIN_TOKEN));
+    for _ in 0..3 {
+        assert_eq!(send(&at, "POST /leave", &bearer("a-guessed-token"), b"").status, 401);
+    }
+    assert_eq!(send(&at, "GET /members", &token, b"").status, 200);
+    let id = send(&at, "POST /keys", &token, key.as_bytes()).json()["id"].to_string();
+    send(&at, &format!("DELETE /keys/{}?force=true", "ab".repeat(32)), &token, b"");
+    send(&at, "POST /groups/a%0Ab/publish?subject=news", &token, b"a payload");
+    crash(cluster);
+    drop(prepared);
+    let without_port = |line: String| {
+        let (before, after) = line.strip_prefix("admin: ")?.split_once(" from 127.0.0.1:")?;
+        Some(format!("{before}: {}", after.split_once(": ")?.1))
+    };
+    let who = "by a holder of the admin token";
+    assert_eq!(
+        lines.iter().filter_map(without_port).collect::<Vec<_>>(),
+        [
+            "rejected POST /leave: 401 Unauthorized (0 more since the last such line)".to_owned(),
+            format!("POST /keys id={id} {who}: 200 OK"),
+            format!(r#"DELETE /keys/{{id}} force="true" {who}: 400 bad_key"#),
+            format!(
+                r#"POST /groups/{{name}}/publish name="a\nb" subject="news" {who}: 404 unknown_node"#
+            ),
+        ]
+    );
+}
