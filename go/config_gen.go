@@ -56,6 +56,12 @@ const (
 	KeyAdminAddress                     = "admin_address"
 	KeyAdminTokenFile                   = "admin_token_file"
 	KeyArbiterPasswordFile              = "arbiter_password_file"
+	KeyMetricsTokenFile                 = "metrics_token_file"
+	KeyTlsCertFile                      = "tls_cert_file"
+	KeyTlsKeyFile                       = "tls_key_file"
+	KeyTlsCaFile                        = "tls_ca_file"
+	KeyTlsMembers                       = "tls_members"
+	KeyTlsAdmins                        = "tls_admins"
 )
 
 // Environment variables for the keys that the program does not set.
@@ -110,6 +116,12 @@ const (
 	EnvAdminAddress                     = "SEAFOAM_ADMIN_ADDRESS"
 	EnvAdminTokenFile                   = "SEAFOAM_ADMIN_TOKEN_FILE"
 	EnvArbiterPasswordFile              = "SEAFOAM_ARBITER_PASSWORD_FILE"
+	EnvMetricsTokenFile                 = "SEAFOAM_METRICS_TOKEN_FILE"
+	EnvTlsCertFile                      = "SEAFOAM_TLS_CERT_FILE"
+	EnvTlsKeyFile                       = "SEAFOAM_TLS_KEY_FILE"
+	EnvTlsCaFile                        = "SEAFOAM_TLS_CA_FILE"
+	EnvTlsMembers                       = "SEAFOAM_TLS_MEMBERS"
+	EnvTlsAdmins                        = "SEAFOAM_TLS_ADMINS"
 )
 
 // Default values as texts. An empty text means that the key is not set.
@@ -164,6 +176,12 @@ const (
 	DefaultAdminAddress                     = ""
 	DefaultAdminTokenFile                   = ""
 	DefaultArbiterPasswordFile              = ""
+	DefaultMetricsTokenFile                 = ""
+	DefaultTlsCertFile                      = ""
+	DefaultTlsKeyFile                       = ""
+	DefaultTlsCaFile                        = ""
+	DefaultTlsMembers                       = ""
+	DefaultTlsAdmins                        = ""
 )
 
 // Limits. Each name ends with its unit, or counts items.
@@ -195,7 +213,7 @@ const (
 
 var configKeys = []ConfigKey{
 	{"cluster_name", "SEAFOAM_CLUSTER_NAME", "seafoam", "a text of 1 to 255 bytes", false, false, "Name of the cluster, part of every packet. A node ignores packets of other clusters. Leaders, jobs, tasks, locks, claims and maps require it, unless the cluster has voters. Groups require it too, unless the cluster has voters or a key."},
-	{"listen_ip", "SEAFOAM_LISTEN_IP", "127.0.0.1", "an IPv4 or IPv6 address", false, false, "IPv4 or IPv6 address to listen on. An address beyond loopback requires a key or `insecure`. Default: `127.0.0.1`; `0.0.0.0` with a store as `arbiter`, or with seeds or voters on other hosts."},
+	{"listen_ip", "SEAFOAM_LISTEN_IP", "127.0.0.1", "an IPv4 or IPv6 address", false, false, "IPv4 or IPv6 address to listen on. An address beyond loopback requires a key, a certificate or `insecure`. Default: `127.0.0.1`; `0.0.0.0` with a store as `arbiter`, or with seeds or voters on other hosts."},
 	{"listen_port", "SEAFOAM_LISTEN_PORT", "9999", "a whole number from 0 to 65535, or a range of at most 64 ports such as 9999-10030", false, false, "UDP and TCP port to listen on. A range such as `9999-10030` means its first free port, and 0 any free port. Default: `9999-10030`, or any free port if that is full; `9999` for a voter, or with a port in `advertise_address`."},
 	{"advertise_address", "SEAFOAM_ADVERTISE_ADDRESS", "", "host:port, ip:port or [ipv6]:port, or only the host", false, false, "The `host:port` that other members use to reach this node. Without a port, the port that the node listens on. Default: the listen address."},
 	{"name", "SEAFOAM_NAME", "", "1 to 253 bytes of ASCII letters, digits and the characters ._:%[]-", false, false, "Name of this node, unique in the cluster. Default: the advertised address."},
@@ -203,7 +221,7 @@ var configKeys = []ConfigKey{
 	{"initial_hosts", "SEAFOAM_INITIAL_HOSTS", "", "a comma list of at most 256 entries, each host, host:port, ip:port, [ipv6]:port, srv:name or file:path", false, false, "Members that this node contacts to join: addresses, DNS names, `srv:NAME` for the SRV records of a name, or `file:PATH` for a file with one address per line. Names and files are read again at each attempt."},
 	{"max_broadcast_bytes", "SEAFOAM_MAX_BROADCAST_BYTES", "256", "a whole number from 0 to 1024", true, false, "Longest broadcast payload that this node sends, in bytes. With keys and the default `max_datagram_bytes`, at most 972."},
 	{"max_datagram_bytes", "SEAFOAM_MAX_DATAGRAM_BYTES", "1200", "a whole number from 508 to 65000", false, false, "Largest UDP payload that this node sends, in bytes."},
-	{"udp", "SEAFOAM_UDP", "true", "true or false", false, false, "Use UDP where it passes, and TCP elsewhere. With `false`, this node uses only TCP, with keys only TLS, and no multicast."},
+	{"udp", "SEAFOAM_UDP", "true", "true or false", false, false, "Use UDP where it passes, and TCP elsewhere. With `false`, this node uses only TCP, with keys only TLS, and no multicast. Default: `true`, or `false` with a certificate."},
 	{"multicast_enabled", "SEAFOAM_MULTICAST_ENABLED", "true", "true or false", false, false, "Announce this node by multicast at start, and listen for announcements of others. Default: `true`, or `false` with an `arbiter`."},
 	{"multicast_announce_interval_seconds", "SEAFOAM_MULTICAST_ANNOUNCE_INTERVAL", "0", "a whole number from 0 to 86400", true, false, "Interval between multicast announcements, in seconds. 0 announces this node at start, and again only while it knows no other member."},
 	{"multicast_address", "SEAFOAM_MULTICAST_ADDRESS", "", "an IPv4 or IPv6 multicast address", false, false, "Multicast group. Announcements never leave the subnet. Default: 224.0.0.0 if `listen_ip` is IPv4, otherwise ff02::1."},
@@ -222,7 +240,7 @@ var configKeys = []ConfigKey{
 	{"leader_priority", "SEAFOAM_LEADER_PRIORITY", "0", "a whole number from 0 to 255", true, false, "Candidates with a higher priority campaign first."},
 	{"prefer_datacenters", "SEAFOAM_PREFER_DATACENTERS", "", "a comma list of whole numbers from 0 to 254", false, false, "Datacenters in which the leader should run, in order of preference. Does not affect safety."},
 	{"leader_lease_millis", "SEAFOAM_LEADER_LEASE_MILLIS", "3000", "a whole number from 500 to 600000", false, false, "Duration of a leader's lease without renewal, in milliseconds. Default: `3000`; `5000` with PostgreSQL, `10000` with Kubernetes."},
-	{"last_will", "SEAFOAM_LAST_WILL", "true", "true or false", false, false, "Let another member on this host report the exit of this process, so that its leadership and exclusive work move immediately. This node reports the exits of others too. Linux only."},
+	{"last_will", "SEAFOAM_LAST_WILL", "true", "true or false", false, false, "Let another member on this host report the exit of this process, so that its leadership and exclusive work move immediately. This node reports the exits of others too. Linux only. Default: `true`, or `false` with a certificate and no key."},
 	{"last_will_awaits_children", "SEAFOAM_LAST_WILL_AWAITS_CHILDREN", "false", "true or false", false, false, "Report the exit of this process only when its child processes have exited too. They inherit a file descriptor for this."},
 	{"wait_for_name", "SEAFOAM_WAIT_FOR_NAME", "false", "true or false", false, false, "If a running member has this node's name at the start, wait until it has exited instead of closing with `conflict`. Until then, this node is not a member and does not vote, lead or decide claims."},
 	{"state_dir", "SEAFOAM_STATE_DIR", "", "a path of up to 4096 bytes", false, false, "Directory in which a node remembers the addresses of members, and a voter also its list, terms, claims, tasks and locks. Each node needs its own. Default: none; for a voter, one in the user's directory."},
@@ -242,8 +260,14 @@ var configKeys = []ConfigKey{
 	{"log_level", "SEAFOAM_LOG_LEVEL", "info", "one of all, trace, debug, info, warn, error, fatal, off", true, false, "Lowest level that is logged. It applies to the whole process: the last cluster that sets it wins."},
 	{"profile", "SEAFOAM_PROFILE", "fast", "one of fast, patient, one_second", false, false, "Set of defaults for the timing of the failure detector."},
 	{"admin_address", "SEAFOAM_ADMIN_ADDRESS", "", "ip:port, [ipv6]:port, localhost:port or unix:path; the port can be a range of at most 64 ports such as 7373-7390", false, false, "Address of the admin endpoint: members, statistics, metrics and actions over HTTP, and a live page. Not set by default. Port 0 takes any free port, a range such as `127.0.0.1:7373-7404` its first free port; `admin_address` then returns the address in use."},
-	{"admin_token_file", "SEAFOAM_ADMIN_TOKEN_FILE", "", "a path of up to 4096 bytes", false, false, "File with the token that clients of the admin endpoint must send. Required beyond loopback. Other users must not be able to read it (mode 0600). If root owns it, its group may."},
+	{"admin_token_file", "SEAFOAM_ADMIN_TOKEN_FILE", "", "a path of up to 4096 bytes", false, false, "File with the token that gives full access to the admin endpoint. Beyond loopback, the endpoint requires it, `metrics_token_file` or `tls_admins`. Other users must not be able to read it (mode 0600). If root owns it, its group may."},
 	{"arbiter_password_file", "SEAFOAM_ARBITER_PASSWORD_FILE", "", "a path of up to 4096 bytes", false, false, "File with the password for PostgreSQL, instead of the one in `arbiter`. It is read at each login, so the password can change without a restart."},
+	{"metrics_token_file", "SEAFOAM_METRICS_TOKEN_FILE", "", "a path of up to 4096 bytes", false, false, "File with a token that opens only `GET /metrics` of the admin endpoint, for a monitoring system. It needs the same mode as `admin_token_file`."},
+	{"tls_cert_file", "SEAFOAM_TLS_CERT_FILE", "", "a path of up to 4096 bytes", false, false, "File with this node's certificate, followed by its intermediate ones. All traffic then uses mutual TLS, and the node needs no key. Requires `tls_key_file`, `tls_ca_file`, `tls_members` and `cluster_name`. The files are read again every second."},
+	{"tls_key_file", "SEAFOAM_TLS_KEY_FILE", "", "a path of up to 4096 bytes", false, false, "File with the private key of `tls_cert_file`. Other users must not be able to read it (mode 0600). If root owns it, its group may."},
+	{"tls_ca_file", "SEAFOAM_TLS_CA_FILE", "", "a path of up to 4096 bytes", false, false, "File with the certificates of the authorities that sign those of members and administrators."},
+	{"tls_members", "SEAFOAM_TLS_MEMBERS", "", "a comma list of at most 1024 entries, each a URI such as spiffe://example.org/shop, a DNS name or file:path; one * can stand for a part of a segment or label", true, false, "The identities that may be members, or `file:PATH` for a file with one per line. The identity of a certificate is its first URI, or else its first DNS name. `*` matches within one segment or label."},
+	{"tls_admins", "SEAFOAM_TLS_ADMINS", "", "a comma list of at most 1024 entries, each a URI such as spiffe://example.org/shop, a DNS name or file:path; one * can stand for a part of a segment or label", true, false, "The identities whose certificates give full access to the admin endpoint, in the form of `tls_members`."},
 }
 
 // WithClusterName sets cluster_name. Name of the cluster, part of every packet. A node ignores packets of other clusters. Leaders, jobs, tasks, locks, claims and maps require it, unless the cluster has voters. Groups require it too, unless the cluster has voters or a key.
@@ -253,7 +277,7 @@ func WithClusterName(value string) Option {
 	return With("cluster_name", value)
 }
 
-// WithListenIP sets listen_ip. IPv4 or IPv6 address to listen on. An address beyond loopback requires a key or insecure. Default: 127.0.0.1; 0.0.0.0 with a store as arbiter, or with seeds or voters on other hosts.
+// WithListenIP sets listen_ip. IPv4 or IPv6 address to listen on. An address beyond loopback requires a key, a certificate or insecure. Default: 127.0.0.1; 0.0.0.0 with a store as arbiter, or with seeds or voters on other hosts.
 //
 // Takes an IPv4 or IPv6 address.
 func WithListenIP(value string) Option {
@@ -309,9 +333,9 @@ func WithMaxDatagramBytes(value int) Option {
 	return With("max_datagram_bytes", strconv.Itoa(value))
 }
 
-// WithUdp sets udp. Use UDP where it passes, and TCP elsewhere. With false, this node uses only TCP, with keys only TLS, and no multicast.
+// WithUdp sets udp. Use UDP where it passes, and TCP elsewhere. With false, this node uses only TCP, with keys only TLS, and no multicast. Default: true, or false with a certificate.
 //
-// Takes true or false; true by default.
+// Takes true or false.
 func WithUdp(value bool) Option {
 	return With("udp", strconv.FormatBool(value))
 }
@@ -442,9 +466,9 @@ func WithLeaderLeaseMillis(value int) Option {
 	return With("leader_lease_millis", strconv.Itoa(value))
 }
 
-// WithLastWill sets last_will. Let another member on this host report the exit of this process, so that its leadership and exclusive work move immediately. This node reports the exits of others too. Linux only.
+// WithLastWill sets last_will. Let another member on this host report the exit of this process, so that its leadership and exclusive work move immediately. This node reports the exits of others too. Linux only. Default: true, or false with a certificate and no key.
 //
-// Takes true or false; true by default.
+// Takes true or false.
 func WithLastWill(value bool) Option {
 	return With("last_will", strconv.FormatBool(value))
 }
@@ -582,7 +606,7 @@ func WithAdminAddress(value string) Option {
 	return With("admin_address", value)
 }
 
-// WithAdminTokenFile sets admin_token_file. File with the token that clients of the admin endpoint must send. Required beyond loopback. Other users must not be able to read it (mode 0600). If root owns it, its group may.
+// WithAdminTokenFile sets admin_token_file. File with the token that gives full access to the admin endpoint. Beyond loopback, the endpoint requires it, metrics_token_file or tls_admins. Other users must not be able to read it (mode 0600). If root owns it, its group may.
 //
 // Takes a path of up to 4096 bytes.
 func WithAdminTokenFile(value string) Option {
@@ -594,6 +618,48 @@ func WithAdminTokenFile(value string) Option {
 // Takes a path of up to 4096 bytes.
 func WithArbiterPasswordFile(value string) Option {
 	return With("arbiter_password_file", value)
+}
+
+// WithMetricsTokenFile sets metrics_token_file. File with a token that opens only GET /metrics of the admin endpoint, for a monitoring system. It needs the same mode as admin_token_file.
+//
+// Takes a path of up to 4096 bytes.
+func WithMetricsTokenFile(value string) Option {
+	return With("metrics_token_file", value)
+}
+
+// WithTlsCertFile sets tls_cert_file. File with this node's certificate, followed by its intermediate ones. All traffic then uses mutual TLS, and the node needs no key. Requires tls_key_file, tls_ca_file, tls_members and cluster_name. The files are read again every second.
+//
+// Takes a path of up to 4096 bytes.
+func WithTlsCertFile(value string) Option {
+	return With("tls_cert_file", value)
+}
+
+// WithTlsKeyFile sets tls_key_file. File with the private key of tls_cert_file. Other users must not be able to read it (mode 0600). If root owns it, its group may.
+//
+// Takes a path of up to 4096 bytes.
+func WithTlsKeyFile(value string) Option {
+	return With("tls_key_file", value)
+}
+
+// WithTlsCaFile sets tls_ca_file. File with the certificates of the authorities that sign those of members and administrators.
+//
+// Takes a path of up to 4096 bytes.
+func WithTlsCaFile(value string) Option {
+	return With("tls_ca_file", value)
+}
+
+// WithTlsMembers sets tls_members. The identities that may be members, or file:PATH for a file with one per line. The identity of a certificate is its first URI, or else its first DNS name. * matches within one segment or label.
+//
+// Takes a comma list of at most 1024 entries, each a URI such as spiffe://example.org/shop, a DNS name or file:path; one * can stand for a part of a segment or label.
+func WithTlsMembers(values ...string) Option {
+	return With("tls_members", joinTexts(values))
+}
+
+// WithTlsAdmins sets tls_admins. The identities whose certificates give full access to the admin endpoint, in the form of tls_members.
+//
+// Takes a comma list of at most 1024 entries, each a URI such as spiffe://example.org/shop, a DNS name or file:path; one * can stand for a part of a segment or label.
+func WithTlsAdmins(values ...string) Option {
+	return With("tls_admins", joinTexts(values))
 }
 
 // SetHeartbeatMillis changes heartbeat_millis. Probe interval of the failure detector, in milliseconds.
@@ -657,4 +723,18 @@ func (c *Cluster) SetLeaderPriority(value int) error {
 // Takes one of all, trace, debug, info, warn, error, fatal, off. Fails as Set does.
 func (c *Cluster) SetLogLevel(value LogLevel) error {
 	return c.Set("log_level", value.String())
+}
+
+// SetTlsMembers changes tls_members. The identities that may be members, or file:PATH for a file with one per line. The identity of a certificate is its first URI, or else its first DNS name. * matches within one segment or label.
+//
+// Takes a comma list of at most 1024 entries, each a URI such as spiffe://example.org/shop, a DNS name or file:path; one * can stand for a part of a segment or label. Fails as Set does.
+func (c *Cluster) SetTlsMembers(values ...string) error {
+	return c.Set("tls_members", joinTexts(values))
+}
+
+// SetTlsAdmins changes tls_admins. The identities whose certificates give full access to the admin endpoint, in the form of tls_members.
+//
+// Takes a comma list of at most 1024 entries, each a URI such as spiffe://example.org/shop, a DNS name or file:path; one * can stand for a part of a segment or label. Fails as Set does.
+func (c *Cluster) SetTlsAdmins(values ...string) error {
+	return c.Set("tls_admins", joinTexts(values))
 }

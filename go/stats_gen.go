@@ -230,6 +230,12 @@ type Stats struct {
 	RequestsAbandoned uint64
 	// Received requests whose caller waits, or whose handler has not ended. A gauge.
 	RequestsOpen uint64
+	// When this node's certificate or one of its issuers expires, in seconds since the epoch. 0 without a certificate. A gauge.
+	CertificateExpiryTimestampSeconds uint64
+	// 1 while the files of certificates or identities cannot be applied, or do not admit this node, otherwise 0. A gauge.
+	CertificateFilesFailing uint64
+	// Connections that failed because either end rejected the other's certificate, or had none. A counter.
+	CertificateFailures uint64
 }
 
 var statsRows = []statsRow{
@@ -346,4 +352,7 @@ var statsRows = []statsRow{
 	{StatsRow{"requests_received", "Requests that this node has received in groups.", true}, func(s *Stats) *uint64 { return &s.RequestsReceived }},
 	{StatsRow{"requests_abandoned", "Received requests whose caller gave up or was gone before the response.", true}, func(s *Stats) *uint64 { return &s.RequestsAbandoned }},
 	{StatsRow{"requests_open", "Received requests whose caller waits, or whose handler has not ended.", false}, func(s *Stats) *uint64 { return &s.RequestsOpen }},
+	{StatsRow{"certificate_expiry_timestamp_seconds", "When this node's certificate or one of its issuers expires, in seconds since the epoch. 0 without a certificate.", false}, func(s *Stats) *uint64 { return &s.CertificateExpiryTimestampSeconds }},
+	{StatsRow{"certificate_files_failing", "1 while the files of certificates or identities cannot be applied, or do not admit this node, otherwise 0.", false}, func(s *Stats) *uint64 { return &s.CertificateFilesFailing }},
+	{StatsRow{"certificate_failures", "Connections that failed because either end rejected the other's certificate, or had none.", true}, func(s *Stats) *uint64 { return &s.CertificateFailures }},
 }

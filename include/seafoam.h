@@ -341,7 +341,7 @@ enum {
 #define SEAFOAM_DEFAULT_CLUSTER_NAME "seafoam"
 
 /**
- * IPv4 or IPv6 address to listen on. An address beyond loopback requires a key or `insecure`. Default: `127.0.0.1`; `0.0.0.0` with a store as `arbiter`, or with seeds or voters on other hosts.
+ * IPv4 or IPv6 address to listen on. An address beyond loopback requires a key, a certificate or `insecure`. Default: `127.0.0.1`; `0.0.0.0` with a store as `arbiter`, or with seeds or voters on other hosts.
  * Takes an IPv4 or IPv6 address; fixed at start.
  */
 #define SEAFOAM_KEY_LISTEN_IP "listen_ip"
@@ -405,7 +405,7 @@ enum {
 #define SEAFOAM_DEFAULT_MAX_DATAGRAM_BYTES "1200"
 
 /**
- * Use UDP where it passes, and TCP elsewhere. With `false`, this node uses only TCP, with keys only TLS, and no multicast.
+ * Use UDP where it passes, and TCP elsewhere. With `false`, this node uses only TCP, with keys only TLS, and no multicast. Default: `true`, or `false` with a certificate.
  * Takes true or false; fixed at start.
  */
 #define SEAFOAM_KEY_UDP "udp"
@@ -557,7 +557,7 @@ enum {
 #define SEAFOAM_DEFAULT_LEADER_LEASE_MILLIS "3000"
 
 /**
- * Let another member on this host report the exit of this process, so that its leadership and exclusive work move immediately. This node reports the exits of others too. Linux only.
+ * Let another member on this host report the exit of this process, so that its leadership and exclusive work move immediately. This node reports the exits of others too. Linux only. Default: `true`, or `false` with a certificate and no key.
  * Takes true or false; fixed at start.
  */
 #define SEAFOAM_KEY_LAST_WILL "last_will"
@@ -717,7 +717,7 @@ enum {
 #define SEAFOAM_DEFAULT_ADMIN_ADDRESS ""
 
 /**
- * File with the token that clients of the admin endpoint must send. Required beyond loopback. Other users must not be able to read it (mode 0600). If root owns it, its group may.
+ * File with the token that gives full access to the admin endpoint. Beyond loopback, the endpoint requires it, `metrics_token_file` or `tls_admins`. Other users must not be able to read it (mode 0600). If root owns it, its group may.
  * Takes a path of up to 4096 bytes; fixed at start.
  */
 #define SEAFOAM_KEY_ADMIN_TOKEN_FILE "admin_token_file"
@@ -731,6 +731,54 @@ enum {
 #define SEAFOAM_KEY_ARBITER_PASSWORD_FILE "arbiter_password_file"
 #define SEAFOAM_ENV_ARBITER_PASSWORD_FILE "SEAFOAM_ARBITER_PASSWORD_FILE"
 #define SEAFOAM_DEFAULT_ARBITER_PASSWORD_FILE ""
+
+/**
+ * File with a token that opens only `GET /metrics` of the admin endpoint, for a monitoring system. It needs the same mode as `admin_token_file`.
+ * Takes a path of up to 4096 bytes; fixed at start.
+ */
+#define SEAFOAM_KEY_METRICS_TOKEN_FILE "metrics_token_file"
+#define SEAFOAM_ENV_METRICS_TOKEN_FILE "SEAFOAM_METRICS_TOKEN_FILE"
+#define SEAFOAM_DEFAULT_METRICS_TOKEN_FILE ""
+
+/**
+ * File with this node's certificate, followed by its intermediate ones. All traffic then uses mutual TLS, and the node needs no key. Requires `tls_key_file`, `tls_ca_file`, `tls_members` and `cluster_name`. The files are read again every second.
+ * Takes a path of up to 4096 bytes; fixed at start.
+ */
+#define SEAFOAM_KEY_TLS_CERT_FILE "tls_cert_file"
+#define SEAFOAM_ENV_TLS_CERT_FILE "SEAFOAM_TLS_CERT_FILE"
+#define SEAFOAM_DEFAULT_TLS_CERT_FILE ""
+
+/**
+ * File with the private key of `tls_cert_file`. Other users must not be able to read it (mode 0600). If root owns it, its group may.
+ * Takes a path of up to 4096 bytes; fixed at start.
+ */
+#define SEAFOAM_KEY_TLS_KEY_FILE "tls_key_file"
+#define SEAFOAM_ENV_TLS_KEY_FILE "SEAFOAM_TLS_KEY_FILE"
+#define SEAFOAM_DEFAULT_TLS_KEY_FILE ""
+
+/**
+ * File with the certificates of the authorities that sign those of members and administrators.
+ * Takes a path of up to 4096 bytes; fixed at start.
+ */
+#define SEAFOAM_KEY_TLS_CA_FILE "tls_ca_file"
+#define SEAFOAM_ENV_TLS_CA_FILE "SEAFOAM_TLS_CA_FILE"
+#define SEAFOAM_DEFAULT_TLS_CA_FILE ""
+
+/**
+ * The identities that may be members, or `file:PATH` for a file with one per line. The identity of a certificate is its first URI, or else its first DNS name. `*` matches within one segment or label.
+ * Takes a comma list of at most 1024 entries, each a URI such as spiffe://example.org/shop, a DNS name or file:path; one * can stand for a part of a segment or label; can be changed while the cluster runs.
+ */
+#define SEAFOAM_KEY_TLS_MEMBERS "tls_members"
+#define SEAFOAM_ENV_TLS_MEMBERS "SEAFOAM_TLS_MEMBERS"
+#define SEAFOAM_DEFAULT_TLS_MEMBERS ""
+
+/**
+ * The identities whose certificates give full access to the admin endpoint, in the form of `tls_members`.
+ * Takes a comma list of at most 1024 entries, each a URI such as spiffe://example.org/shop, a DNS name or file:path; one * can stand for a part of a segment or label; can be changed while the cluster runs.
+ */
+#define SEAFOAM_KEY_TLS_ADMINS "tls_admins"
+#define SEAFOAM_ENV_TLS_ADMINS "SEAFOAM_TLS_ADMINS"
+#define SEAFOAM_DEFAULT_TLS_ADMINS ""
 
 
 
@@ -1214,6 +1262,9 @@ typedef struct {
    * Length of the address in `ip`: 4 or 16 bytes, or 0 if the address is not known yet.
    */
   uint8_t ip_length;
+  /**
+   * For the packages for Go and Node. In C, `seafoam_node_tls_identity` returns the identity.
+   */
   uint8_t reserved;
   /**
    * IP address of the node, in network byte order.
@@ -2560,6 +2611,30 @@ seafoam_code seafoam_cluster_set_log_level(const seafoam_cluster *cluster,
                                            seafoam_error **error);
 
 /**
+ * Changes the identities that may be members.
+ * `value` is the complete new list, separated by commas. It applies within about a second.
+ *
+ * Ownership: the string is copied.
+ * Threads: any.
+ * Errors: those of `seafoam_cluster_set`.
+ */
+seafoam_code seafoam_cluster_set_tls_members(const seafoam_cluster *cluster,
+                                             const char *value,
+                                             seafoam_error **error);
+
+/**
+ * Changes the identities that have full access to the admin endpoint.
+ * `value` is the complete new list, separated by commas. It applies within about a second.
+ *
+ * Ownership: the string is copied.
+ * Threads: any.
+ * Errors: those of `seafoam_cluster_set`.
+ */
+seafoam_code seafoam_cluster_set_tls_admins(const seafoam_cluster *cluster,
+                                            const char *value,
+                                            seafoam_error **error);
+
+/**
  * Joins a group, whose members exchange ordered messages and requests.
  *
  * The name has 1 to 64 characters, which can be letters, digits and `._:/@-`. A node can be in up
@@ -3853,6 +3928,16 @@ void seafoam_nodes_free(seafoam_nodes *nodes);
  * Threads: any.
  */
 const uint8_t *seafoam_node_meta(const seafoam_node *node, size_t *length);
+
+/**
+ * Returns the identity in the certificate of the connection that has carried a group's message, request
+ * or response. Returns NULL for the nodes of other events and of the member table, unless this node has
+ * a certificate and no key, and for NULL.
+ *
+ * Ownership: borrowed, valid as long as `node`.
+ * Threads: any.
+ */
+const char *seafoam_node_tls_identity(const seafoam_node *node);
 
 /**
  * Returns the suspected or dead node, or NULL for NULL.

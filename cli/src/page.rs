@@ -22,7 +22,8 @@ pub struct Page {
 
 impl Page {
     pub async fn run(self) -> Outcome {
-        let (address, token) = self.target.client().await?.admission().await?;
+        let client = self.target.client().await?;
+        let (address, token) = client.admission().await?;
         if let Address::Unix(_) = address {
             return Err(Failure::usage(format!(
                 "a browser cannot connect to {address}: give the node an admin_address with a port, \
@@ -31,7 +32,12 @@ impl Page {
         }
         // A browser sends the fragment to no server, not even as a referrer.
         let fragment = token.as_ref().map(|token| format!("#token={}", encoded(token)));
-        let url = format!("http://{address}/{}", fragment.unwrap_or_default());
+        // Browsers rarely trust the authority, and a node accepts plain HTTP on loopback.
+        let is_loopback =
+            |host: &str| host.parse::<std::net::IpAddr>().is_ok_and(|ip| ip.is_loopback());
+        let is_local = matches!(&address, Address::Tcp { host, .. } if is_loopback(host));
+        let scheme = if client.uses_tls() && !is_local { "https" } else { "http" };
+        let url = format!("{scheme}://{address}/{}", fragment.unwrap_or_default());
         print(&url)?;
         if self.no_open || !std::io::stdout().is_terminal() {
             return Ok(0);

@@ -62,7 +62,9 @@ fn config_key(key: &ConfigKey) -> Value {
             row["words"] = words.into();
             "word"
         }
-        Accepts::Hosts(_) | Accepts::Lighthouses(_) | Accepts::Keys => "list of text",
+        Accepts::Hosts(_) | Accepts::Lighthouses(_) | Accepts::Keys | Accepts::Identities(_) => {
+            "list of text"
+        }
         Accepts::Datacenters => "list of integer",
         Accepts::Tags(_) => "map of text to text",
         Accepts::Bytes(..)

@@ -2,6 +2,7 @@
 # first three remain the voters. Do not scale below three. docs/reference/kubernetes.md explains this file.
 #   kubectl create secret generic shop-keys --from-literal=keys="$(openssl rand -base64 32)" \
 #     --from-literal=token="$(openssl rand -hex 16)"
+#   kubectl create secret generic shop-metrics --from-literal=metrics-token="$(openssl rand -hex 16)"
 #   kubectl apply -f examples/deploy/kubernetes.yaml
 
 apiVersion: v1
@@ -73,6 +74,7 @@ spec:
             - { name: SEAFOAM_STATE_DIR, value: /var/lib/seafoam/state }
             - { name: SEAFOAM_ADMIN_ADDRESS, value: "0.0.0.0:7373" } # with IPv6: "[::]:7373"
             - { name: SEAFOAM_ADMIN_TOKEN_FILE, value: /run/seafoam/token }
+            - { name: SEAFOAM_METRICS_TOKEN_FILE, value: /run/seafoam/metrics-token }
           startupProbe: # the other probes begin when the application has started, within 5 minutes
             # without it, an update continues before the maps are loaded, and the liveness probe
             # kills an application that needs over 30 s to start
@@ -89,8 +91,10 @@ spec:
             - { name: state, mountPath: /var/lib/seafoam }
       volumes:
         - name: keys
-          secret:
-            secretName: shop-keys
+          projected:
+            sources:
+              - secret: { name: shop-keys }
+              - secret: { name: shop-metrics } # the only one that Prometheus may read
             defaultMode: 0400 # fsGroup adds read access for its group
   volumeClaimTemplates: # without a persistent state_dir, claims, tasks, locks and maps fail
     - metadata:

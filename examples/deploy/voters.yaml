@@ -2,6 +2,7 @@
 # outlive the replicas, which record the end of their work with them.
 #   kubectl create secret generic shop-keys --from-literal=keys="$(openssl rand -base64 32)" \
 #     --from-literal=token="$(openssl rand -hex 16)"
+#   kubectl create secret generic shop-metrics --from-literal=metrics-token="$(openssl rand -hex 16)"
 #   kubectl apply -f examples/deploy/voters.yaml -f examples/deploy/deployment-voters.yaml
 
 apiVersion: v1
@@ -73,6 +74,7 @@ spec:
             - { name: SEAFOAM_STATE_DIR, value: /var/lib/seafoam/state }
             - { name: SEAFOAM_ADMIN_ADDRESS, value: "0.0.0.0:7373" } # with IPv6: "[::]:7373"
             - { name: SEAFOAM_ADMIN_TOKEN_FILE, value: /run/seafoam/token }
+            - { name: SEAFOAM_METRICS_TOKEN_FILE, value: /run/seafoam/metrics-token }
           readinessProbe: # a rolling update waits until each voter has rejoined the quorum
             httpGet: { path: "/readyz?rollout=true", port: admin }
             periodSeconds: 2
@@ -83,8 +85,10 @@ spec:
             - { name: state, mountPath: /var/lib/seafoam }
       volumes:
         - name: keys
-          secret:
-            secretName: shop-keys
+          projected:
+            sources:
+              - secret: { name: shop-keys }
+              - secret: { name: shop-metrics } # the only one that Prometheus may read
             defaultMode: 0400 # fsGroup adds read access for its group
   volumeClaimTemplates:
     - metadata:

@@ -115,6 +115,7 @@ pub struct seafoam_flat_node {
     pub is_lighthouse: u8,
     /// Length of the address in `ip`: 4 or 16 bytes, or 0 if the address is not known yet.
     pub ip_length: u8,
+    /// For the packages for Go and Node. In C, `seafoam_node_tls_identity` returns the identity.
     pub reserved: u8,
     /// IP address of the node, in network byte order.
     pub ip: [u8; 16],

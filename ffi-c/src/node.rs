@@ -44,6 +44,7 @@ struct Texts {
     status_source: OnceLock<CString>,
     tags: OnceLock<Vec<(CString, CString)>>,
     meta: OnceLock<Vec<u8>>,
+    tls_identity: OnceLock<Option<CString>>,
 }
 
 impl seafoam_node {
@@ -293,4 +294,14 @@ pub(crate) fn seafoam_nodes_free(nodes: Box<seafoam_nodes>) {
 /// Threads: any.
 pub(crate) fn seafoam_node_meta(node: &seafoam_node, length: MaybeOut<usize>) -> *const u8 {
     lend_bytes(node.texts().meta.get_or_init(|| node.node.meta()), length)
+}
+
+/// Returns the identity in the certificate of the connection that has carried a group's message, request
+/// or response. Returns NULL for the nodes of other events and of the member table, unless this node has
+/// a certificate and no key, and for NULL.
+///
+/// Ownership: borrowed, valid as long as `node`.
+/// Threads: any.
+pub(crate) fn seafoam_node_tls_identity(node: &seafoam_node) -> Option<&CStr> {
+    node.texts().tls_identity.get_or_init(|| node.node.tls_identity().map(c_string)).as_deref()
 }

@@ -128,3 +128,23 @@ pub(crate) fn seafoam_cluster_set_leader_priority(cluster: &Cluster, value: u32)
 pub(crate) fn seafoam_cluster_set_log_level(cluster: &Cluster, value: c_int) -> Result<()> {
     cluster.set_log_level(value_of("value", value, LogLevel::ALL, LogLevel::number)?)
 }
+
+/// Changes the identities that may be members.
+/// `value` is the complete new list, separated by commas. It applies within about a second.
+///
+/// Ownership: the string is copied.
+/// Threads: any.
+/// Errors: those of `seafoam_cluster_set`.
+pub(crate) fn seafoam_cluster_set_tls_members(cluster: &Cluster, value: &str) -> Result<()> {
+    cluster.set("tls_members", value)
+}
+
+/// Changes the identities that have full access to the admin endpoint.
+/// `value` is the complete new list, separated by commas. It applies within about a second.
+///
+/// Ownership: the string is copied.
+/// Threads: any.
+/// Errors: those of `seafoam_cluster_set`.
+pub(crate) fn seafoam_cluster_set_tls_admins(cluster: &Cluster, value: &str) -> Result<()> {
+    cluster.set("tls_admins", value)
+}

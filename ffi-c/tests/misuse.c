@@ -31,6 +31,7 @@ static void accessors_accept_null(void) {
   CHECK(seafoam_cluster_is_closed(NULL));
   CHECK(!seafoam_cluster_is_leader(NULL) && !seafoam_cluster_is_valid(NULL));
   CHECK(seafoam_node_name(NULL) == NULL && seafoam_node_address(NULL) == NULL);
+  CHECK(seafoam_node_tls_identity(NULL) == NULL);
   CHECK(seafoam_node_ip(NULL) == NULL && seafoam_node_status_source(NULL) == NULL);
   CHECK(seafoam_node_port(NULL) == 0 && seafoam_node_status(NULL) == -1);
   CHECK(seafoam_node_rank(NULL) == -1 && !seafoam_node_is_lighthouse(NULL));
@@ -165,6 +166,8 @@ static void null_handles_of_acting_calls(void) {
   NULL_HANDLE(seafoam_cluster_set_leader_eligible(NULL, true, &error));
   NULL_HANDLE(seafoam_cluster_set_leader_priority(NULL, 1, &error));
   NULL_HANDLE(seafoam_cluster_set_log_level(NULL, SEAFOAM_LOG_INFO, &error));
+  NULL_HANDLE(seafoam_cluster_set_tls_members(NULL, "a.example", &error));
+  NULL_HANDLE(seafoam_cluster_set_tls_admins(NULL, "a.example", &error));
   NULL_HANDLE(seafoam_config_set(NULL, "name", "a", &error));
   NULL_HANDLE(seafoam_config_ignore_environment(NULL, &error));
   NULL_HANDLE(seafoam_log(SEAFOAM_LOG_INFO, NULL, &error));

@@ -19,9 +19,9 @@ public:
     return self().set("cluster_name", value);
   }
 
-  /// IPv4 or IPv6 address to listen on. An address beyond loopback requires a key or `insecure`.
-  /// Default: `127.0.0.1`; `0.0.0.0` with a store as `arbiter`, or with seeds or voters on other
-  /// hosts.
+  /// IPv4 or IPv6 address to listen on. An address beyond loopback requires a key, a certificate or
+  /// `insecure`. Default: `127.0.0.1`; `0.0.0.0` with a store as `arbiter`, or with seeds or voters
+  /// on other hosts.
   /// Takes an IPv4 or IPv6 address; fixed at start.
   Self& listen_ip(std::string_view value) {
     return self().set("listen_ip", value);
@@ -78,8 +78,8 @@ public:
   }
 
   /// Use UDP where it passes, and TCP elsewhere. With `false`, this node uses only TCP, with keys
-  /// only TLS, and no multicast.
-  /// Takes true or false; default `true`; fixed at start.
+  /// only TLS, and no multicast. Default: `true`, or `false` with a certificate.
+  /// Takes true or false; fixed at start.
   Self& udp(detail::Flag value) {
     return self().set("udp", value.text());
   }
@@ -208,7 +208,8 @@ public:
 
   /// Let another member on this host report the exit of this process, so that its leadership and
   /// exclusive work move immediately. This node reports the exits of others too. Linux only.
-  /// Takes true or false; default `true`; fixed at start.
+  /// Default: `true`, or `false` with a certificate and no key.
+  /// Takes true or false; fixed at start.
   Self& last_will(detail::Flag value) {
     return self().set("last_will", value.text());
   }
@@ -353,8 +354,9 @@ public:
     return self().set("admin_address", value);
   }
 
-  /// File with the token that clients of the admin endpoint must send. Required beyond loopback.
-  /// Other users must not be able to read it (mode 0600). If root owns it, its group may.
+  /// File with the token that gives full access to the admin endpoint. Beyond loopback, the
+  /// endpoint requires it, `metrics_token_file` or `tls_admins`. Other users must not be able to
+  /// read it (mode 0600). If root owns it, its group may.
   /// Takes a path of up to 4096 bytes; fixed at start.
   Self& admin_token_file(std::string_view value) {
     return self().set("admin_token_file", value);
@@ -365,6 +367,53 @@ public:
   /// Takes a path of up to 4096 bytes; fixed at start.
   Self& arbiter_password_file(std::string_view value) {
     return self().set("arbiter_password_file", value);
+  }
+
+  /// File with a token that opens only `GET /metrics` of the admin endpoint, for a monitoring
+  /// system. It needs the same mode as `admin_token_file`.
+  /// Takes a path of up to 4096 bytes; fixed at start.
+  Self& metrics_token_file(std::string_view value) {
+    return self().set("metrics_token_file", value);
+  }
+
+  /// File with this node's certificate, followed by its intermediate ones. All traffic then uses
+  /// mutual TLS, and the node needs no key. Requires `tls_key_file`, `tls_ca_file`, `tls_members`
+  /// and `cluster_name`. The files are read again every second.
+  /// Takes a path of up to 4096 bytes; fixed at start.
+  Self& tls_cert_file(std::string_view value) {
+    return self().set("tls_cert_file", value);
+  }
+
+  /// File with the private key of `tls_cert_file`. Other users must not be able to read it (mode
+  /// 0600). If root owns it, its group may.
+  /// Takes a path of up to 4096 bytes; fixed at start.
+  Self& tls_key_file(std::string_view value) {
+    return self().set("tls_key_file", value);
+  }
+
+  /// File with the certificates of the authorities that sign those of members and administrators.
+  /// Takes a path of up to 4096 bytes; fixed at start.
+  Self& tls_ca_file(std::string_view value) {
+    return self().set("tls_ca_file", value);
+  }
+
+  /// The identities that may be members, or `file:PATH` for a file with one per line. The identity
+  /// of a certificate is its first URI, or else its first DNS name. `*` matches within one segment
+  /// or label.
+  /// Takes a comma list of at most 1024 entries, each a URI such as spiffe://example.org/shop, a
+  /// DNS name or file:path; one * can stand for a part of a segment or label; can be changed while
+  /// the cluster runs.
+  Self& tls_members(const detail::List& value) {
+    return self().set("tls_members", value.text());
+  }
+
+  /// The identities whose certificates give full access to the admin endpoint, in the form of
+  /// `tls_members`.
+  /// Takes a comma list of at most 1024 entries, each a URI such as spiffe://example.org/shop, a
+  /// DNS name or file:path; one * can stand for a part of a segment or label; can be changed while
+  /// the cluster runs.
+  Self& tls_admins(const detail::List& value) {
+    return self().set("tls_admins", value.text());
   }
 
 protected:
@@ -439,6 +488,25 @@ public:
   /// while the cluster runs.
   void set_log_level(LogLevel value) const {
     self().set("log_level", seafoam::name(value));
+  }
+
+  /// The identities that may be members, or `file:PATH` for a file with one per line. The identity
+  /// of a certificate is its first URI, or else its first DNS name. `*` matches within one segment
+  /// or label.
+  /// Takes a comma list of at most 1024 entries, each a URI such as spiffe://example.org/shop, a
+  /// DNS name or file:path; one * can stand for a part of a segment or label; can be changed while
+  /// the cluster runs.
+  void set_tls_members(const detail::List& value) const {
+    self().set("tls_members", value.text());
+  }
+
+  /// The identities whose certificates give full access to the admin endpoint, in the form of
+  /// `tls_members`.
+  /// Takes a comma list of at most 1024 entries, each a URI such as spiffe://example.org/shop, a
+  /// DNS name or file:path; one * can stand for a part of a segment or label; can be changed while
+  /// the cluster runs.
+  void set_tls_admins(const detail::List& value) const {
+    self().set("tls_admins", value.text());
   }
 
 protected:

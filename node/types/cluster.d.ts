@@ -966,4 +966,8 @@ export declare class Cluster {
    * that sets it wins.
    */
   setLogLevel(value: Settings['logLevel'] | string): void
+  /** Changes `tlsMembers`. The identities that may be members. */
+  setTlsMembers(value: Settings['tlsMembers'] | string): void
+  /** Changes `tlsAdmins`. The identities that have full access to the admin endpoint. */
+  setTlsAdmins(value: Settings['tlsAdmins'] | string): void
 }

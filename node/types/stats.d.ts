@@ -229,5 +229,11 @@ export interface Stats {
   readonly requestsAbandoned: number
   /** Received requests whose caller waits, or whose handler has not ended. A gauge. */
   readonly requestsOpen: number
+  /** When this node's certificate or one of its issuers expires, in seconds since the epoch. 0 without a certificate. A gauge. */
+  readonly certificateExpiryTimestampSeconds: number
+  /** 1 while the files of certificates or identities cannot be applied, or do not admit this node, otherwise 0. A gauge. */
+  readonly certificateFilesFailing: number
+  /** Connections that failed because either end rejected the other's certificate, or had none. A counter. */
+  readonly certificateFailures: number
   // End of statistics.
 }

@@ -66,6 +66,14 @@ record! {
             self.0.is_healthy()
         }
 
+        /// Identity in the certificate of the connection that has carried a group's message, request or
+        /// response. None for the nodes of other events and of the member table, and unless this node
+        /// has a certificate and no key.
+        #[getter]
+        fn tls_identity(&self) -> Option<&str> {
+            self.0.tls_identity()
+        }
+
         /// Name and generation, which are equal in all snapshots of one process, and differ after a
         /// restart.
         #[getter]

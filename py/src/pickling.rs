@@ -9,7 +9,7 @@ use pyo3::IntoPyObjectExt;
 use pyo3::exceptions::{PyKeyError, PyValueError};
 use pyo3::prelude::*;
 use pyo3::types::{PyBytes, PyDict, PyTuple};
-use seafoam::api::node::with_meta;
+use seafoam::api::node::{with_meta, with_tls_identity};
 use seafoam::{AnyEvent, CONFIG_KEYS, Error, ErrorCode, Event, GroupEvent, Label};
 
 use crate::config::ConfigKey;
@@ -24,7 +24,10 @@ use crate::words::{Vocabulary, value};
 pub(crate) fn reduce<'py>(record: &Bound<'py, PyAny>) -> PyResult<Bound<'py, PyTuple>> {
     let (py, fields) = (record.py(), fields(record)?);
     let module = py.import("seafoam._native")?;
-    if record.is_instance_of::<Node>() {
+    if let Ok(node) = record.cast::<Node>() {
+        if let Some(identity) = node.get().0.tls_identity() {
+            fields.set_item("tls_identity", identity)?;
+        }
         // Stored pickles name this function, and 0.7.0 reads a node in no other form.
         return (module.getattr("node_of_fields")?, (fields,)).into_pyobject(py);
     }
@@ -36,7 +39,7 @@ pub(crate) fn reduce<'py>(record: &Bound<'py, PyAny>) -> PyResult<Bound<'py, PyT
 pub(crate) fn node_of_fields(fields: &Bound<'_, PyDict>) -> PyResult<Node> {
     let fields = Fields(fields);
     let ip: Option<String> = fields.get("ip")?;
-    Ok(Node(Arc::new(seafoam::Node {
+    let node = seafoam::Node {
         name: fields.text("name")?,
         address: fields.text("address")?,
         ip: ip.map(|ip| ip.parse()).transpose()?,
@@ -53,6 +56,10 @@ pub(crate) fn node_of_fields(fields: &Bound<'_, PyDict>) -> PyResult<Node> {
         emit_counter: fields.get("emit_counter")?,
         status_source: fields.text("status_source")?,
         tags: with_meta(fields.get("tags")?, &fields.bytes("meta")?),
+    };
+    Ok(Node(Arc::new(match fields.0.get_item("tls_identity")? {
+        Some(identity) => with_tls_identity(node, &identity.extract::<String>()?),
+        None => node,
     })))
 }
 

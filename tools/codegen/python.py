@@ -29,6 +29,8 @@ TYPES = {
 KEY_TYPES = {
     **dict.fromkeys(("listen_ip", "multicast_address"), "IPv4Address | IPv6Address | str"),
     **dict.fromkeys(("state_dir", "keys_file", "admin_token_file"), "PathLike[str] | str"),
+    **dict.fromkeys(("tls_cert_file", "tls_key_file", "tls_ca_file"), "PathLike[str] | str"),
+    "metrics_token_file": "PathLike[str] | str",
     "validity_rule": "int | str",
     "meta": "bytes | bytearray | memoryview | str",
 }

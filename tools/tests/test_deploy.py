@@ -107,6 +107,7 @@ def test_the_probes_and_the_budget_protect_the_quorum(name: str) -> None:
         assert request["path"] == path
         assert values["SEAFOAM_ADMIN_ADDRESS"] == f"0.0.0.0:{ports[request['port']]}"
     assert "SEAFOAM_ADMIN_TOKEN_FILE" in values  # required beyond loopback
+    assert values["SEAFOAM_METRICS_TOKEN_FILE"] != values["SEAFOAM_ADMIN_TOKEN_FILE"]
 
 
 @pytest.mark.parametrize("file", ["kubernetes.yaml", "voters.yaml"])
@@ -155,7 +156,7 @@ def test_the_units_use_nothing_that_is_newer_than_systemd_247(name: str) -> None
 def test_the_keys_are_for_their_owner_alone() -> None:
     pod = documents("kubernetes.yaml")[1]["spec"]["template"]["spec"]
     (volume,) = pod["volumes"]
-    assert volume["secret"]["defaultMode"] == 0o400
+    assert volume["projected"]["defaultMode"] == 0o400
     mounts = {mount["name"]: mount["mountPath"] for mount in pod["containers"][0]["volumeMounts"]}
     values = {row["name"]: row.get("value", "") for row in pod["containers"][0]["env"]}
     assert values["SEAFOAM_KEYS_FILE"] == f"{mounts['keys']}/keys"

@@ -8,6 +8,7 @@ use hyper::client::conn::http1;
 use hyper::header::{ACCEPT, AUTHORIZATION, HOST};
 use hyper::{Request as HttpRequest, Response};
 use hyper_util::rt::TokioIo;
+use seafoam::unstable::AdminConnector;
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::net::TcpStream;
 
@@ -17,7 +18,12 @@ type Sent = Result<Response<Incoming>, Box<dyn Error + Send + Sync>>;
 
 /// Connects, sends the request and returns the head of the response. On TCP, the response has the
 /// peer's `SocketAddr` as an extension.
-pub(super) async fn send(address: &Address, token: Option<&str>, request: &Request) -> Sent {
+pub(super) async fn send(
+    address: &Address,
+    tls: Option<&AdminConnector>,
+    token: Option<&str>,
+    request: &Request,
+) -> Sent {
     match address {
         Address::Tcp { host, port } => {
             let stream = TcpStream::connect((host.as_str(), *port)).await?;
@@ -25,7 +31,12 @@ pub(super) async fn send(address: &Address, token: Option<&str>, request: &Reque
             let peer = stream.peer_addr()?;
             let authority =
                 if peer.ip().is_loopback() { peer.to_string() } else { address.to_string() };
-            let mut response = exchange(stream, &authority, token, request).await?;
+            let mut response = match tls {
+                Some(tls) => {
+                    exchange(tls.connect(host, stream).await?, &authority, token, request).await?
+                }
+                None => exchange(stream, &authority, token, request).await?,
+            };
             response.extensions_mut().insert(peer);
             Ok(response)
         }

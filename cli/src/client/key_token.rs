@@ -9,7 +9,7 @@ use hyper::{Response, StatusCode};
 use seafoam::Settings;
 use seafoam::unstable::{KeySource, PublicSettings, Realm};
 
-use super::{Address, Client, Key, RESPONSE_TIMEOUT, Request, variable};
+use super::{Address, Client, Key, RESPONSE_TIMEOUT, Request, tls, variable};
 use crate::outcome::{Failure, NO, Outcome, REFUSED, UNREACHABLE};
 
 /// Variable with the keys of the cluster.
@@ -18,10 +18,11 @@ pub const KEYS_VARIABLE: &str = "SEAFOAM_KEYS";
 pub const KEYS_FILE_VARIABLE: &str = "SEAFOAM_KEYS_FILE";
 
 impl Client {
-    /// Prefers the keys of a configuration, if it has any.
+    /// Prefers the keys and the certificates of a configuration, if it has any.
     pub fn use_keys(&mut self, settings: &Settings) {
         let list = Some(settings.keys.clone()).filter(|keys| !keys.0.is_empty());
         self.keys = list.map(KeySource::List).or(settings.keys_file.clone().map(KeySource::File));
+        self.tls = tls::of_settings(settings).or(self.tls.take());
     }
 
     /// Returns a token that other clients can send.
@@ -115,7 +116,12 @@ impl Client {
             .map_err(|error| rejected(&format!("{}. {remedy}", error.message())))?;
         // A host name could resolve to another process next time.
         let address = Address::Tcp { host: node.ip().to_string(), port: node.port() };
-        Ok(Some(Self { address, token: Some(token.to_string()), keys: None }))
+        Ok(Some(Self {
+            address,
+            token: Some(token.to_string()),
+            keys: None,
+            tls: self.tls.clone(),
+        }))
     }
 
     /// Returns the keys of the options or of the environment, or else the node's own `keys_file`.

@@ -5,6 +5,7 @@ mod connection;
 mod key_token;
 mod stream;
 mod target;
+mod tls;
 
 pub use address::{Address, DEFAULT, Endpoints};
 pub use key_token::{KEYS_FILE_VARIABLE, KEYS_VARIABLE};
@@ -14,16 +15,18 @@ pub use target::{
     ADDRESS_VARIABLE, AGENT_ADDRESS_VARIABLE, AGENT_TOKEN_VARIABLE, TOKEN_VARIABLE, Target,
     variable,
 };
+pub use tls::TLS_KEY_VARIABLE;
 
 use std::collections::BTreeMap;
 use std::fmt::Display;
+use std::io;
 use std::time::Duration;
 
 use http_body_util::{BodyExt, LengthLimitError, Limited};
 use hyper::body::{Bytes, Incoming};
 use hyper::{Method, Response, StatusCode};
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
-use seafoam::unstable::KeySource;
+use seafoam::unstable::{AdminConnector, KeySource};
 use serde::de::DeserializeOwned;
 
 use crate::outcome::{Failure, Outcome, REFUSED, UNREACHABLE, exit_of};
@@ -45,6 +48,8 @@ pub struct Client {
     token: Option<String>,
     /// Keys from the options of the command, for a node that requires one.
     keys: Option<KeySource>,
+    /// Set if TCP connections use TLS. An error is kept for the request, so that it never falls back to plain HTTP.
+    tls: Option<seafoam::Result<AdminConnector>>,
 }
 
 /// A request without its connection.
@@ -203,8 +208,21 @@ impl Client {
     }
 
     async fn send(&self, request: &Request) -> Outcome<Response<Incoming>> {
-        let sent = connection::send(&self.address, self.token.as_deref(), request);
-        sent.await.map_err(|error| unreachable(&self.address, &error))
+        let tls = self.tls.as_ref().filter(|_| self.uses_tls()).map(Result::as_ref).transpose();
+        let tls = tls.map_err(|error| Failure::usage(error.message()))?;
+        let sent = connection::send(&self.address, tls, self.token.as_deref(), request);
+        sent.await.map_err(|error| match error.downcast_ref::<io::Error>() {
+            // The node runs, so a caller must not decide without it.
+            Some(cause) if tls.is_some() && cause.kind() == io::ErrorKind::PermissionDenied => {
+                Failure::new(REFUSED, format!("no TLS connection with {}: {cause}", self.address))
+            }
+            Some(_) | None => unreachable(&self.address, &error),
+        })
+    }
+
+    /// Returns whether requests use TLS.
+    pub const fn uses_tls(&self) -> bool {
+        self.tls.is_some() && matches!(self.address, Address::Tcp { .. })
     }
 
     /// Converts a response with an error status to a failure.

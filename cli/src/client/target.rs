@@ -6,7 +6,7 @@ use std::time::Duration;
 use clap::Args;
 use seafoam::api::text::{bare, shown, shown_path, trimmed};
 
-use super::{Address, Client, DEFAULT, Endpoints, Request, unreachable};
+use super::{Address, Client, DEFAULT, Endpoints, Request, tls, unreachable};
 use crate::input;
 use crate::outcome::{Failure, Outcome, UNREACHABLE};
 
@@ -27,7 +27,8 @@ const SEARCH_TIME: Duration = Duration::from_secs(3);
 #[derive(Args, Debug)]
 #[command(next_help_heading = "Node")]
 pub struct Target {
-    /// The node's endpoint: host:port, host:first-last or unix:/path/of/socket
+    /// The node's endpoint: host:port, host:first-last or unix:/path/of/socket. With SEAFOAM_TLS_CA_FILE, the
+    /// command uses TLS, and presents SEAFOAM_TLS_CERT_FILE if that is set
     /// [env: SEAFOAM_ADMIN_ADDRESS] [default: 127.0.0.1:7373]
     #[arg(long, value_name = "ADDRESS")]
     admin: Option<Endpoints>,
@@ -101,7 +102,9 @@ impl Target {
     async fn search(&self, most: usize) -> Outcome<Vec<Client>> {
         let endpoints = self.endpoints()?;
         let token = self.token(&endpoints)?;
-        let client = |address| Client { address, token: token.clone(), keys: None };
+        let tls = tls::of_environment();
+        let client =
+            |address| Client { address, token: token.clone(), keys: None, tls: tls.clone() };
         if let [address] = endpoints.all() {
             return Ok(vec![client(address.clone())]);
         }
@@ -161,9 +164,9 @@ impl Target {
 }
 
 /// Returns the address if a node answers there. Another program can have the port, so the request
-/// carries no token.
+/// carries no token. It needs no TLS either.
 async fn probe_node(address: Address) -> Option<Address> {
-    let client = Client { address, token: None, keys: None };
+    let client = Client { address, token: None, keys: None, tls: None };
     let answer = tokio::time::timeout(SEARCH_TIME, client.ask(Request::get("/healthz"))).await;
     (answer.ok()?.ok()? == "ok\n").then_some(client.address)
 }

@@ -38,6 +38,7 @@ const fn is_list(key: &ConfigKey) -> bool {
             | Accepts::Lighthouses(_)
             | Accepts::Datacenters
             | Accepts::Tags(_)
+            | Accepts::Identities(_)
             | Accepts::Keys
     )
 }

@@ -101,6 +101,9 @@ pub fn port(settings: &Settings) -> Finding {
 
 fn keys(subject: &Subject) -> Finding {
     let text = match (subject.get("keys_file"), subject.get("keys")) {
+        ("", "") if !subject.get("tls_cert_file").is_empty() => {
+            format!("the traffic uses mutual TLS, and admits {}", subject.get("tls_members"))
+        }
         ("", "") => "the traffic is not encrypted, so no other node may have a key".to_owned(),
         ("", keys) => format!("the traffic is encrypted: {keys}; compare the ids"),
         (path, _) => format!("the traffic is encrypted with the keys in {path}"),

@@ -18,7 +18,12 @@ const WATCH_INTERVAL: Duration = Duration::from_millis(250);
 type Stats = BTreeMap<String, u64>;
 
 /// Counters that rise when nodes do not meet, with the reason and the cure.
-const FAULT_COUNTERS: [(&str, &str, &str); 6] = [
+const FAULT_COUNTERS: [(&str, &str, &str); 7] = [
+    (
+        "certificate_failures",
+        "connections that failed because of a certificate",
+        "its log names the peer and the cause",
+    ),
     (
         "dropped_foreign_cluster",
         "packets of nodes with another cluster_name",
@@ -53,6 +58,7 @@ pub async fn check(node: &Running) -> Vec<Finding> {
         Err(error) => return vec![Finding::problem("running node", error.message, "read its log")],
     };
     let mut findings = judge_counters(&before, &stats);
+    findings.extend(super::certificate::of_running(&stats));
     let max_members = node.subject.number("max_members");
     findings.extend(max_members.and_then(|most| full_table(&stats, most.into())));
     findings.extend(node.table.problems.iter().map(reported));

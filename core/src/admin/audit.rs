@@ -1,6 +1,6 @@
 //! The log lines about requests that change something, and about rejected ones.
 
-use std::fmt::Write;
+use std::fmt::{Display, Write};
 
 use hyper::{Method, StatusCode};
 use seafoam_proto::secure::{Key, KeyId};
@@ -83,6 +83,10 @@ impl Refusals {
         let what = route.map(|(route, _)| format!("{} {}", route.method, route.path));
         let what = what.as_deref().unwrap_or("a request");
         let status = failure.status;
-        self.0.warn(format_args!("admin: rejected {what} from {from}: {status}"));
+        self.log(what, from, &status);
+    }
+
+    pub(super) fn log(&self, what: &str, from: &str, cause: &dyn Display) {
+        self.0.warn(format_args!("admin: rejected {what} from {from}: {cause}"));
     }
 }

@@ -2,7 +2,7 @@
 
 use std::convert::Infallible;
 use std::future::poll_fn;
-use std::net::SocketAddr;
+use std::io::ErrorKind;
 use std::pin::pin;
 use std::sync::Arc;
 use std::task::Poll;
@@ -23,7 +23,8 @@ use tokio_io_timeout::TimeoutStream;
 use super::answer::{Body, Failure, JSON, Outcome, whole};
 use super::asked::Asked;
 use super::audit::{Action, Refusals};
-use super::guard::{Guard, check_one_host};
+use super::client::Client;
+use super::guard::{Access, Guard, check_one_host};
 use super::key_access::needs_key;
 use super::listener::{Listener, Stream};
 use super::places::{Activity, Busy, Place, Places};
@@ -31,9 +32,11 @@ use super::query::Query;
 use super::routes;
 use super::source::{Reopen, Simulation, Source};
 use super::tasks::Scrapes;
+use crate::certificates::Peer;
 use crate::limits;
 use crate::log::LogLimiter;
-use crate::runtime::slots::{Counted, descriptor_share, is_share_taken};
+use crate::runtime::first_of;
+use crate::runtime::slots::{descriptor_share, is_share_taken};
 
 /// Time in which a client must send a request, and the time for which a connection may be idle.
 const REQUEST_TIME: Duration = Duration::from_secs(30);
@@ -70,22 +73,6 @@ impl State {
     }
 }
 
-/// What is known about a client when its connection is accepted.
-struct Client {
-    place: Place,
-    /// `None` on a Unix socket.
-    address: Option<SocketAddr>,
-    /// Why its user is not admitted.
-    refusal: Option<String>,
-    _counted: Counted,
-}
-
-impl Client {
-    fn origin(&self) -> String {
-        self.address.map_or_else(|| "the Unix socket".to_owned(), |address| address.to_string())
-    }
-}
-
 /// Serves clients until `stopped` ends.
 pub(super) async fn accept(listener: Listener, state: Arc<State>, stopped: oneshot::Receiver<()>) {
     let mut places = Places::default();
@@ -108,7 +95,7 @@ pub(super) async fn accept(listener: Listener, state: Arc<State>, stopped: onesh
             let activity = Activity::new();
             let (address, socket) = client.unzip();
             let refusal = socket.and_then(|socket| state.guard.user_refusal(socket));
-            let client = Client { place, address, refusal, _counted: Counted::new() };
+            let client = Client::new(place, address, refusal);
             let connection = serve(stream, Arc::clone(&state), client, Arc::clone(&activity));
             places.add(place, activity, connections.spawn(connection));
             if place == Place::Spare {
@@ -129,10 +116,18 @@ pub(super) async fn accept(listener: Listener, state: Arc<State>, stopped: onesh
 async fn serve(
     stream: Box<dyn Stream>,
     state: Arc<State>,
-    client: Client,
+    mut client: Client,
     activity: Arc<Activity>,
 ) {
-    let mut stream = TimeoutStream::new(Box::into_pin(stream));
+    let secured = client.secure(Box::into_pin(stream), state.guard.certificates.as_deref());
+    let stream = match timeout(REQUEST_TIME, secured).await {
+        Ok(Ok(stream)) => stream,
+        Ok(Err(error)) if error.kind() == ErrorKind::PermissionDenied => {
+            return state.refusals.log("a connection", &client.origin(), &error);
+        }
+        Ok(Err(_)) | Err(_) => return,
+    };
+    let mut stream = TimeoutStream::new(stream);
     stream.set_write_timeout(Some(WRITE_TIME));
     let mut stream = Box::pin(stream);
     let answer = service_fn(|request| {
@@ -145,7 +140,12 @@ async fn serve(
         .max_buf_size(HEAD_BYTES)
         .keep_alive(client.place == Place::Regular)
         .serve_connection(TokioIo::new(&mut stream), answer);
-    let _ = connection.await; // a client that breaks off has no answer to read
+    let lapse = async {
+        Peer::lapse_of(client.tls.as_deref()).await;
+        ErrorKind::PermissionDenied.into()
+    };
+    // A client that breaks off has no answer to read.
+    let _ = first_of(async { connection.await.map_err(std::io::Error::other) }, lapse).await;
     let _ = timeout(LINGER_TIME, linger(stream)).await;
 }
 
@@ -186,10 +186,14 @@ async fn run(state: &State, client: &Client, request: Request<Incoming>) -> Outc
     if let Some(probe) = routes::probe(method, path) {
         // Load balancers send any `Host` or none, and a probe reveals nothing to a web page.
         (method, path) = (&Method::GET, probe);
-    } else if client.place == Place::Spare && !state.guard.has_token(&request) {
-        // Spare places are reserved for probes and for operators with the token.
+    } else if client.place == Place::Spare
+        && !state.guard.has_token(&request)
+        && state.guard.admin(client).is_none()
+    {
+        // Spare places are reserved for probes and for administrators.
         return Err(Failure::busy("too many connections are open"));
     } else {
+        state.guard.check_transport(client)?;
         state.guard.check(&request)?;
     }
     let simulation = state.source.simulation();
@@ -201,18 +205,15 @@ async fn run(state: &State, client: &Client, request: Request<Incoming>) -> Outc
         }
     }
     let (route, segment) = routes::find(method, path)?;
-    if !route.open {
-        state.guard.check_token(&request)?;
-        // A monitoring system usually runs as a user of its own. It gets the metrics without names.
-        if let Some(refusal) = client.refusal.as_ref().filter(|_| route.path != "/metrics") {
-            return Err(Failure::new(StatusCode::FORBIDDEN, "forbidden", refusal));
-        }
-    }
+    let access = state.guard.admit(client, route, &request)?;
     let reopen = Reopen { source: Arc::clone(&state.source), name: name.to_owned() };
     let member = reopen.member()?;
-    let key_check = state.guard.check_key(&request, &*member);
-    let may_read_names =
-        key_check.is_ok() && client.refusal.is_none() && state.guard.check_token(&request).is_ok();
+    let is_usual = matches!(access, Access::Usual);
+    let key_check = if is_usual { state.guard.check_key(&request, &*member) } else { Ok(()) };
+    let may_read_names = !is_usual
+        || (key_check.is_ok()
+            && client.refusal.is_none()
+            && state.guard.check_token(&request).is_ok());
     if needs_key(route) {
         key_check?;
     }
@@ -228,8 +229,8 @@ async fn run(state: &State, client: &Client, request: Request<Incoming>) -> Outc
     let files = simulation.map_or(&[][..], Simulation::files);
     let asked =
         Asked { member, reopen, segment, query, body, streams, scrapes, files, may_read_names };
-    let who = || format!("{} from {}", state.guard.proof(), client.origin());
-    let action = Action::begin(route, &asked, who);
+    let who = || format!("{} from {}", state.guard.proof(&access), client.origin());
+    let action = simulation.map_or_else(|| Action::begin(route, &asked, who), |_| None);
     let outcome = (route.run)(asked).await;
     if let Some(action) = action {
         action.end(&outcome);

@@ -7,6 +7,7 @@
 //! needs other proof that it comes from the endpoint's own page.
 
 use std::net::IpAddr;
+use std::sync::Arc;
 
 use hyper::header::{AUTHORIZATION, HOST, HeaderName, ORIGIN, WWW_AUTHENTICATE};
 use hyper::{Request, StatusCode, Version};
@@ -15,10 +16,13 @@ use seafoam_proto::secure::KeyList;
 use zeroize::Zeroizing;
 
 use super::answer::Failure;
+use super::client::Client;
 use super::key_access::{PublicSettings, Realm};
+use super::routes::Route;
 use super::source::Member;
 use crate::api::endpoint::Address;
 use crate::api::text::shown_path;
+use crate::certificates::Certificates;
 use crate::sync::Mutex;
 use crate::{Error, Result, Settings};
 
@@ -29,9 +33,26 @@ const FETCH_SITE: HeaderName = HeaderName::from_static("sec-fetch-site");
 /// Set by the live page. A page of another origin needs permission for it (CORS), and gets none.
 const REQUESTED_WITH: HeaderName = HeaderName::from_static("x-requested-with");
 
+/// Why a client may use a route.
+pub(super) enum Access {
+    /// The identity in its certificate is in `tls_admins`.
+    Admin(Arc<str>),
+    /// It has the token for the metrics.
+    Monitoring,
+    /// It has the admin token, or the endpoint asks for none. Its key may still have to be checked.
+    Usual,
+}
+
 /// The checks of one endpoint.
+#[derive(Default)]
 pub(super) struct Guard {
     token: Option<Zeroizing<Vec<u8>>>,
+    metrics_token: Option<Zeroizing<Vec<u8>>>,
+    pub(super) certificates: Option<Arc<Certificates>>,
+    /// Whether other hosts can connect. Each client then needs a token or a certificate.
+    is_exposed: bool,
+    /// Whether clients on other hosts must use TLS. A node that still has a key accepts what it did before.
+    requires_tls: bool,
     /// Whether `Host` must name this machine. Not needed with a token, which a browser of another
     /// site does not have.
     local_hosts_only: bool,
@@ -46,11 +67,35 @@ impl Guard {
     ///
     /// # Errors
     /// `invalid_config` if the file of the token cannot be read, or if the token is too short.
-    pub(super) fn new(settings: &Settings) -> Result<Self> {
-        let token = settings.admin_token_file.as_deref().map(read_token).transpose()?;
+    pub(super) fn new(
+        settings: &Settings,
+        certificates: Option<Arc<Certificates>>,
+    ) -> Result<Self> {
+        let read =
+            |setting, path: Option<&str>| path.map(|path| read_token(setting, path)).transpose();
+        let token = read("admin_token_file", settings.admin_token_file.as_deref())?;
+        let metrics_token = read("metrics_token_file", settings.metrics_token_file.as_deref())?;
+        if token.is_some() && token == metrics_token {
+            return Err(Error::invalid(
+                "metrics_token_file and admin_token_file have the same token, so the monitoring system could \
+                 change the cluster: create another one with `openssl rand -hex 32`",
+            ));
+        }
         let address = settings.admin_address.as_deref().and_then(Address::parse);
-        let local_hosts_only = token.is_none() && matches!(address, Some(Address::Tcp(_)));
-        Ok(Self { token, local_hosts_only, realm: None, owners: None })
+        let is_exposed = address.is_some_and(|address| !address.is_local());
+        let local_hosts_only =
+            token.is_none() && !is_exposed && matches!(address, Some(Address::Tcp(_)));
+        let requires_tls = settings.has_only_certificate();
+        Ok(Self {
+            token,
+            metrics_token,
+            certificates,
+            is_exposed,
+            requires_tls,
+            local_hosts_only,
+            realm: None,
+            owners: None,
+        })
     }
 
     /// Returns whether every user of the machine can send all requests.
@@ -100,7 +145,7 @@ impl Guard {
 
     /// Returns the checks of an endpoint on loopback without a token.
     pub(super) fn of_this_machine() -> Self {
-        Self { token: None, local_hosts_only: true, realm: None, owners: None }
+        Self { local_hosts_only: true, ..Self::default() }
     }
 
     /// Rejects requests that a browser sends for another site.
@@ -145,9 +190,59 @@ impl Guard {
         }
     }
 
+    /// Returns the identity of a client whose certificate makes it an administrator.
+    pub(super) fn admin<'a>(&self, client: &'a Client) -> Option<&'a Arc<str>> {
+        let certificates = self.certificates.as_ref()?;
+        client.identity().filter(|identity| certificates.is_admin(identity))
+    }
+
+    /// Rejects a request from another host that could have used TLS.
+    pub(super) fn check_transport(&self, client: &Client) -> Result<(), Failure> {
+        if self.requires_tls { client.check_encrypted() } else { Ok(()) }
+    }
+
+    /// Rejects a request that lacks the certificate, the token or the user for its route.
+    pub(super) fn admit<B>(
+        &self,
+        client: &Client,
+        route: &Route,
+        request: &Request<B>,
+    ) -> Result<Access, Failure> {
+        let forbidden = |why: &str| Err(Failure::new(StatusCode::FORBIDDEN, "forbidden", why));
+        let is_metrics = route.path == "/metrics";
+        let mut tokens = bearer(request).zip(self.metrics_token.as_ref()).into_iter();
+        // This comes first, so that a scraper gains nothing from its user or from the certificate of its host.
+        if !route.open && tokens.any(|(given, token)| is_equal(given.as_bytes(), token)) {
+            let why = "the token of metrics_token_file opens only GET /metrics";
+            return if is_metrics { Ok(Access::Monitoring) } else { forbidden(why) };
+        }
+        if let Some(identity) = self.admin(client) {
+            return Ok(Access::Admin(Arc::clone(identity)));
+        }
+        if route.open {
+            return Ok(Access::Usual);
+        }
+        match (self.check_token(request), client.identity()) {
+            (Err(_), Some(identity)) if bearer(request).is_none() => {
+                return forbidden(&format!(
+                    "{identity} is not in tls_admins, and the request has no token"
+                ));
+            }
+            (checked, _) => checked?,
+        }
+        // A monitoring system usually runs as a user of its own. It gets the metrics without names.
+        client
+            .refusal
+            .as_ref()
+            .filter(|_| !is_metrics)
+            .map_or(Ok(Access::Usual), |why| forbidden(why))
+    }
+
     /// Names what an admitted client has proved, for the log.
-    pub(super) const fn proof(&self) -> &'static str {
-        if self.token.is_some() {
+    pub(super) fn proof<'a>(&self, access: &'a Access) -> &'a str {
+        if let Access::Admin(identity) = access {
+            identity
+        } else if self.token.is_some() {
             "a holder of the admin token"
         } else if self.realm.is_some() {
             "a holder of a cluster key"
@@ -168,9 +263,13 @@ impl Guard {
         self.token.is_some() && self.check_token(request).is_ok()
     }
 
-    /// Rejects requests without the token, if there is one.
+    /// Rejects requests without the admin token, if there is one or other hosts can connect.
     pub(super) fn check_token<B>(&self, request: &Request<B>) -> Result<(), Failure> {
-        let Some(token) = &self.token else { return Ok(()) };
+        let Some(token) = &self.token else {
+            let why = "this node has no admin_token_file, so it admits only the certificates in tls_admins, and \
+                       the token of metrics_token_file for GET /metrics";
+            return if self.is_exposed { Err(unauthorized(why)) } else { Ok(()) };
+        };
         match bearer(request) {
             Some(given) if is_equal(given.as_bytes(), token) => Ok(()),
             Some(_) => Err(unauthorized("the token is wrong")),
@@ -257,9 +356,9 @@ fn is_equal(one: &[u8], other: &[u8]) -> bool {
     ctutils::CtEq::ct_eq(one, other).to_bool()
 }
 
-/// Reads and validates the token in `admin_token_file`.
-fn read_token(path: &str) -> Result<Zeroizing<Vec<u8>>> {
-    let what = format!("admin_token_file = {}", shown_path(path));
+/// Reads and validates the token in the file of a setting.
+fn read_token(setting: &str, path: &str) -> Result<Zeroizing<Vec<u8>>> {
+    let what = format!("{setting} = {}", shown_path(path));
     let bytes = crate::runtime::read_secret(path, &what)?;
     let text = crate::api::text::decoded(&bytes);
     let text = crate::api::text::trimmed(&text).as_bytes();
@@ -324,8 +423,7 @@ mod tests {
     fn only_the_own_page_passes_a_proxy_that_replaces_the_host() {
         let accepted = |token: Option<&[u8]>, more: &[(&str, &str)]| {
             let token = token.map(|token| Zeroizing::new(token.to_vec()));
-            let guard =
-                Guard { local_hosts_only: token.is_none(), token, realm: None, owners: None };
+            let guard = Guard { local_hosts_only: token.is_none(), token, ..Guard::default() };
             let proxied = [("host", "127.0.0.1:1"), ("origin", "http://ops.example")];
             guard.check(&request(&[&proxied, more].concat())).is_ok()
         };
@@ -349,7 +447,7 @@ mod tests {
             let read = |text: &str| {
                 std::fs::write(&path, text.encode_utf16().flat_map(order).collect::<Vec<_>>())
                     .expect("a temporary file");
-                super::read_token(path.to_str().expect("a path in UTF-8"))
+                super::read_token("admin_token_file", path.to_str().expect("a path in UTF-8"))
                     .map(|token| token.to_vec())
                     .ok()
             };
@@ -362,7 +460,7 @@ mod tests {
     #[test]
     fn the_token_must_be_right() {
         let token = Some(Zeroizing::new(b"0123456789abcdef".to_vec()));
-        let guard = Guard { token, local_hosts_only: false, realm: None, owners: None };
+        let guard = Guard { token, ..Guard::default() };
         let accepted = |headers: &[(&str, &str)]| guard.check_token(&request(headers)).is_ok();
         assert!(accepted(&[("authorization", "Bearer 0123456789abcdef")]));
         assert!(accepted(&[("authorization", "bearer  0123456789abcdef")]));

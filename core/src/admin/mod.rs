@@ -7,6 +7,7 @@
 mod answer;
 mod asked;
 mod audit;
+mod client;
 mod connection;
 mod describe;
 mod events;
@@ -42,9 +43,10 @@ use serde_json::json;
 use tokio::runtime::{Builder, Runtime};
 use tokio::sync::oneshot;
 
+use crate::certificates::Certificates;
 use crate::cluster::handle::Handle;
 use crate::log::{ClusterLog, logged};
-use crate::runtime::users::{is_shared_on_purpose, socket_owners};
+use crate::runtime::users::socket_owners;
 use crate::{Cluster, Error, Event, Result, Settings};
 use connection::State;
 use guard::Guard;
@@ -71,13 +73,15 @@ impl Prepared {
     /// # Errors
     /// `address_in_use`, `invalid_address`, `invalid_config` if the token cannot be read or the users of
     /// clients cannot be known, or `busy` if the system has no resources left.
-    pub(crate) fn new(settings: &Settings) -> Result<Option<Self>> {
+    pub(crate) fn new(
+        settings: &Settings,
+        certificates: Option<Arc<Certificates>>,
+    ) -> Result<Option<Self>> {
         let Some(address) = &settings.admin_address else { return Ok(None) };
-        let mut guard = Guard::new(settings)?;
-        let has_keys = !settings.keys.0.is_empty() || settings.keys_file.is_some();
+        let mut guard = Guard::new(settings, certificates)?;
         // Otherwise each local user could control an encrypted cluster through loopback. A token or a Unix socket
         // already restricts the access.
-        let requires_key = has_keys && guard.is_open();
+        let requires_key = settings.has_keys() && guard.is_open();
         let runtime = Builder::new_current_thread().enable_all().build();
         let runtime = OwnRuntime(Some(runtime.map_err(|error| no_thread(&error))?));
         let listener = {
@@ -89,7 +93,7 @@ impl Prepared {
         }
         // Without a token or a key, only the user of this process may connect.
         if guard.is_open()
-            && !is_shared_on_purpose(settings)
+            && !settings.insecure
             && let Listener::Tcp { address, .. } = &listener
         {
             guard.require_own_user(socket_owners(&[SocketQuery::listener(*address)])?);

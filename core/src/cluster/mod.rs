@@ -897,6 +897,8 @@ live_setters! {
     set_leader_eligible leader_eligible: bool, "Changes whether this node may become the leader.";
     set_leader_priority leader_priority: u8, "Changes the priority of this node in elections. Candidates with a higher priority campaign first.";
     set_log_level log_level: crate::LogLevel, "Changes the threshold of the log for the whole process.";
+    set_tls_members tls_members: Vec<String>, "Changes the identities that may be members. It applies within about a second, also to open connections.";
+    set_tls_admins tls_admins: Vec<String>, "Changes the identities that have full access to the admin endpoint. It applies within about a second.";
 }
 
 impl fmt::Debug for Cluster {

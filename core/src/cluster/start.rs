@@ -117,7 +117,7 @@ async fn bring_up(
 ) -> Result<Cluster> {
     let outlets = &attempt.0.outlets;
     let mut launch = Launch::bind(settings, origins, store, &outlets.log).await?;
-    let endpoint = admin::Prepared::new(&launch.settings)?;
+    let endpoint = admin::Prepared::new(&launch.settings, launch.certificates.clone())?;
     launch.settings.admin_address = endpoint.as_ref().map(admin::Prepared::address);
     let engine_thread = thread.handle().clone();
     let tasks = Tasks::new(engine_thread.clone());

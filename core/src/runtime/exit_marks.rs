@@ -11,6 +11,10 @@ pub(super) fn take(shared: &Shared) -> Option<NamedSocket> {
     if NamedSocket::uses_files() {
         return None;
     }
+    // Without a key to derive its name from, another user could imitate the mark of a member, and then its exit.
+    if shared.certificates.get().is_some() && !shared.engine.lock().is_sealed() {
+        return None;
+    }
     let mark = shared.engine.lock().enable_exit_marks();
     NamedSocket::mark(&mark.name()).ok()
 }

@@ -65,7 +65,7 @@ pub async fn choose_listen_ip(settings: &mut Settings) -> Result<()> {
     // Each arbiter has a default of its own.
     if !settings.is_given("listen_ip") && settings.arbiter.is_none() {
         let hosts = look_up(seed_hosts(settings).await).await;
-        if let Some((ip, seed)) = address_for(&hosts, settings.has_keys()) {
+        if let Some((ip, seed)) = address_for(&hosts, settings.is_encrypted()) {
             settings.listen_for_seed(ip, &seed.text)?;
         }
     }

@@ -35,7 +35,7 @@ fn guarded(shared: &Arc<Shared>, task: Task) -> Task {
 ///
 /// This replaces Tokio's `select!`, whose macro crates would noticeably slow down the compilation
 /// of every program that uses seafoam.
-pub(super) async fn first_of<T>(
+pub(crate) async fn first_of<T>(
     work: impl Future<Output = io::Result<T>>,
     end: impl Future<Output = io::Error>,
 ) -> io::Result<T> {

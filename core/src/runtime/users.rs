@@ -45,8 +45,8 @@ const UNKNOWN_REMEDY: &str = "set a key (SEAFOAM_KEYS), or set insecure = true (
     to admit every user of this machine";
 
 /// Returns whether the application has chosen to admit other users.
-pub(crate) fn is_shared_on_purpose(settings: &Settings) -> bool {
-    settings.insecure || !settings.keys.0.is_empty() || settings.keys_file.is_some()
+fn is_shared_on_purpose(settings: &Settings) -> bool {
+    settings.insecure || settings.is_encrypted()
 }
 
 /// Returns the lookup of socket owners for the peers of `own`, which are sockets of this process.

@@ -36,6 +36,7 @@ counters! {
     multicast_ignored,
     resolve_failures,
     wills_refused,
+    certificate_failures,
 }
 
 /// A counter that only rises.

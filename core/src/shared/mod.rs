@@ -45,10 +45,11 @@ use seafoam_proto::{Engine, LocalNode, Time};
 use tokio::sync::{Notify, Semaphore};
 
 use crate::api::lighthouses::ValidityRule;
+use crate::certificates::Certificates;
 use crate::events::callbacks::Callbacks;
 use crate::events::hub::Hub;
 use crate::events::{EventOptions, Events};
-use crate::log::{ClusterLog, is_logged};
+use crate::log::{ClusterLog, LogLimiter, is_logged};
 use crate::membership::view::View;
 use crate::shared::pending::{Pending, Promise, pending};
 use crate::sync::{Mutex, RwLock};
@@ -110,6 +111,10 @@ pub(crate) struct Shared {
     pub(crate) store_requested: Notify,
     /// The arbiter's store. Its task owns it, so that its connections close with the cluster.
     pub(crate) store: OnceLock<Weak<dyn seafoam_stores::Store>>,
+    /// Set before the first task runs, if the node has a certificate.
+    pub(crate) certificates: OnceLock<Arc<Certificates>>,
+    /// For the connections that fail because of certificates.
+    pub(crate) rejections: LogLimiter,
     pub(crate) holds: Mutex<HoldCalls>,
     pub(crate) leaving: Leaving,
     pub(crate) machine: Machine,
@@ -181,6 +186,8 @@ impl Shared {
             claims_changed: Notify::new(),
             store_requested: Notify::new(),
             store: OnceLock::new(),
+            certificates: OnceLock::new(),
+            rejections: LogLimiter::default(),
             machine: Machine::default(),
             counters: Counters::default(),
             tasks,
@@ -512,6 +519,9 @@ impl Shared {
         stats.log_lines_lost = crate::log::lost();
         stats.subscriptions = self.hub.count() as u64;
         self.counters.add_to(&mut stats);
+        if let Some(certificates) = self.certificates.get() {
+            certificates.add_to(&mut stats);
+        }
         stats
     }
 

@@ -756,3 +756,38 @@ fn each_action_leaves_one_line_without_secrets() {
         ]
     );
 }
+
+#[test]
+fn the_token_for_metrics_opens_nothing_else() {
+    const TOKEN: &str = "the-token-of-a-scraper";
+    let (admin, metrics) = (token_file(ADMIN_TOKEN), token_file(TOKEN));
+    let base = || with_endpoint(&cluster_name()).name("north").metrics_token_file(metrics.as_str());
+    let exposed = base().admin_address("0.0.0.0:0");
+    let sealed = base().keys(seafoam::generate_key().unwrap());
+    for (config, anonymous) in [
+        (base().admin_token_file(admin.as_str()), 401),
+        (exposed, 401),
+        (sealed, 401),
+        (base(), 200),
+    ] {
+        let cluster = start(config);
+        let at = endpoint(&cluster).replace("0.0.0.0", "127.0.0.1");
+        assert!(send(&at, "GET /metrics", &bearer(TOKEN), b"").body.contains(r#"name="north""#));
+        assert_eq!(get(&at, "/members").status, anonymous);
+        let open = ["/", "/healthz", "/readyz", "/openapi.json", "/page/{file}", "/metrics"];
+        let description = get(&at, "/openapi.json").json();
+        let mut rejected = 0;
+        for (path, methods) in description["paths"].as_object().unwrap() {
+            for method in methods.as_object().unwrap().keys().filter(|_| !open.contains(&&**path)) {
+                let line = format!("{} {}", method.to_uppercase(), path.replace(['{', '}'], ""));
+                assert_eq!(send(&at, &line, &bearer(TOKEN), b"").status, 403, "{line}");
+                rejected += 1;
+            }
+        }
+        assert!(rejected >= 40);
+        crash(cluster);
+    }
+    let error = Cluster::start(base().admin_token_file(metrics.as_str())).wait().unwrap_err();
+    assert!(error.message().contains("have the same token"), "{error}");
+    [admin, metrics].iter().for_each(|file| std::fs::remove_file(file).unwrap());
+}

@@ -278,6 +278,7 @@ pub const OWN: &[&str] = &[
     "seafoam_validity_free",
     "seafoam_node_is_healthy",
     "seafoam_node_tag",
+    "seafoam_node_tls_identity",
     "seafoam_node_clone",
     "seafoam_node_free",
     "seafoam_nodes_length",

@@ -69,9 +69,9 @@ fn cause(key: &ConfigKey, text: &str, origin: Origin) -> Option<&'static str> {
         (_, Accepts::Path) if is_secret_itself(value) => Some(SECRET),
         _ if origin == Origin::Variable && trimmed(text).starts_with(['#', ';']) => Some(COMMENT),
         // Metadata can be JSON, and each item of a list can have quotes.
-        ("meta", _) | (_, Accepts::Hosts(_) | Accepts::Lighthouses(_) | Accepts::Datacenters) => {
-            in_text(text, origin).filter(|cause| *cause != LEFTOVER)
-        }
+        ("meta", _)
+        | (_, Accepts::Hosts(_) | Accepts::Lighthouses(_) | Accepts::Datacenters)
+        | (_, Accepts::Identities(_)) => in_text(text, origin).filter(|cause| *cause != LEFTOVER),
         _ => in_text(text, origin),
     }
 }
@@ -204,7 +204,7 @@ fn is_in_capitals(name: &str) -> bool {
 
 /// A path appears in logs and in the admin endpoint.
 fn is_secret_itself(path: &str) -> bool {
-    is_key(path) || (path.contains("://") && path.contains('@'))
+    is_key(path) || path.contains("-----BEGIN") || (path.contains("://") && path.contains('@'))
 }
 
 /// Returns whether a text is a key, or a list of them. A word or a path of 43 characters can be valid

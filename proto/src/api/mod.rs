@@ -19,6 +19,8 @@ pub mod event;
 pub mod field;
 pub(crate) mod fill;
 pub mod headers;
+#[doc(hidden)]
+pub mod identity;
 pub mod joined;
 pub mod keys;
 pub mod label;

@@ -82,7 +82,8 @@ pub struct Node {
     /// status itself.
     pub status_source: Arc<str>,
     /// Tags that the node publishes. If it also publishes metadata, the entry `=` holds it in encoded
-    /// form: use [`meta`](Self::meta) and [`own_tags`](Self::own_tags).
+    /// form: use [`meta`](Self::meta) and [`own_tags`](Self::own_tags). The entry `=tls` holds the
+    /// [`tls_identity`](Self::tls_identity).
     pub tags: Arc<BTreeMap<String, String>>,
 }
 
@@ -99,9 +100,17 @@ impl Node {
         self.tags.get(META_TAG).and_then(|text| decode_meta(text)).unwrap_or_default()
     }
 
-    /// Returns the tags without the entry that holds the metadata.
+    /// Returns the identity in the certificate of the connection that has carried a group's message, request or
+    /// response. Returns `None` for the nodes of other events and of the member table, and unless this node has a
+    /// certificate and no key.
+    #[must_use]
+    pub fn tls_identity(&self) -> Option<&str> {
+        self.tags.get(IDENTITY_TAG).map(String::as_str)
+    }
+
+    /// Returns the tags without the entries that hold the metadata and the identity.
     pub fn own_tags(&self) -> impl Iterator<Item = (&String, &String)> {
-        self.tags.iter().filter(|(name, _)| *name != META_TAG)
+        self.tags.iter().filter(|(name, _)| *name != META_TAG && *name != IDENTITY_TAG)
     }
 }
 
@@ -109,6 +118,8 @@ impl Node {
 /// example in their tests, compile without it. No tag can have this name.
 #[doc(hidden)]
 pub const META_TAG: &str = "=";
+/// Name of the entry of [`Node::tags`] that holds the verified identity. It is never sent.
+pub(crate) const IDENTITY_TAG: &str = "=tls";
 /// First character of encoded metadata that is text.
 const TEXT: char = 't';
 /// First character of encoded metadata in base64.
@@ -144,6 +155,14 @@ pub fn with_meta(mut tags: BTreeMap<String, String>, meta: &[u8]) -> Arc<BTreeMa
         tags.insert(META_TAG.to_owned(), encode_meta(meta));
     }
     Arc::new(tags)
+}
+
+/// Adds a verified identity to a [`Node`].
+#[doc(hidden)]
+#[must_use]
+pub fn with_tls_identity(mut node: Node, identity: &str) -> Node {
+    Arc::make_mut(&mut node.tags).insert(IDENTITY_TAG.to_owned(), identity.to_owned());
+    node
 }
 
 /// Lists the fields of a [`Node`], as name and type, in order.

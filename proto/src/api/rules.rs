@@ -19,8 +19,8 @@ use crate::wire::{Candidacy, SHORT_NAME_BYTES};
 /// datagram.
 pub(super) fn check(settings: &Settings) -> Result<()> {
     let listen = settings.listen_ip;
-    let keyless = !has_keys(settings);
-    if !listen.is_loopback() && keyless && !settings.insecure {
+    check_certificate(settings)?;
+    if !listen.is_loopback() && !settings.is_encrypted() && !settings.insecure {
         return Err(Error::new(
             ErrorCode::KeyRequired,
             format!(
@@ -50,13 +50,52 @@ pub(super) fn check(settings: &Settings) -> Result<()> {
     check_lighthouses(settings)
 }
 
+/// Rejects an incomplete set of the settings for certificates, and features that certificates cannot protect.
+fn check_certificate(settings: &Settings) -> Result<()> {
+    let required = [
+        ("tls_cert_file", settings.tls_cert_file.is_some(), "the file with its certificate"),
+        ("tls_key_file", settings.tls_key_file.is_some(), "the file with its private key"),
+        ("tls_ca_file", settings.tls_ca_file.is_some(), "the file with the trusted authorities"),
+        // An authority usually signs all services of a company.
+        ("tls_members", !settings.tls_members.is_empty(), "the identities that may join"),
+    ];
+    let given = required.iter().find(|(_, is_set, _)| *is_set).map(|(name, ..)| *name);
+    let Some(given) = given.or((!settings.tls_admins.is_empty()).then_some("tls_admins")) else {
+        return Ok(());
+    };
+    if let Some((name, _, meaning)) = required.iter().find(|(_, is_set, _)| !is_set) {
+        let variable = name.to_ascii_uppercase();
+        return Err(invalid(format!(
+            "{given} is set, so this node also needs {name} (SEAFOAM_{variable}): {meaning}"
+        )));
+    }
+    if !settings.is_given("cluster_name") {
+        return Err(invalid(
+            "a node with a certificate needs cluster_name (SEAFOAM_CLUSTER_NAME): set it to the name of your \
+             application, or to \"seafoam\" in a cluster that has run without a name",
+        ));
+    }
+    if settings.udp {
+        return Err(invalid(
+            "udp = true and tls_cert_file are both set, but TLS needs TCP: remove udp",
+        ));
+    }
+    // Any local user could leave a forged will, and so move the work of a running member.
+    if settings.last_will && settings.has_only_certificate() {
+        return Err(invalid(
+            "last_will = true needs a key, because certificates do not authenticate a will: remove last_will",
+        ));
+    }
+    Ok(())
+}
+
 /// Checks that the longest broadcast, and the tags, each fit into one datagram.
 fn check_datagram_size(settings: &Settings) -> Result<()> {
     let plain = BROADCAST_OVERHEAD_BYTES + long_name_bytes(settings);
     let overhead = plain + seal_bytes(settings);
     if settings.max_broadcast_bytes + overhead > settings.max_datagram_bytes {
         let most = |overhead| settings.max_datagram_bytes.saturating_sub(overhead);
-        let keys_hint = if has_keys(settings) && most(plain) >= settings.max_broadcast_bytes {
+        let keys_hint = if settings.is_encrypted() && most(plain) >= settings.max_broadcast_bytes {
             format!(" with keys, which take {SEAL_BYTES} bytes of each datagram")
         } else {
             String::new()
@@ -145,7 +184,7 @@ pub(super) fn check_cluster_name(settings: &Settings) -> Result<()> {
         Err(unnamed(
             "all applications that use this arbiter would share their jobs, locks and claims",
         ))
-    } else if is_announced && settings.insecure && !has_keys(settings) {
+    } else if is_announced && settings.insecure && !settings.is_encrypted() {
         Err(unnamed("multicast would merge the applications on this network that have no key"))
     } else {
         Ok(())
@@ -185,17 +224,19 @@ pub(super) fn disconnect(settings: &mut Settings) -> Result<()> {
     Ok(())
 }
 
-/// Requires a token if other hosts can reach the admin endpoint, because it can change the cluster.
+/// Requires a credential if other hosts can reach the admin endpoint, because it can change the cluster.
 fn check_endpoint(settings: &Settings) -> Result<()> {
     let address = settings.admin_address.as_deref();
+    let has_credential = settings.admin_token_file.is_some()
+        || settings.metrics_token_file.is_some()
+        || !settings.tls_admins.is_empty();
     match address.and_then(Address::parse) {
-        Some(parsed) if !parsed.is_local() && settings.admin_token_file.is_none() => {
-            Err(invalid(format!(
-                "admin_address = {} is beyond loopback, which needs a token: write one to a file \
-                 (`openssl rand -hex 32`), and set admin_token_file (SEAFOAM_ADMIN_TOKEN_FILE)",
-                address.unwrap_or_default()
-            )))
-        }
+        Some(parsed) if !parsed.is_local() && !has_credential => Err(invalid(format!(
+            "admin_address = {} is beyond loopback, which needs a token: write one to a file \
+                 (`openssl rand -hex 32`), and set admin_token_file (SEAFOAM_ADMIN_TOKEN_FILE), or \
+                 metrics_token_file if only a monitoring system needs the endpoint",
+            address.unwrap_or_default()
+        ))),
         _ => Ok(()),
     }
 }
@@ -349,7 +390,7 @@ pub(super) fn has_keys(settings: &Settings) -> bool {
 }
 
 fn seal_bytes(settings: &Settings) -> u32 {
-    if has_keys(settings) { SEAL_BYTES } else { 0 }
+    if settings.is_encrypted() { SEAL_BYTES } else { 0 }
 }
 
 /// Returns the size of the encoded tags.

@@ -148,6 +148,9 @@ stats! {
     requests_received: counter, "Requests that this node has received in groups.";
     requests_abandoned: counter, "Received requests whose caller gave up or was gone before the response.";
     requests_open: gauge, "Received requests whose caller waits, or whose handler has not ended.";
+    certificate_expiry_timestamp_seconds: gauge, "When this node's certificate or one of its issuers expires, in seconds since the epoch. 0 without a certificate.";
+    certificate_files_failing: gauge, "1 while the files of certificates or identities cannot be applied, or do not admit this node, otherwise 0.";
+    certificate_failures: counter, "Connections that failed because either end rejected the other's certificate, or had none.";
 }
 
 impl Stats {

@@ -8,6 +8,7 @@ use std::ops::RangeInclusive;
 
 use super::arbiter::ArbiterAddress;
 use super::endpoint::Address;
+use super::identity::{file_of, is_pattern};
 use super::level::LogLevel;
 use super::lighthouses::{LighthouseEntry, ValidityRule};
 use super::seed::SeedSource;
@@ -57,6 +58,8 @@ pub enum Accepts {
     Endpoint,
     /// A comma-separated list of 32-byte keys in base64 or hexadecimal.
     Keys,
+    /// A comma-separated list of identities, patterns or `file:path`, with this maximum length.
+    Identities(usize),
 }
 
 impl fmt::Display for Accepts {
@@ -98,6 +101,10 @@ impl fmt::Display for Accepts {
                 crate::limits::LISTEN_PORTS
             ),
             Self::Keys => f.write_str("comma-separated 32-byte keys in base64 or hexadecimal"),
+            Self::Identities(most) => write!(
+                f,
+                "a comma list of at most {most} entries, each a URI such as spiffe://example.org/shop, a DNS name or file:path; one * can stand for a part of a segment or label"
+            ),
         }
     }
 }
@@ -193,6 +200,7 @@ impl Setting for String {
             | Accepts::MulticastIp
             | Accepts::Hosts(_)
             | Accepts::Lighthouses(_)
+            | Accepts::Identities(_)
             | Accepts::Datacenters
             | Accepts::Tags(_) => false,
         };
@@ -244,6 +252,8 @@ impl Setting for Vec<String> {
         let items: Self = list_items(text).map(str::to_owned).collect();
         let (most, is_valid) = if let Accepts::Lighthouses(most) = *accepts {
             (most, LighthouseEntry::parse_all(&items).is_some())
+        } else if let Accepts::Identities(most) = *accepts {
+            (most, items.iter().all(|item| is_pattern(item) || file_of(item).is_some()))
         } else {
             let Accepts::Hosts(most) = *accepts else { return None };
             let is_seed =

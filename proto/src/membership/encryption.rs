@@ -7,6 +7,7 @@ use super::layers::Layers;
 use crate::api::config::Settings;
 use crate::api::error::{Error, ErrorCode, Result};
 use crate::api::keys::KeyInfo;
+use crate::limits;
 use crate::secure::{
     DropReason, Greeting, Key, KeyId, KeyList, KeyRing, SecureChannel, StreamError, StreamKeys,
     StreamOpener, StreamSealer, unencrypted_cluster,
@@ -82,6 +83,20 @@ impl Membership {
         ring_of(self.channel.as_deref())
     }
 
+    /// Returns whether only holders of a key or a certificate can reach this node.
+    pub(super) const fn is_authenticated(&self) -> bool {
+        self.channel.is_some() || self.ctx.settings.has_certificate()
+    }
+
+    /// Returns the ids of the keys and the authorities. Two nodes with an id in common belong to one cluster.
+    pub(crate) fn credential_ids(&self) -> Vec<u16> {
+        let authorities = &self.ctx.identities.authorities;
+        // A record has a limited number of ids, and members without a key must find one of theirs.
+        let most_keys = limits::KEYS - authorities.len().min(limits::KEYS / 2);
+        let keys = self.ring().ids().into_iter().take(most_keys).map(|id| id.0);
+        keys.chain(authorities.iter().copied()).take(limits::KEYS).collect()
+    }
+
     /// Describes the keys of this node.
     pub(crate) fn keys(&self) -> Vec<KeyInfo> {
         let ids = self.ring().ids().into_iter().enumerate();
@@ -154,10 +169,10 @@ pub(crate) fn ring_of(channel: Option<&SecureChannel>) -> &KeyRing {
 }
 
 /// Returns the settings of the engine. With encryption, `max_datagram_bytes` is reduced by its
-/// overhead.
+/// overhead. That includes certificates, because members that still have a key pass this node's records on.
 pub(crate) fn with_room(settings: &Settings, is_encrypted: bool) -> Settings {
     let mut settings = settings.clone();
-    if is_encrypted {
+    if is_encrypted || settings.has_certificate() {
         let overhead = SecureChannel::OVERHEAD_BYTES as u32; // below 100
         settings.max_datagram_bytes = settings.max_datagram_bytes.saturating_sub(overhead);
     }

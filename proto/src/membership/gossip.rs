@@ -227,7 +227,7 @@ impl Membership {
             packet.push(&repeat.into());
         }
         // With keys, only an address that has responded to a challenge receives more than a greeting.
-        let may_be_forged = receiver.is_none() && self.channel.is_none();
+        let may_be_forged = receiver.is_none() && !self.is_authenticated();
         let record = first.and_then(|id| self.update_about(id));
         let record = if may_be_forged { record.and_then(for_stranger) } else { record };
         if let Some(record) = record {

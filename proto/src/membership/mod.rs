@@ -29,6 +29,7 @@ mod forget;
 mod full_table;
 mod gossip;
 mod heartbeat;
+pub(crate) mod identities;
 mod join_wave;
 mod key_queries;
 pub(crate) mod key_rotation;

@@ -328,7 +328,7 @@ impl Membership {
     /// session has proved this, and a host may have several addresses; without keys, only the
     /// advertised address counts.
     pub(crate) fn speaks_at(&self, id: MemberId, from: SocketAddr) -> bool {
-        self.channel.is_some() || self.ctx.members.get(id).is_some_and(|member| member.is_at(from))
+        self.is_authenticated() || self.ctx.members.get(id).is_some_and(|member| member.is_at(from))
     }
 
     /// Returns when any member other than `id` was last heard.

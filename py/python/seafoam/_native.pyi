@@ -1220,6 +1220,12 @@ class Node(Record):
     def is_healthy(self) -> bool:
         r"""Whether the node is ALIVE or SUSPECTED."""
     @property
+    def tls_identity(self) -> str | None:
+        r"""Identity in the certificate of the connection that has carried a group's message, request or
+        response. None for the nodes of other events and of the member table, and unless this node
+        has a certificate and no key.
+        """
+    @property
     def identity(self) -> tuple[str, int]:
         r"""Name and generation, which are equal in all snapshots of one process, and differ after a
         restart.

@@ -27,9 +27,9 @@ class Options(TypedDict, total=False):
     Environment: SEAFOAM_CLUSTER_NAME. Default: seafoam.
     """
     listen_ip: IPv4Address | IPv6Address | str | None
-    """IPv4 or IPv6 address to listen on. An address beyond loopback requires a key or `insecure`.
-    Default: `127.0.0.1`; `0.0.0.0` with a store as `arbiter`, or with seeds or voters on other
-    hosts.
+    """IPv4 or IPv6 address to listen on. An address beyond loopback requires a key, a certificate
+    or `insecure`. Default: `127.0.0.1`; `0.0.0.0` with a store as `arbiter`, or with seeds or
+    voters on other hosts.
 
     Environment: SEAFOAM_LISTEN_IP.
     """
@@ -76,9 +76,9 @@ class Options(TypedDict, total=False):
     """
     udp: bool | str | None
     """Use UDP where it passes, and TCP elsewhere. With `false`, this node uses only TCP, with keys
-    only TLS, and no multicast.
+    only TLS, and no multicast. Default: `true`, or `false` with a certificate.
 
-    Environment: SEAFOAM_UDP. Default: true.
+    Environment: SEAFOAM_UDP.
     """
     multicast_enabled: bool | str | None
     """Announce this node by multicast at start, and listen for announcements of others. Default:
@@ -186,8 +186,9 @@ class Options(TypedDict, total=False):
     last_will: bool | str | None
     """Let another member on this host report the exit of this process, so that its leadership and
     exclusive work move immediately. This node reports the exits of others too. Linux only.
+    Default: `true`, or `false` with a certificate and no key.
 
-    Environment: SEAFOAM_LAST_WILL. Default: true.
+    Environment: SEAFOAM_LAST_WILL.
     """
     last_will_awaits_children: bool | str | None
     """Report the exit of this process only when its child processes have exited too. They inherit a
@@ -308,8 +309,9 @@ class Options(TypedDict, total=False):
     Environment: SEAFOAM_ADMIN_ADDRESS.
     """
     admin_token_file: PathLike[str] | str | None
-    """File with the token that clients of the admin endpoint must send. Required beyond loopback.
-    Other users must not be able to read it (mode 0600). If root owns it, its group may.
+    """File with the token that gives full access to the admin endpoint. Beyond loopback, the
+    endpoint requires it, `metrics_token_file` or `tls_admins`. Other users must not be able to
+    read it (mode 0600). If root owns it, its group may.
 
     Environment: SEAFOAM_ADMIN_TOKEN_FILE.
     """
@@ -318,6 +320,43 @@ class Options(TypedDict, total=False):
     login, so the password can change without a restart.
 
     Environment: SEAFOAM_ARBITER_PASSWORD_FILE.
+    """
+    metrics_token_file: PathLike[str] | str | None
+    """File with a token that opens only `GET /metrics` of the admin endpoint, for a monitoring
+    system. It needs the same mode as `admin_token_file`.
+
+    Environment: SEAFOAM_METRICS_TOKEN_FILE.
+    """
+    tls_cert_file: PathLike[str] | str | None
+    """File with this node's certificate, followed by its intermediate ones. All traffic then uses
+    mutual TLS, and the node needs no key. Requires `tls_key_file`, `tls_ca_file`, `tls_members`
+    and `cluster_name`. The files are read again every second.
+
+    Environment: SEAFOAM_TLS_CERT_FILE.
+    """
+    tls_key_file: PathLike[str] | str | None
+    """File with the private key of `tls_cert_file`. Other users must not be able to read it (mode
+    0600). If root owns it, its group may.
+
+    Environment: SEAFOAM_TLS_KEY_FILE.
+    """
+    tls_ca_file: PathLike[str] | str | None
+    """File with the certificates of the authorities that sign those of members and administrators.
+
+    Environment: SEAFOAM_TLS_CA_FILE.
+    """
+    tls_members: Collection[str] | str | None
+    """The identities that may be members, or `file:PATH` for a file with one per line. The identity
+    of a certificate is its first URI, or else its first DNS name. `*` matches within one segment
+    or label.
+
+    Environment: SEAFOAM_TLS_MEMBERS.
+    """
+    tls_admins: Collection[str] | str | None
+    """The identities whose certificates give full access to the admin endpoint, in the form of
+    `tls_members`.
+
+    Environment: SEAFOAM_TLS_ADMINS.
     """
     logger: ClusterLogger | None
     """Receives the log lines of this cluster, those of the start included. By default,
@@ -373,3 +412,11 @@ class LiveSetters:
     def set_log_level(self, value: IntEnum | str) -> None:
         """Change `log_level` while the cluster runs."""
         self.set("log_level", value)
+
+    def set_tls_members(self, value: Collection[str] | str) -> None:
+        """Change `tls_members` while the cluster runs."""
+        self.set("tls_members", value)
+
+    def set_tls_admins(self, value: Collection[str] | str) -> None:
+        """Change `tls_admins` while the cluster runs."""
+        self.set("tls_admins", value)

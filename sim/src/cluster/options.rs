@@ -23,6 +23,7 @@ const DECIDED: &[(&str, &str)] = &[
     ("lighthouses", "say which nodes are lighthouses where the cluster is made"),
     ("state_dir", "ask for disks where the cluster is made"),
     ("keys_file", "give the keys themselves as keys"),
+    ("tls_cert_file", "there is no TLS in virtual time"),
 ];
 
 /// Options of a simulated [`Cluster`](super::Cluster).

@@ -134,7 +134,9 @@ impl Neighbours {
 /// Returns the sets of processes with which a node with these settings must share its store.
 fn audiences(settings: &Settings, keys: &KeyList) -> Vec<Audience> {
     if !keys.0.is_empty() {
-        return keys.0.iter().map(|key| Audience::Key(digest_of(key))).collect();
+        // Members that have only a certificate belong to the cluster too.
+        let keyless = settings.has_certificate().then_some(Audience::Key(0));
+        return keys.0.iter().map(|key| Audience::Key(digest_of(key))).chain(keyless).collect();
     }
     let user = || Audience::User(users::own_user());
     match (settings.is_given("cluster_name"), settings.cluster_name == DEFAULT_CLUSTER) {

@@ -62,8 +62,8 @@ pub(super) fn own_user() -> u64 {
 /// Returns `None` for a node that admits only its own user. It finds such a split when it looks for members.
 fn labels(settings: &Settings) -> Option<Labels> {
     let is_named = settings.is_given("cluster_name");
-    let key =
-        settings.keys.0.first().map(digest_of).or((settings.insecure && is_named).then_some(0))?;
+    let admits_others = (settings.insecure || settings.has_certificate()) && is_named;
+    let key = settings.keys.0.first().map(digest_of).or(admits_others.then_some(0))?;
     // A rotation changes the keys, so a cluster with a name is identified by that name alone.
     let key = if is_named { 0 } else { key };
     let cluster = hash::configuration([settings.cluster_name.as_str()]);

@@ -29,23 +29,30 @@ const GROWTH: usize = 16;
 /// Length from which on no more frames are decoded for one call of the engine.
 const DECODED_BYTES: usize = 64 << 10;
 
-/// The engine, for as long as it has the key of a connection.
+const WITHDRAWN: &str = "its key was removed, or its certificate is no longer valid";
+
+/// The engine, for as long as it accepts the key or the certificate of a connection.
 pub(super) struct Access<'a> {
     pub(super) shared: &'a Shared,
     pub(super) credential: Option<Arc<Credential>>,
 }
 
 impl Access<'_> {
-    /// Calls the engine. Fails if the key of the connection was removed, or the engine has
+    /// Returns the identity in the peer's certificate.
+    pub(super) fn identity(&self) -> Option<&Arc<str>> {
+        self.credential.as_ref()?.peer()?.identity()
+    }
+
+    /// Calls the engine. Fails if the credential of the connection is no longer accepted, or the engine has
     /// panicked.
     pub(super) fn feed<T>(&self, input: impl FnOnce(&mut Engine, Time) -> T) -> io::Result<T> {
         let outcome = self.shared.feed(|engine, now| {
             let is_installed = |credential: &Arc<Credential>| {
-                engine.ring().get(credential.key.id()) == Some(&credential.key)
+                credential.is_current(|key| engine.ring().get(key.id()) == Some(key))
             };
             self.credential.as_ref().is_none_or(is_installed).then(|| input(engine, now))
         });
-        outcome.flatten().ok_or_else(|| io::Error::other("its key was removed"))
+        outcome.flatten().ok_or_else(|| io::Error::other(WITHDRAWN))
     }
 
     /// Fails as [`feed`](Self::feed) does, without an input.
@@ -58,11 +65,13 @@ impl Access<'_> {
         input: impl FnOnce(&mut FramePath<'_>) -> T,
     ) -> io::Result<T> {
         let outcome = self.shared.feed_frames(|path| {
-            let has_key =
-                self.credential.as_ref().is_none_or(|credential| path.has_key(&credential.key));
+            let has_key = self
+                .credential
+                .as_ref()
+                .is_none_or(|credential| credential.is_current(|key| path.has_key(key)));
             has_key.then(|| input(path))
         });
-        outcome.flatten().ok_or_else(|| io::Error::other("its key was removed"))
+        outcome.flatten().ok_or_else(|| io::Error::other(WITHDRAWN))
     }
 
     /// Copies a single message from the read buffer into its event. Returns false if `bytes` need an [`Inflow`].

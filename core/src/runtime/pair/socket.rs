@@ -10,7 +10,7 @@ use std::time::Duration;
 
 use seafoam_os::NO_SIGPIPE;
 use socket2::SockRef;
-use tokio::io::{AsyncRead, AsyncWrite, Interest, ReadBuf};
+use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, Interest, ReadBuf};
 use tokio::net::TcpStream;
 
 use super::tls::{ENCRYPTED_BYTES, RECORD_BYTES, Reader, Tls};
@@ -131,6 +131,23 @@ impl Socket {
         let mut byte = [0];
         self.output.stream.peek(&mut byte).await?;
         Ok(byte)
+    }
+
+    /// Replaces the TLS of a connection whose peer has responded with `length` bytes instead of a handshake.
+    pub(super) async fn restart(&mut self, length: usize, tls: Tls) -> io::Result<Vec<u8>> {
+        let mut response = vec![0; length];
+        self.output.stream.read_exact(&mut response).await?;
+        self.tls = Some(tls);
+        self.receive(&mut [], &mut |_| Ok(())).map(|()| response)
+    }
+
+    /// Tells the peer why its certificate was rejected, if the kernel has capacity for that.
+    pub(super) fn send_alert(&mut self) {
+        if let Some(tls) = self.tls.as_mut().filter(|tls| tls.peer().is_some()) {
+            tls.take_alert(&mut self.output.unsent);
+            let _ =
+                SockRef::from(&self.output.stream).send_with_flags(&self.output.unsent, NO_SIGPIPE);
+        }
     }
 
     /// Handles bytes that were read from the stream.

@@ -133,7 +133,8 @@ impl<'a> Streams<'a> {
         let accepted = self.access.feed(|engine, now| {
             self.mailbox.note_use(now);
             let (token, response) = engine.accept_group_connection(now, request)?;
-            let route = self.register(engine, token);
+            let is_bound = engine.bind_group_connection(token, self.access.identity());
+            let route = is_bound.then(|| self.register(engine, token)).flatten();
             // The request names another process than the peer of this connection.
             if route.is_none() {
                 engine.group_disconnected(now, token);
@@ -154,7 +155,12 @@ impl<'a> Streams<'a> {
     fn on_accepted(&mut self, id: u32, response: Vec<u8>) -> io::Result<()> {
         let Some(&token) = self.tokens.get(&id) else { return Ok(()) };
         let response = Ok(response);
-        if !self.access.feed(|engine, now| engine.group_connected(now, token, &response))? {
+        // Only now has the peer confirmed its instance id. An earlier binding could name another process at its address.
+        let connect = |engine: &mut Engine, now| {
+            engine.bind_group_connection(token, self.access.identity())
+                && engine.group_connected(now, token, &response)
+        };
+        if !self.access.feed(connect)? {
             self.end(id);
         }
         self.opening.remove(&id);

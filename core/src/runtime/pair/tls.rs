@@ -8,11 +8,12 @@ use std::sync::Arc;
 use rustls::client::UnbufferedClientConnection;
 use rustls::server::UnbufferedServerConnection;
 use rustls::unbuffered::{ConnectionState, EncodeError, UnbufferedStatus};
-use rustls::{CipherSuite, CommonState};
+use rustls::{CipherSuite, CommonState, Error};
 use seafoam_proto::secure::Key;
 
-use super::credential::Credential;
+use super::credential::{Credential, PROTOCOL};
 use super::segment::violation;
+use crate::certificates::Peer;
 
 /// Maximum length of the plaintext of a record.
 pub(super) const RECORD_BYTES: usize = 16 << 10;
@@ -96,12 +97,41 @@ impl Tls {
         Ok(())
     }
 
-    pub(crate) fn key(&self) -> &Key {
-        &self.credential.key
+    pub(crate) fn is_current(&self, has_key: impl FnOnce(&Key) -> bool) -> bool {
+        self.credential.is_current(has_key)
+    }
+
+    pub(crate) fn peer(&self) -> Option<&Arc<Peer>> {
+        self.credential.peer()
+    }
+
+    /// Fails after a handshake with certificates, if the peer has not agreed on [`PROTOCOL`].
+    pub(super) fn check_protocol(&self) -> io::Result<()> {
+        if self.peer().is_some() && self.state().alpn_protocol() != Some(PROTOCOL) {
+            return Err(io::Error::new(ErrorKind::PermissionDenied, Error::NoApplicationProtocol));
+        }
+        Ok(())
+    }
+
+    /// Appends the alert with which rustls explains a failure to the peer.
+    pub(super) fn take_alert(&mut self, unsent: &mut Vec<u8>) {
+        // Without queued output, rustls would read on in the input that it has rejected, and panic because that is gone.
+        while self.state().wants_write() {
+            let taken = match &mut self.end {
+                End::Client(end) => step(end.process_tls_records(&mut []), unsent, &mut |_| Ok(())),
+                End::Server(end) => step(end.process_tls_records(&mut []), unsent, &mut |_| Ok(())),
+            };
+            if taken.is_err() {
+                break;
+            }
+        }
     }
 
     /// Appends the plaintext of received bytes to `plain`, after the handshake.
     pub(crate) fn decrypt_all(&mut self, received: &[u8], plain: &mut Vec<u8>) -> io::Result<()> {
+        if self.peer().is_some_and(|peer| peer.has_lapsed()) {
+            return Err(ErrorKind::ConnectionAborted.into());
+        }
         let mut input = [self.incomplete(), received].concat();
         self.decrypt(&mut input, &mut Vec::new(), &mut |bytes| io::Write::write_all(plain, bytes))
     }

@@ -8,7 +8,7 @@
 //!
 //! The receiver of a datagram sends a frame back within 0.5 s to show that the tunnel works; the frame is empty if it
 //! has nothing to send. A tunnel closes if that frame is missing for 2.5 s, after 30 s without use, when the node's
-//! address changes, and at its first use after its key was removed. Datagrams are dropped if their tunnel fails, or
+//! address changes, when its certificate lapses, and at its first use after its key was removed. Datagrams are dropped if their tunnel fails, or
 //! if 128 KiB wait for it.
 
 use std::future::poll_fn;
@@ -267,7 +267,10 @@ impl Tunnel<'_> {
                     })?;
                     counters.datagrams_received.one();
                     counters.bytes_received.add(body.len());
-                    self.access.feed(|engine, now| engine.handle_tunneled(now, from, body))?;
+                    let identity = self.access.identity();
+                    self.access.feed(|engine, now| {
+                        engine.handle_tunneled_from(now, from, identity, body);
+                    })?;
                 }
             }
         }
@@ -286,6 +289,9 @@ impl Tunnel<'_> {
         let max_ticks = if is_waiting { SILENT_TICKS } else { IDLE_TICKS };
         if self.silent_ticks >= max_ticks {
             return Err(io::ErrorKind::TimedOut.into());
+        }
+        if self.socket.tls.as_ref().is_some_and(|tls| !tls.is_current(|_| true)) {
+            return Err(io::Error::other("its certificate is no longer valid"));
         }
         if self.own != self.access.shared.advertised() {
             return Err(io::Error::other("an address has changed"));

@@ -17,7 +17,7 @@ pub(crate) enum Command {
     Close(u64),
     /// A new stream or an accepted connection waits.
     Collect,
-    /// A key was removed.
+    /// A key was removed, or a certificate is no longer valid.
     CheckKey,
     /// The process needs the file descriptor.
     Release,

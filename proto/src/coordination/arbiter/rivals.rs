@@ -37,7 +37,7 @@ struct ForeignWrite {
 /// What this node knows about clusters with other keys that use the same record.
 #[derive(Default)]
 pub(super) struct Rivals {
-    /// Ids of the keys of this node.
+    /// Ids of the keys of this node, and of the authorities that it trusts.
     pub(super) keys: Vec<u16>,
     /// Whether the record has shown that this node's cluster has precedence.
     is_established: bool,

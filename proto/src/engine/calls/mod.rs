@@ -14,6 +14,7 @@ pub(crate) mod failures;
 pub(crate) mod functions;
 mod groups;
 mod holds;
+mod identities;
 mod machine;
 mod maps;
 pub(crate) mod members;

@@ -4,6 +4,7 @@
 use std::collections::BTreeMap;
 use std::sync::{Arc, LazyLock};
 
+use crate::api::node::IDENTITY_TAG;
 use crate::membership::roles::Tag;
 use crate::wire::fields::{Reader, Sink};
 
@@ -36,6 +37,8 @@ impl Tags {
     pub(crate) fn of(bytes: Option<&Arc<[u8]>>) -> Self {
         let decoded = bytes.and_then(|bytes| Some((Arc::clone(bytes), decode(bytes)?)));
         decoded.map_or_else(Self::default, |(bytes, mut map)| {
+            // Only this node may state which identity it has verified.
+            map.remove(IDENTITY_TAG);
             let groups = Tag::parse(&map.remove("").unwrap_or_default());
             Self(Some(Arc::new(EncodedTags { bytes, map: Arc::new(map), groups })))
         })

@@ -85,6 +85,10 @@ impl Messaging {
     ) {
         let ForeignMessage { from, sender, message, payload, .. } = *incoming;
         let Some(id) = sender.filter(|id| membership.speaks_at(*id, from)) else { return };
+        if !membership.ctx.identities.bind_to_tunnel(&membership.ctx.members, id) {
+            membership.ctx.stats.dropped_forged += 1;
+            return;
+        }
         let me = membership.ctx.short_id();
         let handled = if let Message::GroupCopy { to, epoch, acknowledged, .. } = *message
             && to == me

@@ -57,7 +57,13 @@ final class Manifest {
           new Settings.Key("profile", Settings.Shape.WORD),
           new Settings.Key("admin_address", Settings.Shape.TEXT),
           new Settings.Key("admin_token_file", Settings.Shape.TEXT),
-          new Settings.Key("arbiter_password_file", Settings.Shape.TEXT));
+          new Settings.Key("arbiter_password_file", Settings.Shape.TEXT),
+          new Settings.Key("metrics_token_file", Settings.Shape.TEXT),
+          new Settings.Key("tls_cert_file", Settings.Shape.TEXT),
+          new Settings.Key("tls_key_file", Settings.Shape.TEXT),
+          new Settings.Key("tls_ca_file", Settings.Shape.TEXT),
+          new Settings.Key("tls_members", Settings.Shape.LIST),
+          new Settings.Key("tls_admins", Settings.Shape.LIST));
 
   static final List<ClusterMetrics.Statistic> STATISTICS =
       List.of(
@@ -173,7 +179,10 @@ final class Manifest {
           new ClusterMetrics.Statistic("requests_within_60s", true, "Successful requests that took at most 60 s."),
           new ClusterMetrics.Statistic("requests_received", true, "Requests that this node has received in groups."),
           new ClusterMetrics.Statistic("requests_abandoned", true, "Received requests whose caller gave up or was gone before the response."),
-          new ClusterMetrics.Statistic("requests_open", false, "Received requests whose caller waits, or whose handler has not ended."));
+          new ClusterMetrics.Statistic("requests_open", false, "Received requests whose caller waits, or whose handler has not ended."),
+          new ClusterMetrics.Statistic("certificate_expiry_timestamp_seconds", false, "When this node's certificate or one of its issuers expires, in seconds since the epoch. 0 without a certificate."),
+          new ClusterMetrics.Statistic("certificate_files_failing", false, "1 while the files of certificates or identities cannot be applied, or do not admit this node, otherwise 0."),
+          new ClusterMetrics.Statistic("certificate_failures", true, "Connections that failed because either end rejected the other's certificate, or had none."));
 
   private Manifest() {}
 }
