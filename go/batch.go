@@ -268,9 +268,15 @@ func (f *flat) nodeLike(record *flatNode, like *Node) *Node {
 		node.Tags = readTags(f.all[record.tags.at : record.tags.at+record.tags.length])
 	}
 	// The metadata follows the tags, and reservedEnd contains its length.
-	if length := binary.NativeEndian.Uint32(record.reservedEnd[:]); length > 0 {
-		meta := record.tags.at + record.tags.length
-		node.Meta = bytes.Clone(f.all[meta : meta+length])
+	meta := record.tags.at + record.tags.length
+	metaEnd := meta + binary.NativeEndian.Uint32(record.reservedEnd[:])
+	if metaEnd > meta {
+		node.Meta = bytes.Clone(f.all[meta:metaEnd])
+	}
+	// The identity follows the metadata, and reserved contains its length.
+	if record.reserved > 0 {
+		identity := flatBytes{at: metaEnd, length: uint32(record.reserved)}
+		node.TLSIdentity = shared(f.lent(identity), like.TLSIdentity)
 	}
 	plain := node.Tags == nil && like.Tags == nil && node.Meta == nil && like.Meta == nil
 	if plain && node.equal(like) {
@@ -286,7 +292,8 @@ func (n *Node) equal(other *Node) bool {
 		n.Status == other.Status && n.StatusSource == other.StatusSource && n.Rank == other.Rank &&
 		n.IsLighthouse == other.IsLighthouse && n.Datacenter == other.Datacenter &&
 		n.Generation == other.Generation && n.Incarnation == other.Incarnation &&
-		n.PingMillis == other.PingMillis && n.EmitCounter == other.EmitCounter
+		n.PingMillis == other.PingMillis && n.EmitCounter == other.EmitCounter &&
+		n.TLSIdentity == other.TLSIdentity
 }
 
 // shared returns the one of others that equals lent, or a copy of lent if there is none.

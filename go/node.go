@@ -49,6 +49,10 @@ type Node struct {
 	Tags map[string]string
 	// Meta is the metadata that the node publishes, or nil if it has none.
 	Meta []byte
+	// TLSIdentity is the identity in the certificate of the connection that has carried a group's
+	// message, request or response. It is empty for the nodes of other events and of the member table,
+	// and unless this node has a certificate and no key.
+	TLSIdentity string
 }
 
 // IsHealthy reports whether the node is alive or suspected.

@@ -239,7 +239,8 @@ func sameFields(t *testing.T, made reflect.Type, rows []named) {
 	type field struct{ name, shape string }
 	var fields []field
 	for _, each := range reflect.VisibleFields(made) {
-		if !each.Anonymous && each.IsExported() {
+		// The identity is a method in Rust, and so no field of the manifest.
+		if !each.Anonymous && each.IsExported() && each.Name != "TLSIdentity" {
 			fields = append(fields, field{each.Name, each.Type.String()})
 		}
 	}

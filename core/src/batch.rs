@@ -119,7 +119,7 @@ impl Size {
     /// The size of a batch that contains this node too.
     #[must_use]
     pub fn with_node(self, node: &Arc<Node>) -> Self {
-        // The entry with the metadata counts too. It is longer than the metadata itself.
+        // The entries with the metadata and the identity count too. Each is longer than its content.
         let tags = node.tags.iter().map(|(name, value)| 8 + name.len() + value.len());
         let texts = node.name.len() + node.address.len() + node.status_source.len();
         let bytes = self.bytes + NODE_BYTES + texts + tags.sum::<usize>();
@@ -262,6 +262,7 @@ fn write_node(out: &mut Writer<'_>, at: usize, node: &Node) {
     };
     let tags = out.since(tags_at);
     let meta = out.append(&node.meta()); // directly after the tags
+    let identity = out.append(node.tls_identity().unwrap_or_default().as_bytes());
     record!(
         out.record(at, NODE_BYTES),
         node.generation,
@@ -284,7 +285,7 @@ fn write_node(out: &mut Writer<'_>, at: usize, node: &Node) {
         node.datacenter,
         u8::from(node.is_lighthouse),
         ip_length,
-        0_u8,
+        identity.length as u8, // at most `IDENTITY_BYTES`; it follows the metadata
         u128::from_ne_bytes(ip),
         meta.length,
     );

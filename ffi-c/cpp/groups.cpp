@@ -1,4 +1,5 @@
 // Groups: messages of any size, requests with answers, shared state and shared work.
+#include <filesystem>
 #include <future>
 #include <thread>
 
@@ -187,7 +188,30 @@ static void a_jthread_stops_serve_and_bytes_are_payloads() {
   CHECK(a.request("b", std::span(bytes).first(1), check::deadline) == "o");
 }
 
+static void the_sender_has_its_verified_identity() {
+  const auto files = std::filesystem::temp_directory_path() / group_name("tls");
+  const std::string certificate = files / "crt", key = files / "key";
+  std::filesystem::create_directory(files);
+  const std::string command = "openssl req -x509 -config /dev/null -noenc -newkey ed25519 -subj "
+                              "/CN=a -addext subjectAltName=DNS:shop.example 2>/dev/null -keyout ";
+  CHECK(std::system((command + key + " -out " + certificate).c_str()) == 0);
+  Config own = config("tls", "a");
+  own.tls_cert_file(certificate).tls_key_file(key).tls_ca_file(certificate);
+  own.set("tls_members", "shop.example");
+  const Cluster cluster(own);
+  const Group group = cluster.group("chat");
+  const auto who = [](const seafoam::Request& request) {
+    return std::string(request.sender().tls_identity().value_or("nobody"));
+  };
+  const std::jthread server(
+      [&](const std::stop_token& stop) { group.serve({.any_request = who}, stop); });
+  CHECK(group.request("a", "who", check::deadline) == "shop.example");
+  CHECK(!cluster.local_node().tls_identity());
+  std::filesystem::remove_all(files);
+}
+
 int main() {
+  RUN(the_sender_has_its_verified_identity);
   RUN(a_jthread_stops_serve_and_bytes_are_payloads);
   RUN(a_loop_over_parts_ends_only_if_the_response_is_complete);
   RUN(serve_calls_the_handlers_of_subjects_and_presence);

@@ -114,7 +114,7 @@ GROUP_EXTRA = {
 }
 JOB_EXTRA = {"on_leadership"}
 PROCESS_EXTRA = {"version_number", "flush_log"}
-NODE_EXTRA = {"is_healthy", "tag", "raw"}
+NODE_EXTRA = {"is_healthy", "tag", "tls_identity", "raw"}
 EVENT_EXTRA = {"kind", "as", "raw"}
 
 

@@ -108,6 +108,15 @@ public:
     return bytes == nullptr ? std::string_view() : std::string_view(bytes, length);
   }
   std::string meta() const&& { return std::string(meta()); }
+  /// Returns the identity in the certificate of the connection that has carried a group's message,
+  /// request or response. Other nodes have none, and neither has any while this node has a key.
+  std::optional<std::string_view> tls_identity() const& noexcept {
+    const char* value = seafoam_node_tls_identity(raw());
+    return value == nullptr ? std::nullopt : std::optional<std::string_view>(value);
+  }
+  std::optional<std::string> tls_identity() const&& {
+    return std::optional<std::string>(tls_identity());
+  }
 
   /// Returns the borrowed handle for functions of the C library, or null after a move.
   const seafoam_node* raw() const noexcept { return handle_ ? handle_.get() : listed_.get(); }

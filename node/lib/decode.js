@@ -39,6 +39,7 @@ const {
   NODE_PING_MILLIS,
   NODE_PORT,
   NODE_RANK,
+  NODE_RESERVED,
   NODE_RESERVED_END,
   NODE_STATUS,
   NODE_STATUS_SOURCE,
@@ -365,7 +366,12 @@ function isSameNode(batch, at, last) {
     const lastText = last.batch.start + last.batch.u32(last.at + field + BYTES_AT)
     if (!block.isEqual(batch.start + batch.u32(at + field + BYTES_AT), lastText, length)) return false
   }
-  return true
+  const identity = batch.start + identityAt(batch, at)
+  return block.isEqual(
+    identity,
+    last.batch.start + identityAt(last.batch, last.at),
+    batch.u8(at + NODE_RESERVED),
+  )
 }
 
 function readNode(batch, at) {
@@ -388,6 +394,7 @@ function readNode(batch, at) {
     statusSource: batch.text(at + NODE_STATUS_SOURCE),
     tags: readTags(batch, at + NODE_TAGS),
     meta: readMeta(batch, at),
+    tlsIdentity: readTlsIdentity(batch, at),
     isHealthy: status === 'alive' || status === 'suspected',
   }
   return Object.freeze(node)
@@ -423,8 +430,19 @@ function readTags(batch, at) {
 function readMeta(batch, at) {
   const length = batch.u32(at + NODE_RESERVED_END)
   if (length === 0) return NO_META
-  const start = batch.u32(at + NODE_TAGS + BYTES_AT) + batch.u32(at + NODE_TAGS + BYTES_LENGTH)
-  return Buffer.from(batch.slice(start, length))
+  return Buffer.from(batch.slice(tagsEnd(batch, at), length))
+}
+
+const tagsEnd = (batch, at) => batch.u32(at + NODE_TAGS + BYTES_AT) + batch.u32(at + NODE_TAGS + BYTES_LENGTH)
+
+/** The identity follows the metadata. `reserved` contains its length. */
+const identityAt = (batch, at) => tagsEnd(batch, at) + batch.u32(at + NODE_RESERVED_END)
+
+function readTlsIdentity(batch, at) {
+  const length = batch.u8(at + NODE_RESERVED)
+  if (length === 0) return null
+  const start = identityAt(batch, at)
+  return batch.utf8(start, start + length)
 }
 
 /** Returns all nodes of a batch without events. */

@@ -91,6 +91,7 @@ function copy(node, ageMillis, meta) {
     statusSource: node.statusSource,
     tags: node.tags,
     meta,
+    tlsIdentity: node.tlsIdentity,
     isHealthy: node.isHealthy,
   })
 }

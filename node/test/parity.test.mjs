@@ -33,7 +33,11 @@ const namesOf = (rows) => rows.map((row) => camel(row.name))
 /** The fields of each snapshot. What is a method of a node in other languages is a field here. */
 const snapshots = {
   ...manifest,
-  node_fields: [...manifest.node_fields, { name: 'is_healthy', shape: 'bool' }],
+  node_fields: [
+    ...manifest.node_fields,
+    { name: 'tls_identity', shape: 'text or none' },
+    { name: 'is_healthy', shape: 'bool' },
+  ],
 }
 
 const sorted = (names) => [...names].sort()

@@ -55,6 +55,12 @@ export interface Node {
   readonly tags: Readonly<Record<string, string>>
   /** Metadata that the node publishes. Empty if it has none. */
   readonly meta: Buffer
+  /**
+   * Identity in the certificate of the connection that has carried a group's message, request or
+   * response. Null for the nodes of other events and of the member table, and unless this node has a
+   * certificate and no key.
+   */
+  readonly tlsIdentity: string | null
   /** Whether the node is alive or suspected, as those of `healthyNodes` are. */
   readonly isHealthy: boolean
 }

@@ -47,7 +47,7 @@ pub(super) fn render(cluster: &Cluster, records: &Records, names: &Names) -> Res
     let mut text = String::with_capacity(16 << 10);
     if matches!(names, Names::Pseudonyms(_)) {
         text.push_str(
-            "# Labels have pseudonyms. Names need a token, such as that of admin_token_file.\n",
+            "# Labels have pseudonyms. Names need a token, such as that of metrics_token_file.\n",
         );
     }
     let labels = [
@@ -88,7 +88,7 @@ pub(super) fn render(cluster: &Cluster, records: &Records, names: &Names) -> Res
 /// Renders the statistics that another user may read from a node without a key.
 pub(super) fn render_unlabelled(cluster: &Cluster) -> Result<String> {
     let mut text =
-        "# Metrics with labels need the user of the node, or admin_token_file.\n".to_owned();
+        "# Metrics with labels need the user of the node, or metrics_token_file.\n".to_owned();
     put_unlabelled(&mut text, cluster)?;
     Ok(text)
 }

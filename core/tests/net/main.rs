@@ -12,6 +12,7 @@ mod blocked_disk;
 mod by_hand;
 mod caches;
 mod callbacks;
+mod certificates;
 mod checks;
 mod ciphers;
 mod cluster_log;

@@ -22,6 +22,13 @@ _METHODS = {
     "Node": (
         ("Returns a copy of the metadata.", "byte[] meta", "meta.clone()"),
         (
+            "Returns the identity in the certificate of the connection that has carried a group's "
+            "message, request or response. It is empty for the nodes of other events and of the "
+            "member table, and unless this node has a certificate and no key.",
+            "Optional<String> tlsIdentity",
+            "SortedCopy.tlsIdentityOf(tags)",
+        ),
+        (
             "Returns whether the node is alive or suspected.",
             "boolean isHealthy",
             "status == NodeStatus.ALIVE || status == NodeStatus.SUSPECTED",

@@ -20,7 +20,7 @@ pub(crate) fn ask_self(
     content: Content<'_>,
     call: RequestCall,
 ) -> Result<()> {
-    let sender = io.ctx.node(SELF).ok_or_else(left)?;
+    let sender = io.ctx.sender(SELF).ok_or_else(left)?;
     if group.is_closed() {
         return Err(Refusal::LEAVING.error(&sender.name));
     }
@@ -51,7 +51,7 @@ pub(crate) fn ask_self(
 
 /// Completes a request of this node with the application's reply.
 pub(super) fn respond(io: &mut GroupIo<'_>, ticket: Ticket, reply: Reply<'_>) {
-    if let Some(node) = io.ctx.node(SELF) {
+    if let Some(node) = io.ctx.sender(SELF) {
         io.calls.answer(io.ctx, io.now, ticket, (SELF, &node), reply);
     }
 }

@@ -77,7 +77,7 @@ fn send_parts(groups: &mut Groups, env: Env<'_>, id: u64, parts: &[Arc<[u8]>]) -
         channel.sent_bytes += parts.iter().map(|part| part.len() as u64).sum::<u64>();
         return Ok(channel.receiving.streams.credit(number, terms));
     }
-    if let Some(node) = io.ctx.node(SELF) {
+    if let Some(node) = io.ctx.sender(SELF) {
         parts
             .iter()
             .for_each(|part| io.calls.add_part(io.ctx, Ticket(number), &node, part.clone()));

@@ -217,6 +217,10 @@ final class Batch {
   private Node readNode(int at) {
     // The metadata follows the tags, and reserved_end contains its length.
     var tagsEnd = start(at + Layout.NODE_TAGS) + length(at + Layout.NODE_TAGS);
+    var metaLength = integer(at + Layout.NODE_RESERVED_END);
+    // The identity follows the metadata, and reserved contains its length.
+    var identityLength = Byte.toUnsignedInt(memory.get(at + Layout.NODE_RESERVED));
+    var identity = identityLength == 0 ? null : utf8(copy(tagsEnd + metaLength, identityLength));
     return new Node(
         string(at + Layout.NODE_NAME),
         string(at + Layout.NODE_ADDRESS),
@@ -233,8 +237,8 @@ final class Batch {
         memory.getLong(at + Layout.NODE_TIMESTAMP_MILLIS),
         Short.toUnsignedInt(memory.getShort(at + Layout.NODE_EMIT_COUNTER)),
         string(at + Layout.NODE_STATUS_SOURCE),
-        tags(start(at + Layout.NODE_TAGS), tagsEnd),
-        copy(tagsEnd, integer(at + Layout.NODE_RESERVED_END)));
+        SortedCopy.ofTags(tags(start(at + Layout.NODE_TAGS), tagsEnd), identity),
+        copy(tagsEnd, metaLength));
   }
 
   private static Optional<InetAddress> ip(byte[] bytes) {

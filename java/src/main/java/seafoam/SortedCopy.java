@@ -5,6 +5,7 @@ import java.io.Serializable;
 import java.util.AbstractMap;
 import java.util.Collections;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
 
@@ -14,15 +15,28 @@ final class SortedCopy<K, V> extends AbstractMap<K, V> implements Serializable {
 
   private final TreeMap<K, V> entries;
 
-  private SortedCopy(Map<K, V> entries) {
+  /** The tags of a node carry its identity, because a further component would break patterns. */
+  private final String tlsIdentity;
+
+  private SortedCopy(Map<K, V> entries, String tlsIdentity) {
     this.entries = new TreeMap<>(entries);
+    this.tlsIdentity = tlsIdentity;
+  }
+
+  static Map<String, String> ofTags(Map<String, String> tags, String tlsIdentity) {
+    return new SortedCopy<>(tags, tlsIdentity);
+  }
+
+  static Optional<String> tlsIdentityOf(Map<String, String> tags) {
+    return Optional.ofNullable(tags instanceof SortedCopy<?, ?> copy ? copy.tlsIdentity : null);
   }
 
   static <K, V> Map<K, V> of(Map<K, V> entries) {
-    if (entries.isEmpty()) {
-      return Collections.emptyMap(); // most messages have no headers
+    if (entries instanceof SortedCopy) {
+      return entries;
     }
-    return entries instanceof SortedCopy ? entries : new SortedCopy<>(entries);
+    // Most messages have no headers.
+    return entries.isEmpty() ? Collections.emptyMap() : new SortedCopy<>(entries, null);
   }
 
   @Override
