@@ -24,7 +24,16 @@ from pathlib import Path
 from harness import StuckError
 from rig import netns
 from rig.production.conditions import DATABASES, DECIDERS, Conditions
-from rig.production.faults import FAULTS, crowd, dropped_keys, possible, resign, schedule
+from rig.production.faults import (
+    FAULTS,
+    crowd,
+    dropped_keys,
+    last_will,
+    new_key,
+    possible,
+    resign,
+    schedule,
+)
 from rig.production.history import Breakdown
 from rig.production.replicas import COORDINATION, MAP_USER
 from rig.production.site import Site, missing
@@ -114,6 +123,7 @@ def _options() -> argparse.Namespace:
     )
     parser.add_argument("--lease", type=float, help="seconds, instead of the default leases")
     parser.add_argument("--without-peers", action="store_true", help="reach only the arbiter")
+    parser.add_argument("--certificates", action="store_true", help="instead of a key")
     parser.add_argument("--output", type=Path, default=TOP / "build" / "rig", help="for the logs")
     parser.add_argument("--map", action="store_true", help="call a shared map instead (needs Go)")
     options = parser.parse_args()
@@ -122,6 +132,8 @@ def _options() -> argparse.Namespace:
     omitted = [resign, dropped_keys, crowd] if options.map else []
     if options.lease:
         omitted.append(crowd)  # with short leases, it overloads a small machine
+    if options.certificates:
+        omitted += [new_key, last_will]  # both need a key
     options.only = options.only or [fault.__name__ for fault in FAULTS if fault not in omitted]
     for decider in options.deciders:
         if not possible(decider, options.only):
@@ -139,6 +151,7 @@ def main() -> int:
             print(f"SKIP: {lack}")
         else:
             conditions = Conditions.of(decider, seed, options.lease)
+            conditions = replace(conditions, has_certificates=options.certificates)
             rigs.append(replace(conditions, has_peers=not options.without_peers))
     passed = 0
     if rigs:

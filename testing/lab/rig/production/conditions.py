@@ -32,6 +32,7 @@ class Conditions:
     round_trip_ms: int
     lease_s: float
     has_peers: bool = True
+    has_certificates: bool = False
 
     @classmethod
     def of(cls, decider: str, seed: int, lease_s: float | None = None) -> Conditions:

@@ -11,6 +11,7 @@ from collections.abc import Callable, Iterator
 from functools import partial
 from pathlib import Path
 
+from certificates import Authority
 from harness import LONG_S, StuckError, until
 from rig import netns
 from rig.production.application import Application
@@ -27,6 +28,7 @@ VOTERS = HOSTS[:3]
 STORE, CLIENT = "store", "client"
 THREAD_STOP_S = 5.0
 LISTED_COPIES = 3
+RENEWAL_S, CERTIFICATE_LIFETIME_S = 2, 10
 
 
 def missing(decider: str) -> str | None:
@@ -81,6 +83,11 @@ class Site:
             self.network.up([*self._vacant, CLIENT])
             self.store_link = self.network.add_distant(STORE, self.conditions.round_trip_ms / 1000)
             stack.enter_context(self.network.entered(STORE))
+            if self.conditions.has_certificates:
+                authority = Authority(self.directory / "certificates")
+                renewing = authority.renewing("shop/a", RENEWAL_S, CERTIFICATE_LIFETIME_S)
+                self.variables |= stack.enter_context(renewing)
+                del self.variables["SEAFOAM_KEYS"]
             if self.has_voters:
                 self._open_voters()
             elif self.is_one_machine:
