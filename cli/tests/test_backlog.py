@@ -106,7 +106,9 @@ def test_the_number_of_series_is_bounded(shop: Shop) -> None:
     assert (len(groups), len(labels), labels[-1]) == (150, 101, "unread_bytes{group=(others)}")
 
 
-def test_the_command_sends_and_prints_headers(shop: Shop) -> None:
+def test_the_command_sends_and_prints_headers(shop: Shop, caplog: pytest.LogCaptureFixture) -> None:
+    caplog.set_level("INFO")
+
     def echo(request: blocking.Request) -> str:
         request.set_response_headers(request.headers)
         return request.subject or ""
@@ -118,5 +120,7 @@ def test_the_command_sends_and_prints_headers(shop: Shop) -> None:
     [answer] = json.loads(shop.ask(*words, "--subject=room.1"))
     assert (answer["text"], answer["headers"]) == ("room.1", {"a": "1=2", "b": ""})
     assert json.loads(shop.ask(*words, "--subject=hall")) == []
+    until("the log", lambda: "subject=" in caplog.text)
+    assert "1=2" not in caplog.text
     code, _, errors = run("--admin", shop.endpoints["front"], "publish", "chat", "x", "--header=a")
     assert (code, "NAME=VALUE" in errors) == (2, True), errors

@@ -63,7 +63,8 @@ fn details(route: &Route, asked: &Asked) -> String {
         _ if !asked.segment.is_empty() => add("name", &asked.segment),
         _ => {}
     }
-    for (name, _) in route.parameters {
+    // A header belongs to the payload, and can have a credential.
+    for (name, _) in route.parameters.iter().filter(|(name, _)| *name != "header") {
         asked.query.get(name).into_iter().for_each(|value| add(name, value));
     }
     text
