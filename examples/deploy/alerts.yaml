@@ -110,6 +110,12 @@ groups:
         expr: time() - max by (job, task) (seafoam_task_last_start_timestamp_seconds) > 26 * 3600
         annotations:
           summary: "the task {{ $labels.task }} has not started for {{ $value | humanizeDuration }}"
+      - alert: SeafoamCertificateFailing
+        expr: seafoam_certificate_files_failing > 0
+        for: 2m
+        annotations:
+          summary: "{{ $labels.instance }} cannot use its certificate, its authorities or a list of identities"
+          description: "The log names the file and the cause."
       - alert: SeafoamNameConflict
         expr: increase(seafoam_conflicts_total[10m]) > 0
         annotations:

@@ -45,6 +45,7 @@ FAULTS = {
     "LockHeldLong": ("lock_age_seconds", "3000+60x15"),
     "TaskFailing": ("task_last_failure_timestamp_seconds", "900x15"),
     "TaskNotRunning": ("task_last_start_timestamp_seconds", "-100000x15"),
+    "CertificateFailing": ("certificate_files_failing", "1x15"),
     "NameConflict": ("conflicts_total", "0 1x14"),
     "WrongConfiguration": ("dropped_sealed_total", "0+60x15"),
     "ForgedPackets": ("dropped_forged_total", "0 1x14"),
