@@ -76,7 +76,7 @@ func (g *Group) RequestSubject(ctx context.Context, subject string, payload []by
 }
 
 // RequestSubjectEvent sends a request as [Group.RequestSubject] does, and returns the whole
-// AnswerEvent with its member and headers.
+// AnswerEvent.
 //
 // Errors: the same as [Group.RequestSubject].
 func (g *Group) RequestSubjectEvent(ctx context.Context, subject string, payload []byte) (*AnswerEvent, error) {

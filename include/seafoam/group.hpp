@@ -350,8 +350,7 @@ public:
     return *request_subject_event(subject, bytes, timeout).bytes();
   }
 
-  /// Sends a request as `request_subject` does, and returns the whole `answer` event with its
-  /// member and headers.
+  /// Sends a request as `request_subject` does, and returns the whole `answer` event.
   ///
   /// Throws the same as `request_subject`.
   Event request_subject_event(std::string_view subject, const Message& bytes,

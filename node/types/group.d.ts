@@ -399,8 +399,7 @@ export interface Group {
    */
   requestSubject(subject: string, payload: string | Uint8Array, options?: SendOptions): Promise<Buffer>
   /**
-   * Sends a request as `requestSubject` does, and returns the whole `answer` event with its member
-   * and headers.
+   * Sends a request as `requestSubject` does, and returns the whole `answer` event.
    *
    * @throws {SeafoamError} the same as `requestSubject`.
    */

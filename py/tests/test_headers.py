@@ -3,7 +3,6 @@
 import asyncio
 import pickle
 import threading
-from typing import Any
 
 import pytest
 import seafoam
@@ -30,7 +29,7 @@ def test_headers_have_a_limit_of_their_own() -> None:
 @pytest.mark.parametrize(
     "headers", [{"": "1"}, {"é": "1"}, {"a" * 256: "1"}, {"a": "secret\0"}, {"a": b"secret"}, "a"]
 )
-def test_a_wrong_header_sends_nothing_and_shows_no_value(headers: Any) -> None:
+def test_a_wrong_header_sends_nothing_and_shows_no_value(headers: object) -> None:
     with blocking_groups(2, "chat") as (one, other):
         with pytest.raises(seafoam.SeafoamError, match="rejected") as caught:
             one.post("wrong", headers=headers)

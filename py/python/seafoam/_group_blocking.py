@@ -384,8 +384,7 @@ class Group(GroupCalls):
         *,
         headers: Headers | None = None,
     ) -> AnswerEvent:
-        """Send a request as `request_subject` does, and return the whole AnswerEvent with its member
-        and headers.
+        """Send a request as `request_subject` does, and return the whole AnswerEvent.
 
         `timeout` is in seconds; None waits without a limit.
 

@@ -625,8 +625,7 @@ public final class Group implements AutoCloseable {
   }
 
   /**
-   * Sends a request as {@link #requestSubject} does, and returns the whole {@link AnswerEvent} with
-   * its member and headers.
+   * Sends a request as {@link #requestSubject} does, and returns the whole {@link AnswerEvent}.
    *
    * @throws SeafoamException the same as {@link #requestSubject}.
    */
