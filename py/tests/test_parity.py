@@ -58,7 +58,11 @@ MORE_ARGUMENTS = {
     "map": {"max_bytes", "evict", "copy", "lease", "timeout"},
     "run_as_leader": {"job", "progress_timeout"},
 }
-MORE_GROUP_ARGUMENTS = {"publish": {"to", "subject"}, "post": {"to", "subject"}}
+MORE_GROUP_ARGUMENTS = {
+    **{name: {"to", "subject", "headers"} for name in ("publish", "post")},
+    **{name: {"headers"} for name in ("send", "request", "request_subject", "stream", "reply")},
+    "ask": {"subject", "headers"},
+}
 
 
 def fields(rows: list[dict[str, str]]) -> tuple[str, ...]:

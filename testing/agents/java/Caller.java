@@ -1,6 +1,6 @@
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
-import seafoam.Cluster;
+import seafoam.Seafoam;
 import seafoam.SeafoamException;
 
 /** The role {@code caller}. */
@@ -11,7 +11,7 @@ final class Caller {
 
   static void run(String name, String call, String text) throws InterruptedException {
     var payload = text.getBytes(StandardCharsets.UTF_8);
-    var cluster = Cluster.start();
+    var cluster = Seafoam.start();
     var group = cluster.group(name);
     try {
       group.ready(2);

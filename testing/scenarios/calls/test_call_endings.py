@@ -19,7 +19,8 @@ from harness import Process, clean_environment, until
 from rig import agents
 from rig.relay import Relay
 
-LANGUAGES = ("python-asyncio", "python-threads", "node", "c", "cpp", "go", "java", "rust")
+# Two languages share a callee, because the faults mostly take time, and more nodes overload the relay.
+PAIRS = (("python-asyncio", "c"), ("python-threads", "cpp"), ("node", "rust"), ("go", "java"))
 # With `drip`, the fault follows the first part.
 CALLS = (("request", "hold"), ("ask", "hold"), ("stream", "hold"), ("stream", "drip"))
 OK, GONE = "end ok", "end timeout 1"
@@ -107,15 +108,16 @@ class Table:
 
 
 @pytest.mark.parametrize("fault", ENDS)
-def test_each_call_ends_once(fault):
-    languages = [it for it in LANGUAGES if not agents.missing_tool(it)]
+@pytest.mark.parametrize("pair", PAIRS, ids="+".join)
+def test_each_call_ends_once(pair, fault):
+    languages = [it for it in pair if not agents.missing_tool(it)]
     assert agents.build(*languages)
     with contextlib.ExitStack() as stack:
         table = Table(stack, languages)
         table.await_requests()
         assert not any(map(table.ends, table.cells))
         table.suffer(fault)
-        until("the end of each call", lambda: all(map(table.ends, table.cells)), 120)
+        until("the end of each call", lambda: all(map(table.ends, table.cells)))
         for name, (_, call, payload) in table.cells.items():
             lines = table.lines[name]
             [end] = table.ends(name)
