@@ -100,6 +100,17 @@ def test_another_node_names_each_cause_until_it_has_ended(shop: Shop) -> None:
     assert sent["request_duration_seconds_sum{group=prices}"] >= 5
 
 
+def test_the_rest_of_a_batch_counts_as_unread(shop: Shop) -> None:
+    orders, slow = shop.pair("slow", "orders")
+    for _ in range(70):
+        orders.publish("tea")
+    events = slow.events()
+    assert [str(next(events).kind) for _ in range(2)] == ["member", "message"]
+    until("the report", lambda: "slow is behind in the group orders" in shop.ask("status"))
+    threading.Thread(target=lambda: list(events), daemon=True).start()
+    until("its end", lambda: shop.ask("status").startswith("ok"))
+
+
 def test_the_number_of_series_is_bounded(shop: Shop) -> None:
     groups = [shop.front.group(f"room-{number}") for number in range(150)]
     labels = [name for name in shop.metrics("front") if name.startswith("unread_bytes")]

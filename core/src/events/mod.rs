@@ -137,6 +137,7 @@ impl<E: EventType> Events<E> {
     pub(crate) fn wait_for_event(&self, timeout: Duration) -> Result<MutexGuard<'_, Inner<E>>> {
         self.queue.home.check()?;
         let mut inner = self.queue.without_expired(self.queue.inner.lock());
+        inner.in_batch = 0;
         let mut deadline = None;
         while !timeout.is_zero() && inner.is_empty() && !inner.ended {
             let deadline =

@@ -2,6 +2,7 @@
 
 use std::sync::{Arc, Weak};
 
+use seafoam_proto::unstable::note_group_batch;
 use seafoam_proto::{Engine, SortedMap};
 
 use crate::events::queue::{Batch, EventType, HandlerLoad, Queue, Scheduler};
@@ -87,6 +88,7 @@ impl Inboxes {
         let Some(queue) = self.queue(group) else { return HandlerLoad::default() };
         let mut inner = queue.inner.lock();
         engine.group_dropped(group, inner.take_freed());
+        note_group_batch(engine, group, inner.in_batch);
         inner.scheduler.as_ref().map(|scheduler| scheduler.load()).unwrap_or_default()
     }
 

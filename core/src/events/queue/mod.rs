@@ -182,6 +182,9 @@ pub(crate) struct Inner<E = Event> {
     batches: Batches<E>,
     /// Cost of the events that were added to `ring` or `batches` and not yet reported to `on_read` as read.
     unreported: usize,
+    /// Approximate cost of the last batch without its first event, until the reader asks for more. The engine counts
+    /// those events as read, although they can wait for long behind a slow one.
+    pub(crate) in_batch: usize,
     /// Events that describe states. The newest one of each key is kept.
     states: VecDeque<(u64, StateKey, Arc<E>)>,
     /// Length of `states` above which it is compacted. It grows with the number of keys, so that
@@ -220,6 +223,7 @@ impl<E> Inner<E> {
             scheduler: None,
             batches: Batches::new(),
             unreported: 0,
+            in_batch: 0,
             states: VecDeque::new(),
             compact_at: capacity,
             next: 0,
@@ -362,7 +366,7 @@ impl<E: EventType> Inner<E> {
             Some(scheduler) if most > 0 => scheduler.next_batch(self, most),
             Some(_) | None => most,
         };
-        let before = into.len();
+        let (before, cost_before) = (into.len(), self.cost());
         let has_only_payloads =
             self.states.is_empty() && self.missed == 0 && self.returned.is_empty();
         if has_only_payloads && !self.ring.is_empty() {
@@ -379,7 +383,9 @@ impl<E: EventType> Inner<E> {
         if self.is_empty() {
             self.woken = false;
         }
-        Ok(into.len() - before)
+        let (count, cost) = (into.len() - before, cost_before.saturating_sub(self.cost()));
+        self.in_batch = cost - cost / count.max(1);
+        Ok(count)
     }
 
     /// Puts the events that were drained last back at the front, in their order.

@@ -20,6 +20,11 @@ pub fn review_group(engine: &mut Engine, now: Time, group: u64, lacks_handlers: 
     }
 }
 
+/// Reports the cost of the events that a binding has read as a batch, while the application may not have them yet.
+pub fn note_group_batch(engine: &mut Engine, group: u64, cost: usize) {
+    backlog::note_batch(&mut engine.messaging.groups, GroupId(group), cost);
+}
+
 /// Returns the numbers of this node's groups, in the order in which it has joined them.
 #[must_use]
 pub fn group_reports(engine: &Engine, now: Time) -> Vec<GroupReport> {

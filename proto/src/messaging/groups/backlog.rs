@@ -6,6 +6,7 @@
 use std::collections::VecDeque;
 use std::time::Duration;
 
+use super::Groups;
 use super::group::{Group, GroupIo};
 use crate::context::Context;
 use crate::ids::GroupId;
@@ -30,29 +31,30 @@ pub(super) struct Backlog {
     /// Times of arrivals, each with the value that `arrived` had before. No single event needs a time of its own.
     samples: VecDeque<(Time, u64)>,
     next_sample: Time,
+    /// The cost of the events that a binding has taken as a batch, and has perhaps not passed on yet.
+    pub(super) in_batch: usize,
     is_review_due: bool,
     busy_since: Option<Time>,
     pub(super) trouble: Option<GroupTrouble>,
 }
 
 impl Backlog {
-    /// Notes an event of this cost, which follows `unread` bytes of others.
+    /// Notes an event of this cost.
     pub(super) fn note_arrival(
         &mut self,
         ctx: &mut Context,
         now: Time,
         group: GroupId,
-        (cost, unread): (usize, usize),
+        cost: usize,
     ) {
         if now >= self.next_sample {
-            self.add_sample(now, unread);
+            self.add_sample(now);
         }
         self.arrived += cost as u64;
         self.schedule_review(ctx, now, group);
     }
 
-    fn add_sample(&mut self, now: Time, unread: usize) {
-        self.samples.drain(..self.oldest_sample(unread));
+    fn add_sample(&mut self, now: Time) {
         if self.samples.len() >= MAX_SAMPLES {
             // The first sample stays, so the age of the oldest event is still exact.
             self.samples = self.samples.iter().copied().step_by(2).collect();
@@ -80,10 +82,17 @@ impl Backlog {
     }
 }
 
+/// Notes the cost of the batch that the application is handling.
+pub(crate) fn note_batch(groups: &mut Groups, id: GroupId, cost: usize) {
+    if let Some(group) = groups.joined.get_mut(&id) {
+        group.inbox.backlog.in_batch = cost;
+    }
+}
+
 /// Judges a group. `lacks_handlers` says whether a request waits for a free handler. Returns whether the trouble has
 /// changed.
 pub(crate) fn review(group: &mut Group, io: &mut GroupIo<'_>, lacks_handlers: bool) -> bool {
-    let (now, unread) = (io.now, group.inbox.unread);
+    let (now, unread) = (io.now, group.inbox.waiting());
     let is_busy = lacks_handlers || io.questions.is_at_limit(group);
     let has_reader = group.is_served || group.inbox.reads > 0;
     let backlog = &mut group.inbox.backlog;
@@ -96,6 +105,7 @@ pub(crate) fn review(group: &mut Group, io: &mut GroupIo<'_>, lacks_handlers: bo
         _ if has_reader => Some(GroupTrouble::Behind),
         _ => Some(GroupTrouble::Unread),
     };
+    backlog.samples.drain(..backlog.oldest_sample(unread));
     backlog.is_review_due = false;
     if unread > 0 || is_busy {
         backlog.schedule_review(io.ctx, now, group.id);

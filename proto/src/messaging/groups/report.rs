@@ -49,8 +49,8 @@ pub(crate) fn of_all(groups: &Groups, now: Time) -> Vec<GroupReport> {
         GroupReport {
             id: group.id.0,
             name: Arc::clone(&group.name),
-            unread_bytes: inbox.unread as u64,
-            oldest_unread: inbox.backlog.age(now, inbox.unread),
+            unread_bytes: inbox.waiting() as u64,
+            oldest_unread: inbox.backlog.age(now, inbox.waiting()),
             trouble: inbox.backlog.trouble,
             sent_bytes: traffic.sent_before + sent_since,
             received_bytes: traffic.received,
