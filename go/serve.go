@@ -241,13 +241,13 @@ func (s *server) call(event Event, id uint64) (err error) {
 
 // callAnyEvent handles an event that has no function of its own.
 func (s *server) callAnyEvent(event Event) error {
-	if s.AnyEvent != nil {
-		return s.AnyEvent(s.requests.parent, event)
-	}
 	if lagged, ok := event.(*LaggedEvent); ok {
-		return s.group.call(seafoamFlatServeLagged, uintptr(lagged.Missed))
+		_ = s.group.call(seafoamFlatServeLagged, uintptr(lagged.Missed)) // fails only after a fork
 	}
-	return nil
+	if s.AnyEvent == nil {
+		return nil
+	}
+	return s.AnyEvent(s.requests.parent, event)
 }
 
 // callAny calls the handler AnyRequest, and reports its end unless it has failed.

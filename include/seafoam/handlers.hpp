@@ -133,10 +133,11 @@ inline std::optional<std::string> handle(const Handlers& handlers, const Event& 
     handlers.member(*event.node(), *event.joined());
   } else if (kind == EventKind::lagged && handlers.lagged) {
     handlers.lagged(*event.missed());
-  } else if (handlers.any_event) {
-    handlers.any_event(event);
   } else {
-    return std::nullopt;
+    if (handlers.any_event) {
+      handlers.any_event(event);
+    }
+    return std::nullopt; // the library then logs a lagged event
   }
   return "";
 }

@@ -25,9 +25,7 @@ pub(crate) fn headers_of(headers: Option<&HeadersArgument<'_>>) -> PyResult<Head
 /// The error names only the type, because a value can be a secret.
 fn rejected(item: &Bound<'_, PyAny>) -> PyErr {
     let class = item.get_type().name().map(|name| name.to_string()).unwrap_or_default();
-    refused(format!(
-        "headers with a value of the type {class} are rejected: they take a dict of Unicode texts"
-    ))
+    refused(format!("the type {class} is rejected in headers: they take a dict of Unicode texts"))
 }
 
 pub(crate) fn to_dict(headers: &Headers) -> BTreeMap<&str, &str> {

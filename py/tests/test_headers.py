@@ -7,7 +7,7 @@ import threading
 import pytest
 import seafoam
 from seafoam import ErrorCode
-from support import SECONDS, blocking_groups, fails, groups, in_loop, until, until_true
+from support import SECONDS, blocking_groups, fails, groups, in_loop, joined, until, until_true
 
 LIMIT = 16 * 1024
 
@@ -54,6 +54,23 @@ async def test_any_event_gets_what_has_no_other_handler() -> None:
         await until_true(lambda: len(events) == 2)
         assert [str(it.kind) for it in events] == ["member", "message"]
         assert (events[1].headers, len(subjects)) == ({"trace": "t"}, 1)
+        other.leave()
+        await serving
+
+
+@in_loop
+async def test_a_loss_is_logged_although_any_event_gets_it(
+    caplog: pytest.LogCaptureFixture,
+) -> None:
+    events = []
+    async with joined(2) as (sender, receiver):
+        one, other = sender.group("chat"), receiver.group("chat")
+        serving = asyncio.create_task(other.serve(any_event=events.append))
+        await one.ready(2)
+        await one.publish("1")
+        await sender.abort()
+        await until_true(lambda: "missed" in caplog.text)
+        assert [it.sender.name for it in events if isinstance(it, seafoam.LaggedEvent)] == ["n0"]
         other.leave()
         await serving
 

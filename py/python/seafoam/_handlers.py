@@ -89,14 +89,16 @@ def steps(group: NativeGroup, handlers: Handlers, event: Event) -> Generator[Any
         yield handlers.member(event.node, event.joined)
     elif isinstance(event, PresenceEvent) and handlers.presence is not None:
         yield handlers.presence(group.entry_of(event), event.joined)
-    elif isinstance(event, LaggedEvent) and (handlers.lagged or not handlers.any_event):
-        on_lag = handlers.lagged or group.warn_of_lag
-        yield on_lag(event.missed)
+    elif isinstance(event, LaggedEvent) and handlers.lagged is not None:
+        yield handlers.lagged(event.missed)
     elif isinstance(event, ClosedEvent):
         if event.error is not None:
             raise failure(ErrorCode.CLOSED, f"the cluster closed itself: {event.error}")
-    elif handlers.any_event is not None:
-        yield handlers.any_event(event)
+    else:
+        if isinstance(event, LaggedEvent):
+            group.warn_of_lag(event.missed)
+        if handlers.any_event is not None:
+            yield handlers.any_event(event)
 
 
 def fail(group: NativeGroup, handlers: Handlers, event: Event, error: BaseException) -> None:

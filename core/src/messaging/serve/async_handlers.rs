@@ -27,6 +27,7 @@ type Handler = Box<dyn Fn(&GroupEvent) -> Option<Response> + Send + Sync>;
 #[must_use]
 pub struct AsyncHandlers {
     handlers: Vec<Handler>,
+    any_event: Option<Handler>,
     any_request: Option<Box<dyn Fn(Request) -> Response + Send + Sync>>,
     pub(super) stop_on_error: bool,
 }
@@ -198,10 +199,9 @@ impl AsyncHandlers {
     where
         F: Future<Output = AsyncHandlerResult> + Send + 'static,
     {
-        self = self.with(move |event| {
+        self.any_event = Some(Box::new(move |event| {
             needs_no_response(event).then(|| without_response(handler(event.clone())))
-        });
-        self.handlers.rotate_right(1); // later handlers take precedence
+        }));
         self
     }
 
@@ -224,7 +224,12 @@ impl AsyncHandlers {
             let response = self.handlers.iter().rev().find_map(|handler| handler(event));
             let response =
                 response.or_else(|| Some(self.any_request.as_ref()?(Request::of(group, event)?)));
-            let Some(response) = response else { return Ok(None) };
+            let Some(response) = response else {
+                if let Some(handling) = self.any_event.as_ref().and_then(|handler| handler(event)) {
+                    handling.await.map_err(|error| Failure::of(&*error))?;
+                }
+                return Ok(None); // so that `lagged` is still logged
+            };
             response.await.map(Some).map_err(|error| Failure::of(&*error))
         });
         poll_fn(|context| {

@@ -139,8 +139,11 @@ impl<'a> Handlers<'a> {
         mut self,
         mut handler: impl FnMut(&GroupEvent) -> HandlerResult + 'a,
     ) -> Self {
-        self = self.with(move |event| needs_no_response(event).then(|| handler(event)));
-        self.ordered.rotate_right(1); // later handlers take precedence
+        // It comes last, and returns no response, so that `lagged` is still logged.
+        let handle = move |event: &GroupEvent| {
+            needs_no_response(event).then(|| handler(event)).transpose().map(|_| None)
+        };
+        self.ordered.insert(0, Box::new(handle));
         self
     }
 
