@@ -112,7 +112,7 @@ fn keys(subject: &Subject) -> Finding {
 }
 
 fn multicast(subject: &Subject) -> Finding {
-    let text = if subject.get("multicast_enabled") == "true" {
+    let text = if subject.get("multicast_enabled") == "true" && subject.get("udp") != "false" {
         "nodes on one network find each other by multicast, which most clouds do not carry"
     } else {
         "multicast is off: nodes find each other only by initial_hosts, lighthouses or the arbiter"

@@ -101,6 +101,16 @@ pub(super) fn seeds_of(settings: &Settings, name: &str) -> BTreeSet<String> {
     settings.initial_hosts.iter().cloned().chain(others).collect()
 }
 
+/// Makes loopback the seed of a node that would have used multicast, and has no other way to find members. A node
+/// outside of its range of ports would never find itself there, and so would search for ever.
+pub(super) fn search_own_host(settings: &mut Settings, listen: SocketAddr) {
+    let has_seeds = !settings.initial_hosts.is_empty() || !settings.lighthouses.is_empty();
+    let finds_itself = listen.ip().is_loopback() && settings.listen_ports.contains(&listen.port());
+    if settings.peers_enabled && !has_seeds && finds_itself {
+        settings.initial_hosts = vec![listen.ip().to_string()];
+    }
+}
+
 /// Starts a task for each seed that is added at run time. `followed` has the seeds that have a task.
 async fn follow_changes(search: PortSearch, mut followed: BTreeSet<String>) {
     let shared = &search.shared;
