@@ -152,7 +152,7 @@ class TestQueries:
 
     def test_keys(self) -> None:
         code, out, errors = ask("keys")
-        assert (code, out, errors) == (1, "", "the traffic of this cluster is not encrypted\n")
+        assert (code, out, errors.startswith("this node has no key")) == (1, "", True)
         assert len(answer("keys", "generate")) == 45
 
     def test_doctor(self) -> None:

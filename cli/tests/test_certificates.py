@@ -12,7 +12,7 @@ from pathlib import Path
 
 import pytest
 from lone_agent import Agent, agent, key_file
-from program import PROGRAM, environment, errors_of, run
+from program import PROGRAM, environment, errors_of, run, running
 
 from certificates import DOMAIN, Authority
 from harness import LONG_S, free_port, until
@@ -62,8 +62,30 @@ def test_only_an_administrator_or_the_token_changes_anything(node: Node, tmp_pat
     assert node.agent.ask("tags", "role=z", **anonymous, **with_token)[0] == 0
     foreign = Authority(tmp_path / "other").issue("ops/alice") | anonymous
     for rejected in (foreign, node.authority.issue("ops/bob", -60)):
-        assert node.agent.ask("tags", "role=y", **rejected)[0] != 0
+        assert "rejects the certificate" in node.agent.ask("tags", "role=y", **rejected)[2]
     assert json.load(node.agent.request("GET", "/tags", TOKEN)) == {"role": "z"}
+
+
+def test_a_replaced_token_and_a_wrong_file_are_noticed(node: Node, tmp_path: Path) -> None:
+    admin = node.authority.issue("ops/alice")
+    key_file(tmp_path / "token", TOKEN.upper())
+    until("the new token", lambda: node.agent.status("GET", "/tags", TOKEN.upper()) == 200)
+    assert node.agent.status("GET", "/tags", TOKEN) == 401
+    node.admins.unlink()
+    until("the problem", lambda: "certificate" in node.agent.ask("status", **admin)[1])
+
+
+def test_nodes_of_one_host_meet_without_seeds(tmp_path: Path) -> None:
+    authority, first = Authority(tmp_path / "files"), free_port()
+    admin = f"127.0.0.1:{free_port()}"
+    words = ("agent", "--cluster-name=alone", f"--listen-port={first}-{first + 9}")
+    with contextlib.ExitStack() as stack:
+        for name, address in (("a", f"127.0.0.1:{free_port()}"), ("b", admin)):
+            env = environment(**authority.issue(f"shop/{name}"), SEAFOAM_MULTICAST_ENABLED="true")
+            stack.enter_context(
+                running(*words, f"--admin-address={address}", log=tmp_path / name, env=env)
+            )
+        until("both", lambda: "All 2 members" in run("--admin", admin, "status")[1])
 
 
 def test_the_command_sends_no_token_to_another_service(node: Node, tmp_path: Path) -> None:

@@ -19,7 +19,6 @@ pub use tls::TLS_KEY_VARIABLE;
 
 use std::collections::BTreeMap;
 use std::fmt::Display;
-use std::io;
 use std::time::Duration;
 
 use http_body_util::{BodyExt, LengthLimitError, Limited};
@@ -211,12 +210,12 @@ impl Client {
         let tls = self.tls.as_ref().filter(|_| self.uses_tls()).map(Result::as_ref).transpose();
         let tls = tls.map_err(|error| Failure::usage(error.message()))?;
         let sent = connection::send(&self.address, tls, self.token.as_deref(), request);
-        sent.await.map_err(|error| match error.downcast_ref::<io::Error>() {
+        sent.await.map_err(|error| match tls.and_then(|_| AdminConnector::rejection(&*error)) {
             // The node runs, so a caller must not decide without it.
-            Some(cause) if tls.is_some() && cause.kind() == io::ErrorKind::PermissionDenied => {
+            Some(cause) => {
                 Failure::new(REFUSED, format!("no TLS connection with {}: {cause}", self.address))
             }
-            Some(_) | None => unreachable(&self.address, &error),
+            None => unreachable(&self.address, &error),
         })
     }
 

@@ -94,7 +94,7 @@ async fn list(query: &Query) -> Outcome {
     let for_people = |keys: &Vec<Key>| {
         let usage = |key: &Key| if key.seals { "encrypts and decrypts" } else { "decrypts" };
         Table::of(&["KEY", "USE"], keys.iter().map(|key| [&key.id, usage(key)]))
-            .print_or("the traffic of this cluster is not encrypted")
+            .print_or("this node has no key, so only a certificate could encrypt its traffic")
     };
     yes_or_no(!query.show(Request::get("/keys"), for_people).await?.is_empty())
 }

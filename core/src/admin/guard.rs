@@ -13,21 +13,18 @@ use hyper::header::{AUTHORIZATION, HOST, HeaderName, ORIGIN, WWW_AUTHENTICATE};
 use hyper::{Request, StatusCode, Version};
 use seafoam_os::{Owner, SocketOwners, SocketQuery};
 use seafoam_proto::secure::KeyList;
-use zeroize::Zeroizing;
 
 use super::answer::Failure;
 use super::client::Client;
 use super::key_access::{PublicSettings, Realm};
 use super::routes::Route;
 use super::source::Member;
+use super::token::Token;
 use crate::api::endpoint::Address;
-use crate::api::text::shown_path;
 use crate::certificates::Certificates;
 use crate::sync::Mutex;
 use crate::{Error, Result, Settings};
 
-/// Shortest token, in bytes.
-const TOKEN_BYTES: usize = 16;
 /// Set by browsers, but only for HTTPS and loopback, where DNS rebinding does not work.
 const FETCH_SITE: HeaderName = HeaderName::from_static("sec-fetch-site");
 /// Set by the live page. A page of another origin needs permission for it (CORS), and gets none.
@@ -46,8 +43,8 @@ pub(super) enum Access {
 /// The checks of one endpoint.
 #[derive(Default)]
 pub(super) struct Guard {
-    token: Option<Zeroizing<Vec<u8>>>,
-    metrics_token: Option<Zeroizing<Vec<u8>>>,
+    token: Option<Arc<Token>>,
+    metrics_token: Option<Arc<Token>>,
     pub(super) certificates: Option<Arc<Certificates>>,
     /// Whether other hosts can connect. Each client then needs a token or a certificate.
     is_exposed: bool,
@@ -72,10 +69,14 @@ impl Guard {
         certificates: Option<Arc<Certificates>>,
     ) -> Result<Self> {
         let read =
-            |setting, path: Option<&str>| path.map(|path| read_token(setting, path)).transpose();
+            |setting, path: Option<&str>| path.map(|path| Token::read(setting, path)).transpose();
         let token = read("admin_token_file", settings.admin_token_file.as_deref())?;
         let metrics_token = read("metrics_token_file", settings.metrics_token_file.as_deref())?;
-        if token.is_some() && token == metrics_token {
+        if token
+            .as_ref()
+            .zip(metrics_token.as_ref())
+            .is_some_and(|(one, other)| one.value() == other.value())
+        {
             return Err(Error::invalid(
                 "metrics_token_file and admin_token_file have the same token, so the monitoring system could \
                  change the cluster: create another one with `openssl rand -hex 32`",
@@ -98,6 +99,10 @@ impl Guard {
         })
     }
 
+    pub(super) fn tokens(&self) -> Vec<Arc<Token>> {
+        self.token.iter().chain(&self.metrics_token).cloned().collect()
+    }
+
     /// Returns whether every user of the machine can send all requests.
     pub(super) const fn is_open(&self) -> bool {
         self.local_hosts_only && self.realm.is_none() && self.owners.is_none()
@@ -111,7 +116,7 @@ impl Guard {
     /// Returns a token that the endpoint accepts while the node has these keys, or `None` if it asks for none.
     pub(super) fn accepted_token(&self, keys: &KeyList) -> Option<String> {
         match &self.token {
-            Some(token) => Some(String::from_utf8_lossy(token).into_owned()),
+            Some(token) => Some(String::from_utf8_lossy(&token.value()).into_owned()),
             None => Some(self.realm.as_ref()?.token_of(keys.0.first()?).to_string()),
         }
     }
@@ -212,7 +217,7 @@ impl Guard {
         let is_metrics = route.path == "/metrics";
         let mut tokens = bearer(request).zip(self.metrics_token.as_ref()).into_iter();
         // This comes first, so that a scraper gains nothing from its user or from the certificate of its host.
-        if !route.open && tokens.any(|(given, token)| is_equal(given.as_bytes(), token)) {
+        if !route.open && tokens.any(|(given, token)| is_equal(given.as_bytes(), &token.value())) {
             let why = "the token of metrics_token_file opens only GET /metrics";
             return if is_metrics { Ok(Access::Monitoring) } else { forbidden(why) };
         }
@@ -271,7 +276,7 @@ impl Guard {
             return if self.is_exposed { Err(unauthorized(why)) } else { Ok(()) };
         };
         match bearer(request) {
-            Some(given) if is_equal(given.as_bytes(), token) => Ok(()),
+            Some(given) if is_equal(given.as_bytes(), &token.value()) => Ok(()),
             Some(_) => Err(unauthorized("the token is wrong")),
             None => Err(unauthorized("send the token as `Authorization: Bearer TOKEN`")),
         }
@@ -356,27 +361,11 @@ fn is_equal(one: &[u8], other: &[u8]) -> bool {
     ctutils::CtEq::ct_eq(one, other).to_bool()
 }
 
-/// Reads and validates the token in the file of a setting.
-fn read_token(setting: &str, path: &str) -> Result<Zeroizing<Vec<u8>>> {
-    let what = format!("{setting} = {}", shown_path(path));
-    let bytes = crate::runtime::read_secret(path, &what)?;
-    let text = crate::api::text::decoded(&bytes);
-    let text = crate::api::text::trimmed(&text).as_bytes();
-    if text.len() < TOKEN_BYTES || !text.iter().all(u8::is_ascii_graphic) {
-        return Err(Error::invalid(format!(
-            "{what}: it must contain one token of at least {TOKEN_BYTES} printable ASCII characters \
-                 without spaces, such as `openssl rand -hex 32` prints"
-        )));
-    }
-    Ok(Zeroizing::new(text.to_vec()))
-}
-
 #[cfg(test)]
 mod tests {
     use hyper::Request;
-    use zeroize::Zeroizing;
 
-    use super::{Guard, is_local};
+    use super::{Guard, Token, is_local};
 
     fn request(headers: &[(&str, &str)]) -> Request<()> {
         let mut builder = Request::builder();
@@ -422,7 +411,7 @@ mod tests {
     #[test]
     fn only_the_own_page_passes_a_proxy_that_replaces_the_host() {
         let accepted = |token: Option<&[u8]>, more: &[(&str, &str)]| {
-            let token = token.map(|token| Zeroizing::new(token.to_vec()));
+            let token = token.map(Token::fixed);
             let guard = Guard { local_hosts_only: token.is_none(), token, ..Guard::default() };
             let proxied = [("host", "127.0.0.1:1"), ("origin", "http://ops.example")];
             guard.check(&request(&[&proxied, more].concat())).is_ok()
@@ -436,30 +425,8 @@ mod tests {
     }
 
     #[test]
-    #[cfg(unix)]
-    fn a_token_can_be_saved_in_utf_16() {
-        use std::os::unix::fs::OpenOptionsExt;
-
-        let path = std::env::temp_dir().join(format!("seafoam-token-{}", std::process::id()));
-        let private = std::fs::File::options().write(true).create_new(true).mode(0o600).open(&path);
-        private.expect("a temporary file");
-        for order in [u16::to_le_bytes, u16::to_be_bytes] {
-            let read = |text: &str| {
-                std::fs::write(&path, text.encode_utf16().flat_map(order).collect::<Vec<_>>())
-                    .expect("a temporary file");
-                super::read_token("admin_token_file", path.to_str().expect("a path in UTF-8"))
-                    .map(|token| token.to_vec())
-                    .ok()
-            };
-            assert_eq!(read("\u{feff}0123456789abcdef\r\n"), Some(b"0123456789abcdef".to_vec()));
-            assert_eq!(read("\u{feff}0123456789abcdef\u{4142}"), None);
-        }
-        std::fs::remove_file(path).expect("the file exists");
-    }
-
-    #[test]
     fn the_token_must_be_right() {
-        let token = Some(Zeroizing::new(b"0123456789abcdef".to_vec()));
+        let token = Some(Token::fixed(b"0123456789abcdef"));
         let guard = Guard { token, ..Guard::default() };
         let accepted = |headers: &[(&str, &str)]| guard.check_token(&request(headers)).is_ok();
         assert!(accepted(&[("authorization", "Bearer 0123456789abcdef")]));

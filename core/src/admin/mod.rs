@@ -30,6 +30,7 @@ mod query;
 mod routes;
 mod source;
 mod status;
+mod token;
 
 pub(crate) mod tasks;
 mod voters;
@@ -118,6 +119,9 @@ impl Prepared {
             handle.endpoint_token.get_or_init(|| Box::new(move |keys| guard.accepted_token(keys)));
         }
         let needs_token = guard.needs_token();
+        for token in guard.tokens() {
+            runtime.get().spawn(token.follow());
+        }
         let state = State::new(Arc::new(Running(cluster)), guard);
         let (stop, stopped) = oneshot::channel::<()>();
         let (end, ended) = oneshot::channel::<()>();

@@ -62,6 +62,17 @@ impl AdminConnector {
         read().map_err(Error::invalid)
     }
 
+    /// Returns the cause of a failed request, if it is a certificate. In TLS 1.3, the rejection of a client's
+    /// certificate arrives only after its handshake.
+    #[must_use]
+    pub fn rejection(error: &(dyn std::error::Error + 'static)) -> Option<String> {
+        let causes = std::iter::successors(Some(error), |error| error.source());
+        causes.filter_map(|cause| cause.downcast_ref::<io::Error>()).find_map(|cause| {
+            let is_explained = cause.kind() == io::ErrorKind::PermissionDenied;
+            explain(cause).or_else(|| is_explained.then(|| cause.to_string()))
+        })
+    }
+
     /// Makes the handshake on a connection to `host`.
     ///
     /// # Errors

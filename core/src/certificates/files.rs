@@ -72,8 +72,9 @@ fn certificates(path: &str) -> Result<Vec<CertificateDer<'static>>, String> {
     if webpki::anchor_from_trusted_cert(&whole).is_ok() {
         return Ok(vec![whole.into_owned()]);
     }
-    let all: Result<Vec<_>, _> =
-        CertificateDer::pem_slice_iter(decoded(&bytes).as_bytes()).collect();
+    // `cat` joins two files in one line if the first lacks its last line break.
+    let text = decoded(&bytes).replace("----------BEGIN", "-----\n-----BEGIN");
+    let all: Result<Vec<_>, _> = CertificateDer::pem_slice_iter(text.as_bytes()).collect();
     match all {
         Ok(all) if all.is_empty() => Err(lacks("certificate", &bytes)),
         Ok(all) => Ok(all),

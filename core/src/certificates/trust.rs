@@ -53,14 +53,17 @@ pub(super) struct Authorities {
 
 impl Authorities {
     pub(super) fn new(all: &[CertificateDer<'_>]) -> Result<Self, String> {
-        let anchor = |(index, each): (usize, &CertificateDer<'_>)| {
+        let mut all: Vec<_> = all.iter().enumerate().collect();
+        // The first authority that fits is used, and a renewed one has the same key as its predecessor.
+        all.sort_by_key(|(_, each)| std::cmp::Reverse(expiry_of(each).unwrap_or(never())));
+        let anchor = |&(index, each): &(usize, &CertificateDer<'_>)| {
             let anchor = webpki::anchor_from_trusted_cert(each);
             let malformed = |error| format!("certificate {} is malformed ({error})", index + 1);
             anchor.map(|anchor| anchor.to_owned()).map_err(malformed)
         };
         Ok(Self {
-            anchors: all.iter().enumerate().map(anchor).collect::<Result<_, _>>()?,
-            expiries: all.iter().map(expiry_of).collect(),
+            anchors: all.iter().map(anchor).collect::<Result<_, _>>()?,
+            expiries: all.iter().map(|(_, each)| expiry_of(each)).collect(),
         })
     }
 
@@ -150,15 +153,17 @@ pub(super) fn is_listed(patterns: &[String], identity: &str) -> bool {
 /// A certificate has one identity, whatever a list says, so that all members report the same one. The common name is
 /// none, because the name constraints of an authority do not apply to it.
 fn identity_of(certificate: &EndEntityCert<'_>) -> Result<Arc<str>, String> {
-    let identity =
-        match (certificate.valid_uri_names().next(), certificate.valid_dns_names().next()) {
-            (Some(uri), _) => is_uri(uri).then(|| uri.to_owned()),
-            (None, Some(name)) => Some(name.to_ascii_lowercase()),
-            (None, None) => {
-                return Err("has no identity: issue it with a URI or a DNS name as subjectAltName"
+    let identity = match (
+        certificate.valid_uri_names().next(),
+        certificate.valid_dns_names().next(),
+    ) {
+        (Some(uri), _) => is_uri(uri).then(|| uri.to_owned()),
+        (None, Some(name)) => Some(name.to_ascii_lowercase()),
+        (None, None) => {
+            return Err("has no identity: issue it with a URI or a DNS name as subjectAltName, and put it before its issuers"
                     .to_owned());
-            }
-        };
+        }
+    };
     let identity = identity.filter(|identity| is_identity(identity)).map(Arc::from);
     identity.ok_or_else(|| {
         format!("has a name that is no URI or DNS name of up to {IDENTITY_BYTES} ASCII characters")
@@ -207,6 +212,14 @@ fn describe(error: &Error) -> String {
         }
         Error::UnsupportedCertVersion => {
             "has X.509 version 1: issue it with a URI or a DNS name as subjectAltName".to_owned()
+        }
+        Error::UnsupportedSignatureAlgorithmContext(_) | Error::UnsupportedSignatureAlgorithmForPublicKeyContext(_) => {
+            "has a signature that is not supported: use RSA with PKCS #1, Ed25519, or P-256 or P-384 with SHA-256 or \
+             SHA-384".to_owned()
+        }
+        Error::NameConstraintViolation => {
+            "violates a name constraint of an issuer, or has a URI under a constraint for URIs, which is not \
+             supported".to_owned()
         }
         other => format!("is not accepted ({other})"),
     }

@@ -128,7 +128,7 @@ impl fmt::Display for Failure {
             Self::Busy => "it is busy: a node listens there, but all its connection slots are taken",
             Self::Foreign => {
                 "something accepts the connection there but gives no valid answer: another cluster_name, \
-                 other keys or none, or another program"
+                 other keys or none, a certificate that this node lacks, or another program"
             }
             Self::Unresponsive => {
                 "it accepts the connection and stays silent: a key is missing there or is different, its \

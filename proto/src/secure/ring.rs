@@ -118,7 +118,7 @@ impl KeyRing {
 /// The error of a keyring call in an unencrypted cluster.
 pub(crate) fn unencrypted_cluster() -> Error {
     bad_key(
-        "this cluster is unencrypted (it runs plain): to encrypt it, start every node with keys",
+        "this cluster is unencrypted, or has only certificates: to use keys, start every node with them",
     )
 }
 

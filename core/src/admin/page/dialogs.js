@@ -145,7 +145,7 @@ export class Dialogs {
     const rows = keys instanceof Error ? [] : keys
     const explanation = rows.length
       ? 'The keys of this node:'
-      : 'The traffic of this cluster is not encrypted.'
+      : 'This node has no key, so only a certificate could encrypt its traffic.'
     const list = rows.map(({ id, seals }) =>
       h('li', {}, h('code', {}, id), seals ? ' encrypts and decrypts' : ' decrypts'),
     )
