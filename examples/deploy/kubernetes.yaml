@@ -1,8 +1,8 @@
 # Three members that are also voters, so that they can have a leader and jobs. With more replicas, the
 # first three remain the voters. Do not scale below three. docs/reference/kubernetes.md explains this file.
 #   kubectl create secret generic shop-keys --from-literal=keys="$(openssl rand -base64 32)" \
-#     --from-literal=token="$(openssl rand -hex 16)"
-#   kubectl create secret generic shop-metrics --from-literal=metrics-token="$(openssl rand -hex 16)"
+#     --from-literal=token="$(openssl rand -hex 16)" \
+#     --from-literal=metrics-token="$(openssl rand -hex 16)"
 #   kubectl apply -f examples/deploy/kubernetes.yaml
 
 apiVersion: v1
@@ -91,10 +91,8 @@ spec:
             - { name: state, mountPath: /var/lib/seafoam }
       volumes:
         - name: keys
-          projected:
-            sources:
-              - secret: { name: shop-keys }
-              - secret: { name: shop-metrics } # the only one that Prometheus may read
+          secret:
+            secretName: shop-keys
             defaultMode: 0400 # fsGroup adds read access for its group
   volumeClaimTemplates: # without a persistent state_dir, claims, tasks, locks and maps fail
     - metadata:

@@ -1,8 +1,8 @@
 # Three agents that vote for the replicas of deployment-voters.yaml. They have a file of their own because they must
 # outlive the replicas, which record the end of their work with them.
 #   kubectl create secret generic shop-keys --from-literal=keys="$(openssl rand -base64 32)" \
-#     --from-literal=token="$(openssl rand -hex 16)"
-#   kubectl create secret generic shop-metrics --from-literal=metrics-token="$(openssl rand -hex 16)"
+#     --from-literal=token="$(openssl rand -hex 16)" \
+#     --from-literal=metrics-token="$(openssl rand -hex 16)"
 #   kubectl apply -f examples/deploy/voters.yaml -f examples/deploy/deployment-voters.yaml
 
 apiVersion: v1
@@ -85,10 +85,8 @@ spec:
             - { name: state, mountPath: /var/lib/seafoam }
       volumes:
         - name: keys
-          projected:
-            sources:
-              - secret: { name: shop-keys }
-              - secret: { name: shop-metrics } # the only one that Prometheus may read
+          secret:
+            secretName: shop-keys
             defaultMode: 0400 # fsGroup adds read access for its group
   volumeClaimTemplates:
     - metadata:

@@ -156,7 +156,7 @@ def test_the_units_use_nothing_that_is_newer_than_systemd_247(name: str) -> None
 def test_the_keys_are_for_their_owner_alone() -> None:
     pod = documents("kubernetes.yaml")[1]["spec"]["template"]["spec"]
     (volume,) = pod["volumes"]
-    assert volume["projected"]["defaultMode"] == 0o400
+    assert volume["secret"]["defaultMode"] == 0o400
     mounts = {mount["name"]: mount["mountPath"] for mount in pod["containers"][0]["volumeMounts"]}
     values = {row["name"]: row.get("value", "") for row in pod["containers"][0]["env"]}
     assert values["SEAFOAM_KEYS_FILE"] == f"{mounts['keys']}/keys"
