@@ -3,6 +3,7 @@
 import json
 import re
 import threading
+import time
 import uuid
 from collections.abc import Iterator
 from contextlib import ExitStack
@@ -12,7 +13,7 @@ from endpoint import get
 from program import run
 from seafoam import blocking
 
-from harness import free_port, until
+from harness import LONG_S, free_port, until
 
 
 class Shop:
@@ -109,6 +110,15 @@ def test_the_rest_of_a_batch_counts_as_unread(shop: Shop) -> None:
     until("the report", lambda: "slow is behind in the group orders" in shop.ask("status"))
     threading.Thread(target=lambda: list(events), daemon=True).start()
     until("its end", lambda: shop.ask("status").startswith("ok"))
+
+
+def test_a_member_that_admits_each_request_is_not_busy(shop: Shop) -> None:
+    prices, member = shop.pair("member", "prices")
+    member.set_max_requests(1)
+    serve(member, request=lambda *_: str(time.sleep(0.3)))
+    for _ in range(30):
+        prices.request("member", "tea", LONG_S)
+        assert not any(name.startswith("trouble") for name in shop.metrics("member"))
 
 
 def test_the_number_of_series_is_bounded(shop: Shop) -> None:

@@ -19,7 +19,7 @@ from harness import Process, clean_environment, until
 from rig import agents
 from rig.relay import Relay
 
-# Two languages share a callee, because the faults mostly take time, and more nodes overload the relay.
+# Two languages share a callee. The faults mostly take time, and more nodes overload the relay.
 PAIRS = (("python-asyncio", "c"), ("python-threads", "cpp"), ("node", "rust"), ("go", "java"))
 # With `drip`, the fault follows the first part.
 CALLS = (("request", "hold"), ("ask", "hold"), ("stream", "hold"), ("stream", "drip"))

@@ -4,6 +4,7 @@
 //! member can report that without asking.
 
 use std::collections::VecDeque;
+use std::mem::take;
 use std::time::Duration;
 
 use super::Groups;
@@ -35,6 +36,9 @@ pub(super) struct Backlog {
     pub(super) in_batch: usize,
     is_review_due: bool,
     busy_since: Option<Time>,
+    /// Whether requests have found a free place since the last review, and whether others have got `busy`.
+    has_admitted: bool,
+    has_rejected: bool,
     pub(super) trouble: Option<GroupTrouble>,
 }
 
@@ -52,6 +56,11 @@ impl Backlog {
         }
         self.arrived += cost as u64;
         self.schedule_review(ctx, now, group);
+    }
+
+    pub(super) const fn note_request(&mut self, is_at_limit: bool) {
+        self.has_admitted |= !is_at_limit;
+        self.has_rejected |= is_at_limit;
     }
 
     fn add_sample(&mut self, now: Time) {
@@ -93,9 +102,12 @@ pub(crate) fn note_batch(groups: &mut Groups, id: GroupId, cost: usize) {
 /// changed.
 pub(crate) fn review(group: &mut Group, io: &mut GroupIo<'_>, lacks_handlers: bool) -> bool {
     let (now, unread) = (io.now, group.inbox.waiting());
-    let is_busy = lacks_handlers || io.questions.is_at_limit(group);
+    let is_at_limit = io.questions.is_at_limit(group);
     let has_reader = group.is_served || group.inbox.reads > 0;
     let backlog = &mut group.inbox.backlog;
+    // A review can fall into each request of a regular caller, although all of them find a place.
+    let had_room = take(&mut backlog.has_admitted) & !take(&mut backlog.has_rejected);
+    let is_busy = lacks_handlers || (is_at_limit && !had_room);
     backlog.busy_since = is_busy.then(|| backlog.busy_since.unwrap_or(now));
     let is_late =
         backlog.age(now, unread) >= if backlog.trouble.is_some() { CAUGHT_UP } else { PATIENCE };
@@ -107,7 +119,7 @@ pub(crate) fn review(group: &mut Group, io: &mut GroupIo<'_>, lacks_handlers: bo
     };
     backlog.samples.drain(..backlog.oldest_sample(unread));
     backlog.is_review_due = false;
-    if unread > 0 || is_busy {
+    if unread > 0 || is_busy || is_at_limit {
         backlog.schedule_review(io.ctx, now, group.id);
     }
     std::mem::replace(&mut backlog.trouble, trouble) != trouble

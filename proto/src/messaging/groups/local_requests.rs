@@ -28,7 +28,9 @@ pub(crate) fn ask_self(
         let text = format!("{} has joined the group {:?} only to send", sender.name, group.name);
         return Err(Error::not_available(text));
     }
-    if io.questions.is_at_limit(group) {
+    let is_at_limit = io.questions.is_at_limit(group);
+    group.inbox.backlog.note_request(is_at_limit);
+    if is_at_limit {
         return Err(Refusal::AT_LIMIT.error(&sender.name));
     }
     if io.questions.is_full(group.at(SELF)) {
