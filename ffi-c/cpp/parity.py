@@ -198,6 +198,8 @@ def fields() -> Iterator[str]:
         for row in event["fields"]:
             shape = row["shape"].removesuffix(" or none")
             wanted = f"std::optional<{VIEWS.get(shape, result(shape))}>"
+            if row["name"] == "headers":
+                wanted = "Tags"  # empty for a kind without any
             if row["name"] == "error":
                 wanted = "std::optional<Error>"  # the text with its code
             wanted = wanted.replace("<bytes>", "<std::string_view>")

@@ -41,6 +41,7 @@ struct request {
   seafoam_call* call;
   seafoam_events* parts;
   seafoam_error* error; /* of the start */
+  bool has_headers;
 };
 
 /* A token or a term that a step has kept. */
@@ -444,7 +445,8 @@ static seafoam_code submit(struct run* run, const struct step* step, const struc
   }
   seafoam_receipt* receipt = NULL;
   if (step->action == DO_REQUEST) {
-    find_request(run, step->value)->call = call;
+    *find_request(run, step->value) =
+        (struct request){.name = step->value, .call = call, .has_headers = true};
     return code;
   } else if (step->action == DO_ASK) {
     code = seafoam_call_finish_events(call, &find_stream(run, step->value)->events, error);
@@ -487,7 +489,9 @@ static seafoam_code answer(struct run* run, const struct step* step, seafoam_err
   if (code == SEAFOAM_OK) {
     char text[256];
     snprintf(text, sizeof text, "%.*s", (int)length, (const char*)bytes);
-    add_ending(text, sizeof text, event);
+    if (request->has_headers) {
+      add_ending(text, sizeof text, event);
+    }
     if (strcmp(text, step->payload) != 0) {
       FAIL(run, "the answer is \"%s\"", text);
     }
