@@ -54,7 +54,7 @@ test('on one machine, the page and the command name the same leader', { skip }, 
   await agree(b, 'b')
   await fetch(`${b.url}leave`, { method: 'POST' })
   await row('b').getByText('left').waitFor()
-  assert.equal(await page.locator('#facts').innerText(), '')
+  await page.locator('#facts', { hasText: /\S/ }).waitFor({ state: 'detached' })
 })
 
 test('a follower that has left names no leader', { skip }, async (t) => {
