@@ -2,12 +2,14 @@
 
     transport.py size --nodes 100     agents with UDP and a key, TCP and a key, and certificates
     transport.py renewals             three voters that hold the lead and a lock, and send messages
+    transport.py requests             the time of a request with certificates, and with a key
 
 `size` counts all bytes on loopback, so run it in a network namespace of its own.
 """
 
 import argparse
 import contextlib
+import itertools
 import json
 import os
 import secrets
@@ -158,10 +160,37 @@ def _renewals(count: int, directory: Path) -> dict[str, Any]:
         }
 
 
+def _requests(directory: Path) -> dict[str, Any]:
+    """Both pairs of nodes are in this process, and take turns. Returns medians in microseconds."""
+    from seafoam import blocking
+
+    with contextlib.ExitStack() as stack:
+        callers = {}
+        for mode in ("udp", "certificates"):
+            variables = stack.enter_context(_credentials(mode, directory))
+            own: dict[str, Any] = {"cluster_name": mode, "arbiter": "none", "listen_port": 0}
+            own |= {key.removeprefix("SEAFOAM_").lower(): text for key, text in variables.items()}
+            callee = stack.enter_context(blocking.Cluster(name="callee", **own))
+            seeds = [callee.local_node().address]
+            caller = stack.enter_context(blocking.Cluster(initial_hosts=seeds, **own))
+            served = stack.enter_context(callee.group("load"))
+            echo = {"request": lambda _, data: data}
+            threading.Thread(target=served.serve, kwargs=echo, daemon=True).start()
+            callers[mode] = stack.enter_context(caller.group("load", reads=False))
+            callers[mode].ready(2)
+        turns: dict[str, list[float]] = {}
+        for _, size, mode in itertools.product(range(15), (100, 100_000), callers):
+            payload, began = bytes(size), time.perf_counter()
+            for _ in range(500):
+                callers[mode].request("callee", payload)
+            turns.setdefault(f"{mode} {size}", []).append((time.perf_counter() - began) / 500)
+        return {name: round(1e6 * statistics.median(times)) for name, times in turns.items()}
+
+
 def main() -> int:
     """Print one line of JSON for each run."""
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("what", choices=["size", "renewals"])
+    parser.add_argument("what", choices=["size", "renewals", "requests"])
     parser.add_argument("--nodes", type=int, default=100)
     parser.add_argument("--seconds", type=int, default=30, help="of the rest that is measured")
     parser.add_argument("--interval", type=float, default=0.7, help="seconds between two starts")
@@ -170,6 +199,9 @@ def main() -> int:
     parser.add_argument("--program", type=Path, default=TOP / "target" / "debug" / "seafoam")
     options = parser.parse_args()
     with tempfile.TemporaryDirectory() as directory:
+        if options.what == "requests":
+            print(json.dumps(_requests(Path(directory))))
+            return 0
         if options.what == "renewals":
             result = _renewals(options.renewals, Path(directory))
             print(json.dumps(result))
